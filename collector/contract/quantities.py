@@ -1,0 +1,36 @@
+"""Durations and shares as people write them: ``500ms``, ``5 min``, ``1h 30m``, ``1w``, ``99.9 %`` (pure; a contract module)."""
+
+import re
+from decimal import Decimal
+
+_NAMES = {
+    "0.001": "ms msec msecs millisecond milliseconds",
+    "1": "s sec secs second seconds",
+    "60": "m min mins minute minutes",
+    "3600": "h hr hrs hour hours",
+    "86400": "d day days",
+    "604800": "w wk week weeks",
+}
+_UNITS = {name: Decimal(seconds) for seconds, names in _NAMES.items() for name in names.split()}
+_PART = re.compile(r"(\d{0,15}\.\d+|\d{1,15}(?:,\d\d?)?)\s*([A-Za-z]+)\s*")
+"""A comma before three digits is refused: ``1,500 ms`` has two readings."""
+_DURATION = re.compile(rf"(?:{_PART.pattern})+")
+_SHARE = re.compile(r"(\d+(?:[.,]\d*)?|\.\d+)\s*(%?)")
+
+
+def seconds_of(text: str | float) -> float:
+    """``text`` in seconds; a number that is no text means seconds. Raises ValueError with an example."""
+    if isinstance(text, int | float) and not isinstance(text, bool):
+        return float(text)
+    parts = _PART.findall(str(text)) if _DURATION.fullmatch(str(text).strip()) else []
+    if not parts or any(unit == "M" or unit.lower() not in _UNITS for _, unit in parts):  # M: minute or month?
+        raise ValueError(f"'{text}' is not a duration; write it like 500ms, 5s, 10m or 1h30m")
+    return float(sum(Decimal(number.replace(",", ".")) * _UNITS[unit.lower()] for number, unit in parts))
+
+
+def share_of(given: object) -> float:
+    """``30 %`` or ``0.3``. Raises ValueError with an example."""
+    found = _SHARE.fullmatch(str(given).strip())
+    if not found:
+        raise ValueError(f"'{given}' is not a share; write it like 99.9 % or 0.999")
+    return float(Decimal(found[1].replace(",", ".")) / (100 if found[2] else 1))
