@@ -13,7 +13,6 @@ import msgspec
 from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.judgement import Judgement
-from cfa.engine.ports import Judge
 from cfa.incident.incident import Incident, IncidentEvent
 from collector.contract.series import FeedEntry
 
@@ -76,7 +75,7 @@ class Trial:
         *,
         since: float,
         until: float,
-        factory: Callable[[CfaConfig], Judge] = Judgement,
+        factory: Callable[[CfaConfig], Judgement] = Judgement,
     ) -> None:
         self.name = name
         self._judge = factory(config)

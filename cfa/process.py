@@ -5,7 +5,7 @@ import logging
 import math
 import ssl
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
@@ -16,7 +16,7 @@ from prometheus_client import CollectorRegistry
 
 from cfa.api.metrics import CfaMetrics
 from cfa.api.routes import Api
-from cfa.config import CfaConfig, CollectorTlsConfig
+from cfa.config import CfaConfig
 from cfa.delivery.build import destinations, paces
 from cfa.delivery.commit import Committer, machinery_plan
 from cfa.delivery.destinations.port import Destination
@@ -28,7 +28,6 @@ from cfa.delivery.routes import Routes
 from cfa.engine.background import BackgroundTasks, Work
 from cfa.engine.engine import Engine
 from cfa.engine.judgement import Judgement
-from cfa.engine.ports import JudgeFactory
 from cfa.feeds.feed import CollectorClient
 from cfa.feeds.port import Feed
 from cfa.feeds.several import MergedFeed
@@ -40,6 +39,8 @@ from cfa.report.compute import ReportSource, Several
 from cfa.standby.side import SideBySide, listening
 from cfa.store.state import StateStore
 from cfa.tables.api import TablesApi
+from cfa.tables.judge import TableLane
+from cfa.tables.source import CountersSource
 from collector.contract.client_tls import client_tls
 
 logger = logging.getLogger("cfa")
@@ -48,7 +49,7 @@ logger = logging.getLogger("cfa")
 async def collectors(config: CfaConfig, store: StateStore, stack: AsyncExitStack) -> tuple[Feed, ReportSource]:
     """The feed, one collector's or the merged one of several, and all ledgers; a state that knows a merged order goes on with it."""
     urls = {*config.feed_urls, *config.ledger_urls}
-    tls = _tls(config.collector_tls) if any(url.startswith("https:") for url in urls) else None
+    tls = _tls(config, urls)
     clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in urls}
     for client in clients.values():
         stack.push_async_callback(client.close)
@@ -61,15 +62,16 @@ async def collectors(config: CfaConfig, store: StateStore, stack: AsyncExitStack
     return merged, ledgers
 
 
-def _tls(config: CollectorTlsConfig) -> ssl.SSLContext:
-    return client_tls(config.ca_file, config.certificate_file, config.key_file)
+def _tls(config: CfaConfig, urls: Iterable[str]) -> ssl.SSLContext | None:
+    tls, is_needed = config.collector_tls, any(url.startswith("https:") for url in urls)
+    return client_tls(tls.ca_file, tls.certificate_file, tls.key_file) if is_needed else None
 
 
 @dataclass(frozen=True, slots=True)
 class Ports:
     """The alarm engine's ways to collectors, people and hooks, and its clocks. A simulation has others; the engine is the same."""
 
-    judgement: JudgeFactory = Judgement
+    judgement: type[Judgement] = Judgement
     collectors: Callable[[CfaConfig, StateStore, AsyncExitStack], Awaitable[tuple[Feed, ReportSource]]] = collectors
     destinations: Callable[[CfaConfig], Sequence[Destination]] = destinations
     call_hook: CallHook = hooks.call
@@ -109,7 +111,7 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
             await judge()
         else:
             await store.run(store.track)
-            tls = _tls(config.collector_tls) if any(url.startswith("https:") for url in config.feed_urls) else None
+            tls = _tls(config, config.feed_urls)
             await SideBySide(config, store, tls).run(judge, ready)
 
 
@@ -146,7 +148,7 @@ async def build(
         own = Committer(store, machinery_plan(routes, config.region), outbox.wake)
         drills = FireDrills(config.fire_drill, config.region, store, own, clock=ports.clock)
         registry, metrics = CollectorRegistry(), CfaMetrics(engine, outbox)
-        for one in (metrics, DeliveryMetrics(outbox, dispatch, heartbeat, side), background, drills):
+        for one in (metrics, DeliveryMetrics(outbox, dispatch, heartbeat, alone=side is None), background, drills):
             registry.register(one)
 
         def machinery() -> dict[str, Any]:
@@ -161,6 +163,7 @@ async def build(
         drills.add_routes(app.router, api.operators.guarded)
         if side is not None:
             side.add_routes(app.router)
+            registry.register(side)
         works: dict[str, Work] = {"outbox": outbox.run, "dispatch": dispatch.run, "mitigator": mitigator.run}
         works |= {"tickets": partial(background.tell, own), "fire-drills": drills.run}
         works |= await _tables(config, store, stack, engine, (app.router, registry, outbox.wake))
@@ -178,12 +181,18 @@ async def _tables(
     places: tuple[web.UrlDispatcher, CollectorRegistry, Callable[[], None]],
 ) -> dict[str, Work]:
     """What judges counters in columns, when there are any; the questions about tables go to it, else to the judgement."""
-    if config.counters_feed is None:
-        TablesApi(lambda: engine.judge.counters.fleet).add_routes(places[0])
+    url, (router, registry, wake) = config.counters_feed, places
+    if url is None:
+        TablesApi(lambda: engine.judge.counters.fleet).add_routes(router)
         return {}
-    from cfa.tables.start import start  # noqa: PLC0415 (arrays for a million tables, which few need)
-
-    lane = await start(config, store, stack, lambda: _tls(config.collector_tls), places)
+    collector = CollectorClient(url, config.collector_token_file, _tls(config, [url]))
+    stack.push_async_callback(collector.close)
+    judged = (config.region, engine.judge.intake.objective, config.false_pages_each, config.table_groups)
+    routes = Routes.of(config.destinations, config.routes)
+    lane = await TableLane.open(config.data_dir / "tables", store, CountersSource(collector), judged, routes)
+    TablesApi(lambda: lane.fleet, lane.lock).add_routes(router)
+    registry.register(lane.figures)
+    lane.on_told(wake)
     engine.beside, engine.acted = lane.open_incidents, lane.act
     return {"tables": lane.live}
 

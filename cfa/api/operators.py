@@ -15,7 +15,6 @@ import msgspec
 from aiohttp import web
 
 from cfa.engine.engine import Engine
-from cfa.engine.ports import Operated
 from cfa.incident.actions import Action, ActionKind, Recorded, Refusal
 from cfa.incident.incident import Severity
 from cfa.incident.silence import Mute, MuteKind
@@ -152,7 +151,7 @@ class OperatorApi:
         wanted = await _body(request, Wanted)
         kind = _kind(request)
         mute = self._made(wanted, kind)
-        known = {one.id: one for one in self._mutes()}.get(mute.id)
+        known = self._mutes.get(mute.id)
         if known is not None and wanted.id is not None:
             return _json(asdict(known))  # asked again, as the first answer was lost
         await self._do(Action(kind="mute", by=wanted.by, subject=mute.id, text=wanted.comment, mute=mute))
@@ -182,16 +181,16 @@ class OperatorApi:
     async def _expire(self, request: web.Request) -> web.Response:
         """``DELETE /v1/silences/ID`` and ``/v1/maintenance/ID``; ``?by=`` says who."""
         name, kind = request.match_info["id"], _kind(request)
-        if not any(one.id == name and one.kind == kind for one in self._mutes()):
+        if name not in self._mutes or self._mutes[name].kind != kind:
             raise Refused(404, "unknown_silence", f"there is no {kind} {name}")
         await self._do(Action(kind="expire", by=request.query.get("by", ""), subject=name))
-        return _json(asdict(next(one for one in self._mutes() if one.id == name)))
+        return _json(asdict(self._mutes[name]))
 
     async def _listed(self, request: web.Request) -> web.Response:
         """``GET /v1/silences`` and ``/v1/maintenance``; ``?state=all`` has those that are over, too."""
         kind, now = _kind(request), self._engine.now()
         everything = request.query.get("state", "active") == "all"
-        found = [one for one in self._mutes() if one.kind == kind and (everything or now < one.over_at)]
+        found = [one for one in self._mutes.values() if one.kind == kind and (everything or now < one.over_at)]
         key = "silences" if kind == "silence" else "maintenance"
         return _json({key: [{**asdict(one), "in_force": one.in_force(now)} for one in found]})
 
@@ -204,9 +203,9 @@ class OperatorApi:
         found = await self._store.run(self._store.newest_actions, since)
         return _json({"actions": [{"number": one.number, "at": one.at, **asdict(one.action)} for one in found]})
 
-    def _mutes(self) -> list[Mute]:
-        judge = self._engine.judge
-        return judge.mutes() if isinstance(judge, Operated) else []
+    @property
+    def _mutes(self) -> dict[str, Mute]:
+        return self._engine.judge.triage.mutes
 
     async def _do(self, action: Action) -> Recorded:
         found = await self._engine.act(action)

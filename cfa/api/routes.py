@@ -110,20 +110,11 @@ class Api:
         engine, at = self._engine, self._engine.now()
         judge = engine.judge
         return {
-            "at": at,
-            "region": engine.config.region,
-            "objective": engine.config.objectives.default,
-            "data_age_seconds": engine.seconds_since_fed,
-            "matrix": [],
-            "availability": [],
-            "recused": [],
-            "targets": [],
             **judge.status(at),
             "ready": self._reason_not_ready() is None,
             "cells_answered": len(engine.answered),
             "cells_expected": engine.config.matrix_cells,
             "incidents_open": sum(one.state == "open" for one in judge.incidents()) + len(engine.beside()),
-            "false_pages_per_year": engine.config.false_pages_per_year,
             "feed_error": engine.feed_error,
             "feeds": [dataclasses.asdict(one) for one in engine.feeds],
             **self._machinery(),
@@ -208,15 +199,9 @@ class Api:
 
     async def metrics(self, _: web.Request) -> web.Response:
         """``GET /metrics``."""
-        open_now = [*self._engine.beside(), *(one for one in self._engine.judge.incidents() if one.state == "open")]
-        severities = dict.fromkeys(("page", "ticket", "watch"), 0)
-        self._metrics.refresh(
-            self.current_status(),
-            pending=await self._store.run(self._store.pending_counts),
-            open_incidents=severities | Counter(one.severity for one in open_now),
-            pages=await self._store.run(self._store.pages_by_event),
-            refused=self.refused,
-        )
+        self._metrics.pending = await self._store.run(self._store.pending_counts)
+        self._metrics.pages = await self._store.run(self._store.pages_by_event)
+        self._metrics.status, self._metrics.refused = self.current_status(), self.refused
         return web.Response(body=generate_latest(self._registry), headers={"Content-Type": CONTENT_TYPE_LATEST})
 
 

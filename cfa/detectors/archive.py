@@ -11,7 +11,6 @@ from typing import Any
 import msgspec
 
 from cfa.config import DurabilityConfig
-from cfa.detectors.port import Situation
 from cfa.incident.incident import Incident, Severity
 from cfa.incident.lifecycle import Details, Detection, Signal
 from collector.contract.series import DURABILITY_GAUGES, FeedEntry
@@ -70,25 +69,24 @@ class StalledArchive:
                 since=since if ill else None,
             )
 
-    def evaluate(self, now: Situation) -> Detection | None:
-        """Whether it has begun, become wider or graver, or is over."""
-        self.said = {name: said for name, said in self.said.items() if now.at - said.at < FORGET_SECONDS}
+    def evaluate(self, at: float, old: Incident | None) -> Detection | None:
+        """Whether it has begun, become wider or graver, or is over. ``old``: its open incident."""
+        self.said = {name: said for name, said in self.said.items() if at - said.at < FORGET_SECONDS}
         ill = [said for said in self.said.values() if said.since is not None]
         if self.answered:
             ill = self._unanswered(ill)
-        old = now.open.get(KEY)
         if old is not None:
-            self.well_since = (self.well_since or now.at) if self._is_well() else None
+            self.well_since = (self.well_since or at) if self._is_well() else None
             if self.well_since is None:
-                return self._worse(old, ill, now.at) if ill else None
-            is_over = now.at - self.well_since >= OVER_SECONDS
-            return Detection(Signal.CLEAR, "recovered", now.at, key=KEY) if is_over else None
-        begun = min((said.since for said in ill if said.since is not None), default=now.at)
-        if not ill or now.at - begun < SETTLE_SECONDS:
+                return self._worse(old, ill, at) if ill else None
+            is_over = at - self.well_since >= OVER_SECONDS
+            return Detection(Signal.CLEAR, "recovered", at, key=KEY) if is_over else None
+        begun = min((said.since for said in ill if said.since is not None), default=at)
+        if not ill or at - begun < SETTLE_SECONDS:
             return None
         self.well_since = None
         severity, reason = self._severity(ill)
-        return Detection(Signal(severity), reason, now.at, self._details(ill, self._scope(ill)), KEY)
+        return Detection(Signal(severity), reason, at, self._details(ill, self._scope(ill)), KEY)
 
     def _is_well(self) -> bool:
         limits = self._config

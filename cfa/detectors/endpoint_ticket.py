@@ -4,7 +4,7 @@ from typing import Any, ClassVar, Generic, TypeVar
 
 import msgspec
 
-from cfa.detectors.port import Situation
+from cfa.incident.incident import Incident
 from cfa.incident.lifecycle import Details, Detection, Signal
 
 
@@ -38,22 +38,21 @@ class EndpointTicket(Generic[T]):
         del self.said[endpoint]
         self.answered.discard(endpoint)
 
-    def evaluate(self, now: Situation) -> Detection | None:
-        """Whether it has begun, is about other endpoints, or is over."""
-        old = now.open.get(self.key)
-        self.said = {name: one for name, one in self.said.items() if now.at - one.at < self.forget_seconds}
+    def evaluate(self, at: float, old: Incident | None) -> Detection | None:
+        """Whether it has begun, is about other endpoints, or is over. ``old``: its open incident."""
+        self.said = {name: one for name, one in self.said.items() if at - one.at < self.forget_seconds}
         told = {
             name: one
             for name, one in sorted(self.said.items())
-            if now.at - one.since >= self.settle_seconds and name not in self.answered
+            if at - one.since >= self.settle_seconds and name not in self.answered
         }
         if not told:
-            return Detection(Signal.CLEAR, self.over, now.at, key=self.key) if old is not None else None
+            return Detection(Signal.CLEAR, self.over, at, key=self.key) if old is not None else None
         details = self._details(told)
         if old is None:
-            return Detection(Signal.TICKET, self.reason, now.at, details, self.key)
+            return Detection(Signal.TICKET, self.reason, at, details, self.key)
         is_news = details["summary"] != old.summary
-        return Detection(Signal.NEWS, "scope_changed", now.at, details, self.key) if is_news else None
+        return Detection(Signal.NEWS, "scope_changed", at, details, self.key) if is_news else None
 
     def _details(self, told: dict[str, T]) -> Details:
         raise NotImplementedError

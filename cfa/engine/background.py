@@ -11,12 +11,12 @@ from collections.abc import Awaitable, Callable, Iterator
 from functools import partial
 from typing import Any
 
-from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
+from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from cfa.delivery.commit import Committer
 from cfa.detectors.tasks import WELL_SECONDS, Task, evaluate
-from cfa.incident.incident import Incident, IncidentEvent
+from cfa.measuring.metric_families import counter, gauge
 
 logger = logging.getLogger("cfa.upkeep")
 
@@ -51,30 +51,19 @@ class BackgroundTasks(Collector):
         """Runs until cancelled: a ticket for each task that fails."""
         while True:
             now = self._clock()
-            await own.decide(partial(self._tickets, now), since=now - WELL_SECONDS)
+            await own.decide(partial(evaluate, self.tasks, now=now), since=now - WELL_SECONDS)
             await self._sleep(LOOK_SECONDS)
-
-    def _tickets(self, now: float, known: list[Incident]) -> list[IncidentEvent]:
-        return evaluate(self.tasks, known, now)
 
     def view(self) -> list[dict[str, Any]]:
         """The ``tasks`` of the status: those that have failed in this life of the process."""
         return [task.view(self._clock()) for task in self.tasks.values() if task.failures]
 
-    def describe(self) -> Iterator[Metric]:
-        """Nothing: the registry need not ask when it registers this."""
-        return iter(())
-
     def collect(self) -> Iterator[Metric]:
         """Both families, for every task."""
-        failures = CounterMetricFamily(
-            "cfa_task_failures", "Times that a task of the alarm engine raised", labels=("task",)
-        )
-        ill = GaugeMetricFamily("cfa_task_ill", "1 for a task that raised within ten minutes", labels=("task",))
-        for name, task in self.tasks.items():
-            failures.add_metric([name], task.failures)
-            ill.add_metric([name], float(task.is_ill(self._clock())))
-        yield from (failures, ill)
+        failures = {name: task.failures for name, task in self.tasks.items()}
+        yield counter("cfa_task_failures", "Times that a task of the alarm engine raised", failures, "task")
+        ill = {name: task.is_ill(self._clock()) for name, task in self.tasks.items()}
+        yield gauge("cfa_task_ill", "1 for a task that raised within ten minutes", ill, "task")
 
 
 def _said(error: BaseException) -> str:

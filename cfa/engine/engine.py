@@ -19,10 +19,11 @@ from cfa.config import CfaConfig
 from cfa.delivery.commit import Committer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
+from cfa.engine.judgement import Judgement
 from cfa.engine.operator_actions import Actions, Answer
-from cfa.engine.ports import Judge, JudgeFactory
 from cfa.engine.recovery import Cell, answered_cells, orphans
-from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable, Journaled, Several
+from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
+from cfa.feeds.several import MergedFeed
 from cfa.incident.actions import Action, Recorded, Refusal, about_incident, on_record
 from cfa.incident.incident import Incident, IncidentEvent
 from cfa.store.state import Commit, Snapshot, StateStore
@@ -52,7 +53,7 @@ class Engine:
         config: CfaConfig,
         store: StateStore,
         feed: Feed,
-        judge: Judge,
+        judge: Judgement,
         planner: Planner,
         *,
         clock: Callable[[], float] = time.time,
@@ -76,7 +77,7 @@ class Engine:
         self._store = store
         self._feed = feed
         self._actions = Actions(judge)
-        self._journaled = feed if isinstance(feed, Journaled) else None
+        self._merged = feed if isinstance(feed, MergedFeed) else None
         self._planner = planner
         self._clock = clock
         self._monotonic = monotonic
@@ -97,28 +98,11 @@ class Engine:
         config: CfaConfig,
         store: StateStore,
         feed: Feed,
-        factory: JudgeFactory,
+        factory: type[Judgement],
         routes: Routes | tuple[str, ...],
         **clocks: Callable[[], float],
     ) -> Self:
         """The engine as its newest readable snapshot says, or a new one."""
-        engine = await cls._revived(config, store, feed, factory, routes, **clocks)
-        engine._committed = await store.run(store.committed_cursor)
-        if engine._journaled is not None:
-            engine._journaled.resume(engine.cursor, engine._received_at)
-        engine._actions.follow(await store.run(store.actions_after, engine._actions.applied))
-        return engine
-
-    @classmethod
-    async def _revived(
-        cls,
-        config: CfaConfig,
-        store: StateStore,
-        feed: Feed,
-        factory: JudgeFactory,
-        routes: Routes | tuple[str, ...],
-        **clocks: Callable[[], float],
-    ) -> Self:
         for snapshot in await store.run(store.snapshots):
             try:
                 judge = factory.restore(config, snapshot.judgement)
@@ -130,8 +114,14 @@ class Engine:
             engine = cls(config, store, feed, judge, planner, **clocks)
             engine.cursor, engine._received_at, engine.answered = snapshot.cursor, snapshot.received_at, answered
             engine._anchor = (max(engine._anchor[0], snapshot.received_at), engine._anchor[1])
-            return engine
-        return cls(config, store, feed, factory(config), Planner(routes, config.region), **clocks)
+            break
+        else:
+            engine = cls(config, store, feed, factory(config), Planner(routes, config.region), **clocks)
+        engine._committed = await store.run(store.committed_cursor)
+        if engine._merged is not None:
+            engine._merged.resume(engine.cursor, engine._received_at)
+        engine._actions.follow(await store.run(store.actions_after, engine.judge.triage.applied))
+        return engine
 
     def on_told(self, told: Callable[[], None]) -> None:
         """Whom to wake when new notifications are in the store."""
@@ -152,8 +142,8 @@ class Engine:
     @property
     def feeds(self) -> list[FeedState]:
         """Each collector that is to feed us, and whether it does."""
-        if isinstance(self._feed, Several):
-            return self._feed.states()
+        if self._merged is not None:
+            return self._merged.states()
         error = self.feed_error if self._feed_since is not None else "not asked yet"
         return [FeedState(self.config.feed_urls[0], ok=error is None, since=self._feed_since, error=error)]
 
@@ -315,7 +305,7 @@ class Engine:
         await self._committer.commit(events, partial(self._durable, snapshot))
 
     def _durable(self, snapshot: bool) -> Commit:
-        forget_after, runs = self._journaled.journal() if self._journaled else (None, ())
+        forget_after, runs = self._merged.journal() if self._merged else (None, ())
         return Commit(
             cursor=self.cursor,
             received_at=self._received_at,

@@ -29,7 +29,6 @@ from cfa.detectors import no_canaries
 from cfa.detectors.archive import StalledArchive
 from cfa.detectors.canaries import CanaryDetector
 from cfa.detectors.expiring_certificates import ExpiringCertificates
-from cfa.detectors.port import Detector, Situation
 from cfa.detectors.refused_canaries import RefusedCanaries
 from cfa.engine import snapshots
 from cfa.engine.views import availability_view, targets_view
@@ -37,7 +36,7 @@ from cfa.incident.actions import RESOLVED, Action, Recorded, Refusal, refusal
 from cfa.incident.incident import Incident, IncidentEvent
 from cfa.incident.lifecycle import Detection, Signal
 from cfa.incident.open_incidents import OpenIncidents
-from cfa.incident.silence import Mute, widened
+from cfa.incident.silence import widened
 from cfa.incident.triage import Triage
 from cfa.measuring.burn_rate import severities
 from cfa.measuring.evidence import lent
@@ -52,7 +51,7 @@ from cfa.tables.slow import SlowAnswers
 from cfa.tables.views import seen_late
 from collector.contract.feed_time import feed_time
 from collector.contract.observation import Vantage
-from collector.contract.series import FeedEntry, Health, service_of
+from collector.contract.series import FeedEntry, service_of
 
 
 class Judgement:
@@ -78,11 +77,7 @@ class Judgement:
         self.stalled_archive = StalledArchive(config.region, config.durability)
         self.refused_canaries = RefusedCanaries(config.region)
         self.expiring_certificates = ExpiringCertificates(config.region)
-        self.detectors: tuple[Detector, ...] = (
-            self.stalled_archive,
-            self.refused_canaries,
-            self.expiring_certificates,
-        )
+        self.detectors = (self.stalled_archive, self.refused_canaries, self.expiring_certificates)
         """In the order in which they speak."""
         self.others = OpenIncidents()
         """The incidents of these."""
@@ -158,15 +153,6 @@ class Judgement:
                 if detector.key == key:
                     detector.resolved()
         return events + [e for one in self.counted for e in one.incidents.resolve(identity, one.fleet)]
-
-    @property
-    def applied_actions(self) -> int:
-        """The number of the last action that was taken."""
-        return self.triage.applied
-
-    def mutes(self) -> list[Mute]:
-        """Silences and maintenance windows, those over lately too."""
-        return list(self.triage.mutes.values())
 
     def _gates(self, scope: Mapping[str, str]) -> Gates:
         return SPENT if self.triage.redundancy_spent(scope, self.at) else CALM
@@ -251,7 +237,8 @@ class Judgement:
         """A canary's entry: its health first, then what it saw."""
         self.witnesses.hear(entry.host, entry.zone, self.at)
         for health in entry.health:
-            self._examine(health)
+            if self.witnesses.health(health, self.at):
+                self._disbelieve(health.host)
         self.intake.take(entry, believed=entry.host not in self.witnesses.recused)
         if entry.readings or entry.unobserved or entry.health:
             self.canary_at = self.at
@@ -260,10 +247,6 @@ class Judgement:
             if self.failed_at is None or failed - self.failed_at > EPISODE_GAP_SECONDS or self.episode_at is None:
                 self.episode_at = min((f.at for r in entry.readings for f in r.failures), default=failed)
             self.failed_at = failed
-
-    def _examine(self, health: Health) -> None:
-        if self.witnesses.health(health, self.at):
-            self._disbelieve(health.host)
 
     def _disbelieve(self, host: str) -> None:
         """A host's word of the last minute is taken back, at once and everywhere; what it said before its last return never counted."""
@@ -366,10 +349,9 @@ class Judgement:
 
     def _detect(self) -> list[IncidentEvent]:
         """What others than the canaries show."""
-        now = Situation(at=self.at, open=self.others.open)
         events: list[IncidentEvent] = []
         for detector in self.detectors:
-            found = detector.evaluate(now)
+            found = detector.evaluate(self.at, self.others.open.get(detector.key))
             events += self.others.take(found) if found else []
         return events
 

@@ -8,7 +8,7 @@ import asyncio
 from collections import deque
 from collections.abc import Iterable
 
-from cfa.engine.ports import Judge, Operated
+from cfa.engine.judgement import Judgement
 from cfa.incident.actions import Action, Recorded, Refusal
 from cfa.incident.incident import IncidentEvent
 
@@ -20,23 +20,12 @@ Answer = Recorded | Refusal
 class Actions:
     """The queue of what is asked, and the script of what an earlier life did. ``asked`` wakes the engine's loop."""
 
-    def __init__(self, judge: Judge) -> None:
-        self._judge = judge if isinstance(judge, Operated) else None
+    def __init__(self, judge: Judgement) -> None:
+        self._judge = judge
         self._script: deque[Recorded] = deque()
-        self._number = self._judge.applied_actions if self._judge else 0
         self._waiting: list[tuple[Action, asyncio.Future[Answer]]] = []
         self._made: list[Recorded] = []
         self.asked = asyncio.Event()
-
-    @property
-    def applied(self) -> int:
-        """The number of the last action that the judgement has taken."""
-        return self._number
-
-    @property
-    def following(self) -> bool:
-        """Whether actions of an earlier life are still to be taken."""
-        return bool(self._script)
 
     def follow(self, known: Iterable[Recorded]) -> None:
         """What is written down and not in the judgement's snapshot."""
@@ -45,10 +34,8 @@ class Actions:
     def replay(self, before: int) -> list[IncidentEvent]:
         """Takes the actions whose place is before the entry ``before``; what follows was told already, under the same names."""
         events: list[IncidentEvent] = []
-        while self._judge is not None and self._script and self._script[0].after < before:
-            recorded = self._script.popleft()
-            self._number = recorded.number
-            events += self._judge.act(recorded)
+        while self._script and self._script[0].after < before:
+            events += self._judge.act(self._script.popleft())
         return events
 
     async def ask(self, action: Action) -> Answer:
@@ -68,18 +55,15 @@ class Actions:
 
     def refusal(self, action: Action, at: float) -> Refusal | None:
         """Why an action cannot be done now, or None."""
-        if self._judge is None:
-            return Refusal("bad_value", "this alarm engine takes no actions")
         if self._script:
             return Refusal("catching_up", "the alarm engine has just started and is catching up; try again in a moment")
         return self._judge.refuses(action, at)
 
     def do(self, action: Action, *, after: int, at: float) -> tuple[Recorded, list[IncidentEvent]]:
         """Takes a new action after the entry ``after``; to be committed with :meth:`made`."""
-        self._number += 1
-        recorded = Recorded(number=self._number, after=after, at=at, action=action)
+        recorded = Recorded(number=self._judge.triage.applied + 1, after=after, at=at, action=action)
         self._made.append(recorded)
-        return recorded, self._judge.act(recorded) if self._judge else []
+        return recorded, self._judge.act(recorded)
 
     def made(self) -> tuple[Recorded, ...]:
         """New actions since the last call: to be written down with the next commit."""

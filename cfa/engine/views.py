@@ -20,8 +20,9 @@ def availability_view(intake: Intake, at: float) -> list[dict[str, object]]:
     ``whole`` false: the month is longer than what is kept here, and the ledger must be asked.
     """
     rows: list[dict[str, object]] = []
+    sums = intake.windows.sums
     # One failure is enough: what canaries saw fail they ask again at once.
-    asked = intake.windows.sums[:DAY, ..., [GOOD, BAD]].sum(axis=-1)
+    asked = sums[:DAY, ..., [GOOD, BAD]].sum(axis=-1)
     seen = seen_after(asked.reshape(DAY, -1), 1).reshape(-1, len(SIDES))
     month, whole = intake.windows.month(at)
     order = sorted(
@@ -29,8 +30,8 @@ def availability_view(intake: Intake, at: float) -> list[dict[str, object]]:
     )
     for family, _, node in order:
         for side, name in enumerate(SIDES):
-            if intake.windows.sums[-1, node, side].any():
-                windows = {w: window_view(intake, i, node, side) for i, (w, _) in enumerate(WINDOWS)}
+            if sums[-1, node, side].any():
+                windows = {w: counts_view(intake, sums[i, node, side], node) for i, (w, _) in enumerate(WINDOWS)}
                 this_month = counts_view(intake, month[node, side], node) | {"whole": whole}
                 scope = scope_of(intake.cube.nodes[node])
                 after = shown(max(seen[node, side], KINDS[SHOWN[family]].sustained_seconds))
@@ -40,19 +41,14 @@ def availability_view(intake: Intake, at: float) -> list[dict[str, object]]:
 
 
 def of_kind(rows: list[dict[str, Any]], kind: str) -> list[dict[str, Any]]:
-    """Rows of the availability view with one kind of scope, such as ``zone`` or ``zone_endpoint``.
-
-    Services are listed as tables, too, as they were before they had a scope of their own.
-    """
+    """Rows of the availability view with one kind of scope, such as ``zone`` or ``zone_endpoint``."""
     wanted = set(kind.replace("×", "_").split("_"))
-    found = [row for row in rows if set(row["scope"]) == wanted]
-    services = [row for row in rows if wanted == {"table"} and set(row["scope"]) == {"service"}]
-    return found + [row | {"scope": {"table": row["scope"]["service"]}} for row in services]
+    return [row for row in (*rows, *as_tables(rows)) if set(row["scope"]) == wanted]
 
 
-def window_view(intake: Intake, window: int, node: int, side: int) -> dict[str, object]:
-    """One window of one node and side."""
-    return counts_view(intake, intake.windows.sums[window, node, side], node)
+def as_tables(rows: list[dict[str, Any]]) -> list[dict[str, Any]]:
+    """Services once more as ``table``: queries and alerts that call them so go on."""
+    return [row | {"scope": {"table": row["scope"]["service"]}} for row in rows if set(row["scope"]) == {"service"}]
 
 
 def counts_view(intake: Intake, counts: Counts, node: int) -> dict[str, object]:

@@ -65,11 +65,6 @@ class Merge:
         if not known and index:
             self._sources[feeds[0]].position = index  # there was one feed until now
 
-    @property
-    def following(self) -> bool:
-        """Whether the order is still that of an earlier life."""
-        return bool(self._script)
-
     def asked(self, feed: str) -> int:
         """After which cursor the feed is to be read."""
         return self._sources[feed].asked

@@ -1,9 +1,8 @@
 """What a feed is: entries in an order, and what it says when there are none (pure)."""
 
 from dataclasses import dataclass
-from typing import Protocol, runtime_checkable
+from typing import Protocol
 
-from cfa.feeds.merging import Run
 from collector.contract.series import FeedEntry
 
 
@@ -35,25 +34,3 @@ class FeedState:
     ok: bool
     since: float | None
     error: str | None
-
-
-@runtime_checkable
-class Several(Protocol):
-    """A feed made of several, each of which may fail alone."""
-
-    def states(self) -> list[FeedState]:
-        """Each of them, as configured."""
-        ...
-
-
-@runtime_checkable
-class Journaled(Protocol):
-    """A feed whose order is not reproducible by itself, so that it is written down with what followed from it."""
-
-    def resume(self, index: int, received_at: float) -> None:
-        """Go on after this entry, in the order that is written down."""
-        ...
-
-    def journal(self) -> tuple[int | None, tuple[Run, ...]]:
-        """After which entry to forget what was written down, and what is new since the last call: to be written with the next commit."""
-        ...

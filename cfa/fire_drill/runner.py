@@ -7,13 +7,14 @@ from typing import Any
 
 import msgspec
 from aiohttp import web
-from prometheus_client.core import GaugeMetricFamily, Metric
+from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from cfa.config.fire_drill import FireDrill
 from cfa.delivery.commit import Committer
 from cfa.fire_drill.course import is_due, moments, next_scope, over, page_of_test, tickets, view
 from cfa.incident.incident import Incident
+from cfa.measuring.metric_families import gauge
 from cfa.store.state import StateStore
 
 LOOK_SECONDS = 1.0
@@ -117,27 +118,16 @@ class FireDrills(Collector):
 
     # --- metrics --------------------------------------------------------------------------------------------------------
 
-    def describe(self) -> Iterator[Metric]:
-        """Nothing: the registry need not ask when it registers this."""
-        return iter(())
-
     def collect(self) -> Iterator[Metric]:
         """The newest drill."""
         if self._last is None:
             return
-        began = GaugeMetricFamily("cfa_fire_drill_began_at_seconds", "When the newest fire drill began, UTC")
-        began.add_metric([], self._last["began_at"])
-        names = ("destination",)
-        seconds = GaugeMetricFamily(
-            "cfa_fire_drill_seconds", "Its time to page; absent if it has not come", labels=names
+        yield gauge("cfa_fire_drill_began_at_seconds", "When the newest fire drill began, UTC", self._last["began_at"])
+        seconds, good = (
+            {one["name"]: one[key] for one in self._last["destinations"]} for key in ("seconds", "in_time")
         )
-        good = GaugeMetricFamily("cfa_fire_drill_in_time", "1 if that was within the objective", labels=names)
-        for place in self._last["destinations"]:
-            if place["seconds"] is not None:
-                seconds.add_metric([place["name"]], place["seconds"])
-            if place["in_time"] is not None:
-                good.add_metric([place["name"]], float(place["in_time"]))
-        yield from (began, seconds, good)
+        yield gauge("cfa_fire_drill_seconds", "Its time to page; absent if it has not come", seconds, "destination")
+        yield gauge("cfa_fire_drill_in_time", "1 if that was within the objective", good, "destination")
 
 
 def _json(value: object, status: int = 200) -> web.Response:

@@ -9,7 +9,7 @@ import contextlib
 import hmac
 import logging
 import ssl
-from collections.abc import AsyncIterator, Callable, Coroutine
+from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
 from typing import Any
 
 import msgspec
@@ -22,8 +22,9 @@ from prometheus_client.registry import Collector
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.http import secret
 from cfa.delivery.heartbeat import Heartbeat
-from cfa.delivery.metrics import side_metrics
+from cfa.delivery.metrics import ACTIVE
 from cfa.engine.background import BackgroundTasks
+from cfa.measuring.metric_families import counter, gauge
 from cfa.standby.follower import Follower
 from cfa.standby.lease import Lease
 from cfa.store.state import StateStore
@@ -185,15 +186,17 @@ class SideBySide(Collector):
             "problem": None if self._follower is None else self._follower.problem,
         }
 
-    def collect(self) -> Any:
-        """A follower's own metrics."""
-        found: list[Metric] = [*side_metrics(self), *self._background.collect()]
-        return found
+    def collect(self) -> Iterator[Metric]:
+        """Which of the two this is."""
+        yield gauge(*ACTIVE, self.active)
+        yield counter("cfa_takeovers", "Times that this alarm engine has become the active one", self.takeovers)
+        yield gauge("cfa_follower_lag_seconds", "Seconds since the active one's changes were had", self.lag_seconds)
 
     def _application(self) -> web.Application:
         """What a follower answers: who it is, and what it has copied. It is never ready: the active one is."""
         registry = CollectorRegistry()
         registry.register(self)
+        registry.register(self._background)
         app = web.Application(client_max_size=1024)
         self.add_routes(app.router)
 

@@ -6,15 +6,16 @@ what was committed is planned again under the same identity and changes nothing.
 """
 
 import asyncio
-import contextlib
 import logging
 import time
-from collections.abc import Callable, Coroutine
-from functools import partial
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Protocol, Self
+from typing import Self
+
+import msgspec
 
 from cfa.delivery.commit import Committer
+from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from cfa.incident.incident import Incident, IncidentEvent
@@ -22,11 +23,13 @@ from cfa.measuring.objective import Objective
 from cfa.store.state import Commit, StateStore
 from cfa.store.table_inputs import Causes, Place, TableInputs
 from cfa.tables.causes import AFTER_SECONDS, causes_of
+from cfa.tables.checkpoint import Checkpoints
 from cfa.tables.describe import is_of_tables
 from cfa.tables.figures import Figures
-from cfa.tables.kept import Judged, Kept, kept
-from cfa.tables.source import Entry
-from collector.contract.column_batch import Frame
+from cfa.tables.fleet import Fleet
+from cfa.tables.incidents import TableIncidents
+from cfa.tables.operator_actions import Operated
+from cfa.tables.source import CountersSource, Entry
 
 logger = logging.getLogger("cfa.tables")
 
@@ -39,26 +42,17 @@ ACT_SECONDS = 2.0
 """How long whoever acts waits for the lane; after that it is done with the next tick."""
 
 
-class Source(Protocol):
-    """A collector's counters (:class:`cfa.tables.source.CountersSource`)."""
-
-    async def read(self, after: int, wait_seconds: float) -> list[Entry]:
-        """Entries after the cursor."""
-        ...
-
-    async def series(self, first: int) -> Frame | None:
-        """A page of names."""
-        ...
+Judged = tuple[str, Objective, float, str | None]
+"""Region, objective, false pages a year, pattern of groups."""
 
 
 class TableLane:
     """Make it with :meth:`open`; hold :attr:`lock` to read the fleet."""
 
-    def __init__(self, store: StateStore, source: Source, begin: Callable[[], Coroutine[Any, Any, Kept]]) -> None:
-        """``begin``: what is kept, as of now."""
+    def __init__(self, folder: Path, store: StateStore, source: CountersSource, judged: Judged, routes: Routes) -> None:
         self.figures = Figures()
         self.lock = asyncio.Lock()
-        self._store, self._source, self._begin = store, source, begin
+        self._folder, self._store, self._source, self._judged, self._routes = folder, store, source, judged, routes
         self._committer = Committer(store)
         self._saved_at = time.monotonic()
         self._period = CHECKPOINT_SECONDS
@@ -67,28 +61,46 @@ class TableLane:
 
     @classmethod
     async def open(
-        cls,
-        folder: Path,
-        store: StateStore,
-        source: Source,
-        judged: tuple[str, Objective, float, str | None],
-        routes: Routes,
+        cls, folder: Path, store: StateStore, source: CountersSource, judged: Judged, routes: Routes
     ) -> Self:
-        """As the checkpoint says, or new. ``judged``: region, objective, false pages a year, pattern of groups."""
-        lane = cls(store, source, partial(kept, folder, store, Judged(*judged), routes))
-        lane._take_up(await lane._begin())
+        """As the checkpoint says, or new."""
+        lane = cls(folder, store, source, judged, routes)
+        await lane._begin()
         return lane
 
-    def _take_up(self, found: Kept) -> None:
-        self.fleet, self.incidents, self.operated = found.fleet, found.incidents, found.operated
-        self._planner, self._checkpoints, self._told_before = found.planner, found.checkpoints, found.told_before
-        self._committer.plan = found.planner.plan
+    async def _begin(self) -> None:
+        """At the last checkpoint; one that cannot be used is moved aside. Others see the old state until the new one is whole."""
+        store, self._checkpoints = self._store, Checkpoints(self._folder)
+        try:
+            fleet, incidents, operated, planner = await asyncio.to_thread(self._read)
+        except (ValueError, KeyError, TypeError, StopIteration, FileNotFoundError, msgspec.MsgspecError) as error:
+            aside = self._folder.with_name(f"{self._folder.name}.unusable-{time.time():.0f}")
+            await asyncio.to_thread(self._checkpoints.set_aside, aside)
+            logger.error("the tables' windows begin anew, what was kept is in %s: %s", aside, error)  # noqa: TRY400
+            fleet, incidents, operated, planner = self._read()
+        applied, at = operated.triage.applied, float(fleet.at or 0)
+        inputs = await store.run(store.table_inputs, applied, at)
+        operated.follow(await store.run(store.actions_after, applied), inputs, at)
+        logger.info("judging %d tables from entry %d of the counters", len(fleet.roster.tables), fleet.cursor)
+        self._told_before = tuple(filter(is_of_tables, await store.run(store.open_incidents)))
+        self.fleet, self.incidents, self.operated, self._planner = fleet, incidents, operated, planner
+        self._committer.plan = planner.plan
+
+    def _read(self) -> tuple[Fleet, TableIncidents, Operated, Planner]:
+        region, fleet = self._judged[0], Fleet(*self._judged[1:])
+        incidents = TableIncidents(region)
+        operated = Operated(region, incidents, fleet.roster.group_name)
+        if (found := self._checkpoints.read(fleet)) is None:
+            return fleet, incidents, operated, Planner(self._routes, region)
+        incidents.load(found[0])
+        operated.load(found[0].get("desk"))
+        return fleet, incidents, operated, Planner.restore(self._routes, region, found[1])
 
     async def live(self) -> None:
         """Runs until cancelled or until it raises. Called again after that, it begins at the last checkpoint, as a new process would."""
         if self._fails:
             async with self.lock:
-                self._take_up(await self._begin())
+                await self._begin()
         self._fails = True
         await self.run()
 
@@ -153,7 +165,7 @@ class TableLane:
             await self._tick(told.received_at)
         async with self.lock:
             await asyncio.to_thread(self.fleet.count, told, increments)
-        self.figures.took(told.received_at, sum(len(one.values) for one in increments))
+        self.figures.took(sum(len(one.values) for one in increments))
 
     async def _learn(self) -> None:
         page = await self._source.series(self.fleet.roster.series)
@@ -223,5 +235,4 @@ class TableLane:
                 logger.warning("counters of entries %d to %d are gone", self.fleet.cursor + 1, oldest - 1)
             self.figures.gaps += 1
             self.fleet.resume(oldest - 1, self.fleet.received_at, self.fleet.at)
-        with contextlib.suppress(TimeoutError):
-            await asyncio.sleep(0.1)
+        await asyncio.sleep(0.1)

@@ -10,6 +10,7 @@ import msgspec
 from aiohttp import web
 
 from cfa.config import CfaConfig
+from cfa.engine.judgement import Judgement
 from cfa.incident.incident import Evidence, Incident, IncidentEvent, Notify, TimelineEntry, Witnesses
 from collector.contract.observation import Connection, OperationClass, Outcome, Vantage
 from collector.contract.series import FeedEntry, Reading, Series
@@ -62,11 +63,11 @@ def entry(cursor: int, word: str = "calm", name: str = "", *, canary: bool = Tru
     )
 
 
-class ScriptedJudgement:
+class ScriptedJudgement(Judgement):
     """Does what the entries say; as deterministic as the real one."""
 
     def __init__(self, config: CfaConfig) -> None:
-        self.config = config
+        super().__init__(config)
         self.known: dict[str, Incident] = {}
         self.ticks: list[float] = []
         self.steps = 0
@@ -107,9 +108,7 @@ class ScriptedJudgement:
         counts = {"good": 30, "bad": 0, "excluded": 0, "unobserved": 0, "availability": 1.0, "latency_ms_p50": 4.0}
         hosts = [{"host": "az3-canary-1", "zone": "az3", "since": at, "reasons": ["control_echo_failed"]}]
         return {
-            "at": at,
-            "region": self.config.region,
-            "objective": 0.9999,
+            **super().status(at),
             "matrix": [{**cell, **counts, "latency_ms_p99": None, "last_at": at}],
             "availability": self.availability(at),
             "recused": hosts,
@@ -118,7 +117,7 @@ class ScriptedJudgement:
 
     def overview(self, at: float) -> dict[str, object]:
         """No server is known."""
-        return {"state": "OK", "targets": []}
+        return {"data_age_seconds": 0.0, "state": "OK", "targets": []}
 
     def availability(self, at: float) -> list[dict[str, object]]:
         """The region and one zone × endpoint."""

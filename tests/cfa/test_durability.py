@@ -5,7 +5,6 @@ import pytest
 from cfa.config import CfaConfig, DurabilityConfig
 from cfa.delivery.planning import alert_labels
 from cfa.detectors.archive import AGE, BUDGET, KEY, StalledArchive
-from cfa.detectors.port import Situation
 from cfa.engine.judgement import Judgement
 from cfa.incident.open_incidents import OpenIncidents
 from collector.contract.observation import Vantage
@@ -48,7 +47,7 @@ class Story:
         self.detector.take(told(self.at, **nodes))
         for _ in range(seconds):
             self.at += 1
-            found = self.detector.evaluate(Situation(at=self.at, open=self.incidents.open))
+            found = self.detector.evaluate(self.at, self.incidents.open.get(self.detector.key))
             self.events += self.incidents.take(found) if found else []
         return [(e.event, e.notify, e.incident.severity, e.incident.scope) for e in self.events]
 

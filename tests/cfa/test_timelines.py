@@ -100,7 +100,7 @@ def play(commands: list[str]) -> list[str]:
         while acts and START + float(acts[0][1]) <= entry.received_at:
             at, action = START + float(acts[0][1]), action_of(acts.pop(0), opened)
             assert (refusal := judgement.refuses(action, at)) is None, refusal
-            number = judgement.applied_actions + 1
+            number = judgement.triage.applied + 1
             events += judgement.act(Recorded(number=number, after=entry.cursor - 1, at=at, action=action))
         events += judgement.step(entry)
         now = {str(r["host"]) for r in judgement.witnesses.view()}

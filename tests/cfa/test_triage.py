@@ -247,7 +247,7 @@ def judged(kills: list[tuple[int, int]], seed: int) -> list[Any]:
             index, data = snapshots[max(0, len(snapshots) - 1 - back)]
             judge = Judgement.restore(CfaConfig(), data)
         acting = Actions(judge)
-        acting.follow([one for one in journal if one.number > judge.applied_actions])
+        acting.follow([one for one in journal if one.number > judge.triage.applied])
         stop = min(kills[0][0] if kills else len(entries), len(entries))
         while index < stop or (not kills and index < len(entries)):
             entry = entries[index]

@@ -110,7 +110,7 @@ class SimulatedCollector:
     # --- the feed (:class:`cfa.feeds.port.Feed`) ---------------------------------------------------------------------------------
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """Entries after the cursor; raises :class:`~cfa.engine.ports.FeedUnavailable` while the collector is down."""
+        """Entries after the cursor; raises :class:`~cfa.feeds.port.FeedUnavailable` while the collector is down."""
         await asyncio.sleep(self._draw.uniform(*COMMIT_SECONDS) / 2)
         if self._parts is None:
             raise FeedUnavailable("connection refused")
