@@ -5,7 +5,7 @@ truth about the past better than its record does, so pages are held against the 
 of today makes of the same entries stands beside it.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Literal
 
 import msgspec
@@ -68,17 +68,9 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
 class Trial:
     """One policy over one span; feed it entries in order."""
 
-    def __init__(
-        self,
-        name: str,
-        config: CfaConfig,
-        *,
-        since: float,
-        until: float,
-        factory: Callable[[CfaConfig], Judgement] = Judgement,
-    ) -> None:
+    def __init__(self, name: str, config: CfaConfig, *, since: float, until: float) -> None:
         self.name = name
-        self._judge = factory(config)
+        self._judge = Judgement(config)
         self._since, self._until = since, until
         self._began: float | None = None
         self._at = 0.0

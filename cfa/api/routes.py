@@ -108,13 +108,13 @@ class Api:
 
     def _compute_status(self) -> dict[str, Any]:
         engine, at = self._engine, self._engine.now()
-        judge = engine.judge
+        judged: dict[str, Any] = engine.judge.status(at)
         return {
-            **judge.status(at),
+            **judged,
             "ready": self._reason_not_ready() is None,
             "cells_answered": len(engine.answered),
             "cells_expected": engine.config.matrix_cells,
-            "incidents_open": sum(one.state == "open" for one in judge.incidents()) + len(engine.beside()),
+            "incidents_open": judged["incidents_open"] + len(engine.beside()),
             "feed_error": engine.feed_error,
             "feeds": [dataclasses.asdict(one) for one in engine.feeds],
             **self._machinery(),

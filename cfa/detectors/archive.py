@@ -4,7 +4,6 @@ An archive that stalls is invisible to every canary for hours, until the log's b
 how old their oldest unarchived entry is, and how much of the budget is spent: the first is a ticket, the second a page.
 """
 
-import datetime as dt
 from dataclasses import dataclass
 from typing import Any
 
@@ -13,6 +12,7 @@ import msgspec
 from cfa.config import DurabilityConfig
 from cfa.incident.incident import Incident, Severity
 from cfa.incident.lifecycle import Details, Detection, Signal
+from cfa.incident.share import time_of_day
 from collector.contract.series import DURABILITY_GAUGES, FeedEntry
 
 AGE, BUDGET = DURABILITY_GAUGES
@@ -142,7 +142,7 @@ class StalledArchive:
 
     def _summary(self, ill: list[Said], scope: dict[str, str]) -> str:
         worst = max(ill, key=lambda said: said.age)
-        since = dt.datetime.fromtimestamp(worst.at - worst.age, tz=dt.UTC).strftime("%H:%M:%S")
+        since = time_of_day(worst.at - worst.age)
         name = " ".join(f"{kind} {value}" for kind, value in scope.items())
         spent = max(said.spent for said in ill)
         return (

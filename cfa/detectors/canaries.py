@@ -52,14 +52,10 @@ FIGURES_SECONDS = 5.0
 AGAIN = {"page": Signal.PAGE_AGAIN, "ticket": Signal.TICKET_AGAIN}
 
 
-def _calm(_scope: Mapping[str, str]) -> Gates:
-    return CALM
-
-
 class CanaryDetector:
     """Open cases, those closed lately, and candidates. ``gates``: the second gate of a page, by scope."""
 
-    def __init__(self, gates: Callable[[Mapping[str, str]], Gates] = _calm) -> None:
+    def __init__(self, gates: Callable[[Mapping[str, str]], Gates] = lambda _: CALM) -> None:
         self._gates = gates
         self.open: list[Case] = []
         self.closed: list[Case] = []
@@ -104,8 +100,7 @@ class CanaryDetector:
     def recount(self, scene: Scene) -> None:
         """Counts every open case anew from what is believed now."""
         for case in self.open:
-            since = case.incident.first_failure_at - 1 if case.incident else scene.since
-            case.recount(scene.cube, scene.rows, scene.failures, since=since)
+            _recount(case, scene)
 
     def evaluate(self, explanations: tuple[Explanation, ...], scan: Scan | None, scene: Scene) -> list[IncidentEvent]:
         """One evaluation: every change that follows, in order."""
@@ -151,8 +146,7 @@ class CanaryDetector:
             return []
         case.node, case.kind, case.connection, case.side = e.node, e.kind, e.connection, e.side
         case.scoped_at = scene.at
-        since = case.incident.first_failure_at - 1 if case.incident else scene.since
-        case.recount(scene.cube, scene.rows, scene.failures, since=since)
+        _recount(case, scene)
         return self._apply(case, Signal.NEWS, "rescoped", scene)
 
     def _is_aftermath(self, e: Explanation, rows: Rows, scene: Scene) -> bool:
@@ -356,3 +350,8 @@ class CanaryDetector:
 
     def _forget(self, at: float) -> None:
         self.closed = [c for c in self.closed if c.closed_at is not None and at - c.closed_at < KEEP_CLOSED_SECONDS]
+
+
+def _recount(case: Case, scene: Scene) -> None:
+    since = case.incident.first_failure_at - 1 if case.incident else scene.since
+    case.recount(scene.cube, scene.rows, scene.failures, since=since)

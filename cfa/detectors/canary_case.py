@@ -203,17 +203,9 @@ class Case:
         self.follow(cube, rows[rows["at"] >= since], failures, others)
 
     def run(self, cube: Cube, rows: Rows, now: float) -> Run | None:
-        """The latest run of failures within the explanation."""
-        return run_of(cube, rows, (self.node, self.connection, self.side), now)
-
-
-def run_of(cube: Cube, rows: Rows, what: tuple[int, str | None, str | None], now: float) -> Run | None:
-    """The latest run of failures among the rows that (node, connection, side) covers.
-
-    Those asked because of a failure are among them: the question is whether it fails *now*, and what was asked to find that out says it best.
-    """
-    inside: NDArray[np.void] = rows[mask_of(cube, rows["place"], *what)]
-    return failing_run(inside["at"], inside["good"], inside["bad"], now) if len(inside) else None
+        """The latest run of failures within the explanation; attempts asked because of a failure say best whether it fails *now*."""
+        inside = rows[mask_of(cube, rows["place"], self.node, self.connection, self.side)]
+        return failing_run(inside["at"], inside["good"], inside["bad"], now) if len(inside) else None
 
 
 def explained_by(others: Collection[Explanation], rows: Rows, cube: Cube) -> NDArray[np.bool_]:

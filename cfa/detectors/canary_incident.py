@@ -1,9 +1,9 @@
 """A case in words and figures: the incident that people and programs get (pure)."""
 
-import datetime as dt
 from collections.abc import Iterable, Mapping
 from math import log
 
+import msgspec
 import numpy as np
 
 from cfa.config.policy import KINDS
@@ -21,7 +21,7 @@ from cfa.incident.incident import (
     once_in_years,
 )
 from cfa.incident.lifecycle import Details
-from cfa.incident.share import percent
+from cfa.incident.share import percent, time_of_day
 from cfa.measuring.attempts import Failure, Rows
 from cfa.measuring.cube import NOWHERE, SIDES, scope_of
 from cfa.measuring.objective import jeffreys
@@ -119,7 +119,7 @@ def details_of(case: Case, scene: Scene) -> Details:
         witnesses=seen_by,
         servers=servers,
         reasons=dict(sorted(tally.reasons.items(), key=lambda item: (-item[1], item[0]))),
-        examples=_examples(case),
+        examples=msgspec.convert(tally.examples, tuple[Example, ...], from_attributes=True),
         blast_radius=blast_radius(case, scene),
     )
 
@@ -199,10 +199,10 @@ def summary(case: Case, scene: Scene, evidence: Evidence, servers: Servers, seen
     """What is hurt, for whom, how much, since when; then who does not see it, and what the servers say."""
     what = " and ".join(f"{s}s" for s in operations_of(case, scene))
     fresh = {None: "", "fresh": " on new connections", "pooled": " on pooled connections"}[case.connection]
-    zones = _zones(case, scene)
-    since = _clock(case.tally.first_failure_at)
+    since = time_of_day(case.tally.first_failure_at)
     figures = f"{evidence.failures} of {evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
     paths = [scene.cube.paths[place] for place in case.tally.failed_places]
+    zones = _list(_names(path.observer_zone for path in paths))
     if not KINDS[case.kind].pages:
         parts = [f"Only {_subject(case, scene)} see {what} fail{fresh}: {figures} since {since} UTC"]
     elif services_of(paths):
@@ -240,31 +240,6 @@ def _subject(case: Case, scene: Scene) -> str:
     return forms.get(family, "{0}").format(*values)
 
 
-def _zones(case: Case, scene: Scene) -> str:
-    hosts = set(case.tally.bad_hosts)
-    return _list(
-        sorted({p.observer_zone for p in (scene.cube.paths[i] for i in case.tally.failed_places) if p.host in hosts})
-    )
-
-
-def _examples(case: Case) -> tuple[Example, ...]:
-    return tuple(
-        Example(
-            at=f.at,
-            host=f.host,
-            reason=f.reason,
-            endpoint=f.endpoint,
-            operation=f.operation,
-            request_id=f.request_id,
-            address=f.address,
-            status=f.status,
-            detail=f.detail,
-            asked=f.asked,
-        )
-        for f in case.tally.examples
-    )
-
-
 def _names(values: Iterable[str | None]) -> tuple[str, ...]:
     return tuple(sorted({v for v in values if v}))
 
@@ -272,7 +247,3 @@ def _names(values: Iterable[str | None]) -> tuple[str, ...]:
 def _list(words: Iterable[str]) -> str:
     words = list(words)
     return words[0] if len(words) == 1 else ", ".join(words[:-1]) + f" and {words[-1]}" if words else "nowhere"
-
-
-def _clock(at: float) -> str:
-    return dt.datetime.fromtimestamp(at, tz=dt.UTC).strftime("%H:%M:%S")

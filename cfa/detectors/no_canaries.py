@@ -4,11 +4,10 @@ It opens when a whole fleet of canaries is silent, or the collector is, and clos
 follow from when a canary was last heard, not from when somebody noticed: a replay gives the same incident.
 """
 
-import datetime as dt
-
 from cfa.config.policy import BLIND_SECONDS
 from cfa.incident.incident import Servers
 from cfa.incident.lifecycle import Details, Detection, Signal
+from cfa.incident.share import time_of_day
 
 KEY, REASON, OVER = "monitoring", "no_canary_heard", "canaries_heard_again"
 NOTICED_SECONDS = 5.0
@@ -19,7 +18,7 @@ def silence(region: str, at: float, canary_at: float, servers: Servers) -> Detec
     """``canary_at``: when a canary was last heard; ``servers``: how they fare since."""
     if at - canary_at <= BLIND_SECONDS:
         return Detection(Signal.CLEAR, OVER, at, key=KEY)
-    since = dt.datetime.fromtimestamp(canary_at, tz=dt.UTC).strftime("%H:%M:%S")
+    since = time_of_day(canary_at)
     details = Details(
         scope={"region": region},
         category="monitoring",

@@ -3,10 +3,9 @@
 That is no outage, and a green console would be a lie. A ticket for whoever looks after the monitoring names the reason.
 """
 
-import datetime as dt
-
 from cfa.detectors.endpoint_ticket import EndpointTicket, Said
 from cfa.incident.lifecycle import Details
+from cfa.incident.share import time_of_day
 from collector.contract.observation import Level, OperationClass
 from collector.contract.own_faults import OWN_FAULTS
 from collector.contract.series import FeedEntry
@@ -42,7 +41,7 @@ class RefusedCanaries(EndpointTicket[Refused]):
 
     def _details(self, told: dict[str, Refused]) -> Details:
         since = min(one.since for one in told.values())
-        clock = dt.datetime.fromtimestamp(since, tz=dt.UTC).strftime("%H:%M:%S")
+        clock = time_of_day(since)
         why = "; ".join(f"{name}: {OWN_FAULTS[one.reason]}" for name, one in told.items())
         return Details(
             scope={"endpoint": next(iter(told))} if len(told) == 1 else {"region": self._region},

@@ -203,9 +203,7 @@ class Judgement:
             "availability": self.availability(at),
             "seen_late": seen_late(self.counters.fleet),
             "recused": self.witnesses.view(),
-            "incidents_open": len(self.canaries.open)
-            + len(self.others.open)
-            + sum(incident.state == "open" for one in self.counted for incident in one.incidents.told),
+            "incidents_open": sum(one.state == "open" for one in self.incidents()),
             "false_pages_per_year": self.config.false_pages_per_year,
             "mutes": [asdict(mute) for mute in self.triage.mutes.values() if mute.in_force(max(at, self.at))],
         }

@@ -8,14 +8,12 @@ import msgspec
 from cfa.detectors import archive, no_canaries
 from cfa.detectors.canary_case import Case
 from cfa.detectors.explanations import Candidate
-from cfa.measuring.attempts import Failure
 from cfa.measuring.cube import Cube, Path
 from cfa.measuring.set_back import earlier
-from cfa.scope.quadrant import Counted
 from cfa.scope.witnesses import Recused
 from cfa.tables.policy import TICK_SECONDS
 from collector.contract.observation import Vantage
-from collector.contract.series import TargetState, service_of
+from collector.contract.series import service_of
 
 if TYPE_CHECKING:
     from cfa.engine.judgement import Judgement
@@ -36,6 +34,18 @@ SCALARS = (
 )
 
 
+def _parts(judgement: "Judgement") -> dict[str, Any]:
+    """What has a ``state`` and a ``load`` of its own, by its name in a snapshot."""
+    return {
+        **{name: getattr(judgement.intake, name) for name in ("windows", "matrix", "evidence", "attempts")},
+        **{name: getattr(judgement, name) for name in ("servers", "joins", "others")},
+        "durability": judgement.stalled_archive,
+        "refused": judgement.refused_canaries,
+        "expiring": judgement.expiring_certificates,
+        "desk": judgement.triage,
+    }
+
+
 def dump(judgement: "Judgement") -> bytes:
     """All that decides anything later on."""
     intake, canaries, witnesses = judgement.intake, judgement.canaries, judgement.witnesses
@@ -44,10 +54,7 @@ def dump(judgement: "Judgement") -> bytes:
             "version": VERSION,
             "scalars": {name: getattr(judgement, name) for name in SCALARS},
             "cube": intake.cube.state(),
-            "windows": intake.windows.state(),
-            "matrix": intake.matrix.state(),
-            "evidence": intake.evidence.state(),
-            "attempts": intake.attempts.state(),
+            **{name: part.state() for name, part in _parts(judgement).items()},
             "last_bad_at": intake.last_bad_at,
             "open": canaries.open,
             "closed": canaries.closed,
@@ -56,15 +63,8 @@ def dump(judgement: "Judgement") -> bytes:
             "zones": witnesses.zones,
             "heard_at": witnesses.heard_at,
             "returned_at": witnesses.returned_at,
-            "servers": judgement.servers.state(),
             "counters": judgement.counters.state(),
             "slow": judgement.slow and judgement.slow.state(),
-            "durability": judgement.stalled_archive.state(),
-            "refused": judgement.refused_canaries.state(),
-            "expiring": judgement.expiring_certificates.state(),
-            "joins": judgement.joins.state(),
-            "others": judgement.others.state(),
-            "desk": judgement.triage.state(),
         }
     )
 
@@ -76,7 +76,7 @@ def load(judgement: "Judgement", data: bytes) -> None:
         version = state.get("version") if isinstance(state, dict) else None
         if version not in (VERSION, *BEFORE):
             raise ValueError(f"a snapshot of version {VERSION} is needed, or of {' or '.join(map(str, BEFORE))}")
-        _load(judgement, state if version == VERSION else _upgraded(state))
+        _load(judgement, {"refused": {}, "expiring": {}} | (state if version == VERSION else _upgraded(state)))
     except (msgspec.DecodeError, KeyError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
 
@@ -136,12 +136,8 @@ def _load(judgement: "Judgement", state: dict[str, Any]) -> None:
     for name in SCALARS:
         setattr(judgement, name, state["scalars"][name])
     intake.cube = Cube.restored(judgement.config.region, state["cube"]["nodes"], state["cube"]["paths"])
-    intake.windows.load(state["windows"])
-    intake.matrix.load(state["matrix"])
-    intake.evidence.load(state["evidence"])
-    attempts = state["attempts"]
-    failures = msgspec.convert(attempts["failures"], list[Failure])
-    intake.attempts.load(attempts["rows"], attempts["sequence"], failures)
+    for name, part in _parts(judgement).items():
+        part.load(state[name])
     intake.last_bad_at = state["last_bad_at"]
     intake.reserve()
     canaries.open = msgspec.convert(state["open"], list[Case], dec_hook=_counter)
@@ -151,21 +147,12 @@ def _load(judgement: "Judgement", state: dict[str, Any]) -> None:
     witnesses.recused = {r.host: r for r in msgspec.convert(state["recused"], list[Recused])}
     witnesses.zones, witnesses.heard_at = state["zones"], state["heard_at"]
     witnesses.returned_at = state["returned_at"]
-    judgement.stalled_archive.load(state["durability"])
-    judgement.refused_canaries.load(state.get("refused", {}))
-    judgement.expiring_certificates.load(state.get("expiring", {}))
-    judgement.joins.load(state["joins"])
-    judgement.others.load(state["others"])
     if "counters" in state:
         judgement.counters.load(state["counters"])
         if judgement.slow and state["slow"]:
             judgement.slow.load(state["slow"])
     else:
         _adopt(judgement, state)
-    judgement.triage.load(state["desk"])
-    servers = state["servers"]
-    targets = msgspec.convert(servers["targets"], list[TargetState])
-    judgement.servers.load(targets, msgspec.convert(servers["counted"], list[Counted]), servers["heard_at"])
 
 
 def _adopt(judgement: "Judgement", state: dict[str, Any]) -> None:

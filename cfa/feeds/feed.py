@@ -52,10 +52,7 @@ class CollectorClient:
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
         """``GET /v1/feed``; raises :class:`FeedUnavailable` or :class:`FeedGap`."""
         query = {"after": str(after), "limit": str(limit), "wait": f"{wait_seconds:g}"}
-        status, body = await self._get("/v1/feed", query, wait_seconds + ANSWER_SECONDS)
-        if status == 410:
-            raise FeedGap(_oldest(body))
-        return decode_feed_or_unavailable(status, body)
+        return _decoded("/v1/feed", decode_feed, await self._get("/v1/feed", query, wait_seconds + ANSWER_SECONDS))
 
     async def totals(self, kind: str, start: float, end: float) -> Totals:
         """``GET /v1/totals``: sums of the intervals that begin in ``[start, end)``; raises :class:`FeedUnavailable`."""
@@ -65,29 +62,27 @@ class CollectorClient:
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
         """``GET /v1/unobserved``: what was not asked or not believable; raises :class:`FeedUnavailable`."""
         query = {"start": f"{start:.0f}", "end": f"{end:.0f}"}
-        return await self.ask("/v1/unobserved", query, LEDGER_SECONDS, _decode_unobserved)
+        return await self.ask("/v1/unobserved", query, LEDGER_SECONDS, msgspec.json.Decoder(list[UnobservedRow]).decode)
 
     async def ask(self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]) -> T:
         """What a large answer holds; raises :class:`FeedUnavailable` or :class:`FeedGap`."""
-        status, body = await self._get(path, query, deadline_seconds)
-        if status == 410:
-            raise FeedGap(_oldest(body))
-        _expect_ok(status, body)
-        try:
-            return await asyncio.to_thread(decode, body)
-        except (WireError, msgspec.DecodeError, ValueError) as error:
-            raise FeedUnavailable(f"{path} is not what the contract says: {error}") from error
+        return await asyncio.to_thread(_decoded, path, decode, await self._get(path, query, deadline_seconds))
 
-    async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> tuple[int, bytes]:
+    async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> bytes:
         try:
             headers = bearer(self._token_file)
             timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=2.0)
             async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as answer:
-                return answer.status, await _limited(answer)
+                body = await _limited(answer)
         except TimeoutError as error:
             raise FeedUnavailable(f"no answer within {deadline_seconds:g} s") from error
         except (aiohttp.ClientError, OSError) as error:
             raise FeedUnavailable(str(error) or type(error).__name__) from error
+        if answer.status == 410:
+            raise FeedGap(_oldest(body))
+        if answer.status not in (200, 204):
+            raise FeedUnavailable(f"HTTP {answer.status}: {body[:200].decode(errors='replace')}")
+        return body
 
 
 async def _limited(answer: aiohttp.ClientResponse) -> bytes:
@@ -99,22 +94,11 @@ async def _limited(answer: aiohttp.ClientResponse) -> bytes:
     return bytes(body)
 
 
-def _expect_ok(status: int, body: bytes) -> None:
-    if status not in (200, 204):
-        raise FeedUnavailable(f"HTTP {status}: {body[:200].decode(errors='replace')}")
-
-
-def decode_feed_or_unavailable(status: int, body: bytes) -> list[FeedEntry]:
-    """The entries of an answer; raises :class:`FeedUnavailable` when it is not one."""
-    _expect_ok(status, body)
+def _decoded(path: str, decode: Callable[[bytes], T], body: bytes) -> T:
     try:
-        return decode_feed(body)
-    except WireError as error:
-        raise FeedUnavailable(f"not a feed: {error}") from error
-
-
-def _decode_unobserved(body: bytes) -> list[UnobservedRow]:
-    return msgspec.json.decode(body, type=list[UnobservedRow])
+        return decode(body)
+    except (WireError, msgspec.DecodeError, ValueError) as error:
+        raise FeedUnavailable(f"{path} is not what the contract says: {error}") from error
 
 
 def _oldest(body: bytes) -> int:

@@ -7,7 +7,8 @@ of a host within them, and when exactly a server began to fail, are not in what 
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from typing import Any
 
 from collector.contract.interval import INTERVAL_SECONDS
 from collector.contract.observation import Outcome, Vantage
@@ -21,16 +22,8 @@ _STRIDE = 61
 _Counts = dict[Outcome, int]
 
 
-@dataclass(frozen=True, slots=True)
-class _Said:
-    """Something that a host said ``at``."""
-
-    at: float
-    host: str
-    zone: str
-    vantage: Vantage
-    readings: tuple[Reading, ...] = ()
-    health: tuple[Health, ...] = ()
+def _said(at: float, host: str, zone: str, vantage: Vantage, **what: Any) -> FeedEntry:
+    return FeedEntry(cursor=0, received_at=at, host=host, zone=zone, vantage=vantage, **what)
 
 
 def rebuilt(
@@ -44,10 +37,10 @@ def rebuilt(
     said = [_failed(one, counts) for one in failures]
     said += [_health(one) for one in spans if start <= one.since < start + INTERVAL_SECONDS]
     said += _spread(start, counts)
-    return [_entry(one) for one in sorted(said, key=lambda one: one.at)]
+    return sorted(said, key=lambda one: one.received_at)
 
 
-def _failed(row: FailureRow, counts: dict[Series, _Counts]) -> _Said:
+def _failed(row: FailureRow, counts: dict[Series, _Counts]) -> FeedEntry:
     """A whole failure, which is taken out of what was counted of its series."""
     seen = row.observation
     series = _series_of(row, counts)
@@ -55,7 +48,7 @@ def _failed(row: FailureRow, counts: dict[Series, _Counts]) -> _Said:
     if left.get(seen.outcome, 0) > 0:
         left[seen.outcome] -= 1
     reading = Reading(series=series, at=int(seen.at), counts={seen.outcome: 1}, failures=(seen,))
-    return _Said(max(row.received_at, seen.at), row.host, row.zone, row.vantage, readings=(reading,))
+    return _said(max(row.received_at, seen.at), row.host, row.zone, row.vantage, readings=(reading,))
 
 
 def _series_of(row: FailureRow, counts: dict[Series, _Counts]) -> Series:
@@ -82,12 +75,12 @@ def _series_of(row: FailureRow, counts: dict[Series, _Counts]) -> Series:
     )  # fmt: skip
 
 
-def _health(span: HealthSpan) -> _Said:
+def _health(span: HealthSpan) -> FeedEntry:
     health = Health(host=span.host, zone=span.zone, at=span.since, recused=span.recused, reasons=span.reasons)
-    return _Said(span.since, span.host, span.zone, Vantage.CANARY, health=(health,))
+    return _said(span.since, span.host, span.zone, Vantage.CANARY, health=(health,))
 
 
-def _spread(start: int, counts: dict[Series, _Counts]) -> list[_Said]:
+def _spread(start: int, counts: dict[Series, _Counts]) -> list[FeedEntry]:
     """What was counted, step by step and host by host."""
     found = []
     hosts: dict[tuple[str, str, Vantage], list[tuple[Series, _Counts, int]]] = defaultdict(list)
@@ -103,25 +96,13 @@ def _spread(start: int, counts: dict[Series, _Counts]) -> list[_Said]:
                 if (share := _share(left, step, phase))
             )
             if readings:
-                found.append(_Said(at + 1.0, host, zone, vantage, readings=readings))
+                found.append(_said(at + 1.0, host, zone, vantage, readings=readings))
     return found
 
 
 def _share(counts: _Counts, step: int, phase: int) -> _Counts:
     shares = {o: (n * (step + 1) + phase) // _STEPS - (n * step + phase) // _STEPS for o, n in counts.items()}
     return {outcome: n for outcome, n in shares.items() if n}
-
-
-def _entry(one: _Said) -> FeedEntry:
-    return FeedEntry(
-        cursor=0,
-        received_at=one.at,
-        host=one.host,
-        zone=one.zone,
-        vantage=one.vantage,
-        readings=one.readings,
-        health=one.health,
-    )
 
 
 class Numbered:

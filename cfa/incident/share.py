@@ -1,5 +1,6 @@
-"""A share as people read it in pages and summaries (pure)."""
+"""Shares and times as people read them in pages and summaries (pure)."""
 
+import datetime as dt
 from decimal import ROUND_FLOOR, Decimal
 
 
@@ -8,3 +9,8 @@ def percent(ratio: float) -> str:
     if ratio < 0.99:
         return f"{ratio * 100:.3g} %"
     return f"{float((Decimal(repr(float(ratio))) * 100).quantize(Decimal('0.0001'), ROUND_FLOOR)):.7g} %"
+
+
+def time_of_day(at: float) -> str:
+    """``09:30:05``, in UTC."""
+    return f"{dt.datetime.fromtimestamp(at, tz=dt.UTC):%H:%M:%S}"

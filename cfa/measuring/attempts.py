@@ -8,6 +8,7 @@ zone's attempt had failed; evidence, but in no availability, budget or window.
 from dataclasses import dataclass
 from typing import Any
 
+import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
@@ -107,11 +108,12 @@ class Attempts:
         columns = {name: pack(np.ascontiguousarray(self.rows()[name])) for name in ROW.names or ()}
         return {"rows": columns, "sequence": [self.sequence, self.failed_sequence], "failures": self.failures}
 
-    def load(self, rows: dict[str, Any], sequence: list[int], failures: list[Failure]) -> None:
+    def load(self, state: dict[str, Any]) -> None:
         """Takes a :meth:`state` back."""
-        columns = {name: unpack(value) for name, value in rows.items()}
+        columns = {name: unpack(value) for name, value in state["rows"].items()}
         self._end, self._start = len(columns["at"]), 0
         self._rows = np.zeros(max(4096, self._end), ROW)
         for name, column in columns.items():
             self._rows[name][: self._end] = column
-        (self.sequence, self.failed_sequence), self.failures = sequence, failures
+        self.sequence, self.failed_sequence = state["sequence"]
+        self.failures = msgspec.convert(state["failures"], list[Failure])

@@ -37,8 +37,6 @@ class Joins:
 
     def of(self, failures: list[Failure]) -> Counter[str]:
         """The words about these failures."""
-        if not self._said:
-            return Counter()
         said = (self._said.get((f.host, f.at)) for f in failures)
         return Counter(word for word in said if word is not None)
 

@@ -13,6 +13,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
+import msgspec
+
 from cfa.incident.incident import Servers, Side
 from collector.contract.observation import Outcome, Phase
 from collector.contract.series import FeedEntry, TargetState
@@ -125,11 +127,11 @@ class ServersView:
         """For the snapshot."""
         return {"targets": list(self.targets.values()), "counted": list(self.counted), "heard_at": dict(self.heard_at)}
 
-    def load(self, targets: list[TargetState], counted: list[Counted], heard_at: dict[str, float]) -> None:
+    def load(self, state: dict[str, Any]) -> None:
         """Takes a :meth:`state` back."""
-        self.heard_at = heard_at
-        self.targets = {t.target: t for t in targets}
-        self.counted = deque(counted)
+        self.heard_at = state["heard_at"]
+        self.targets = {t.target: t for t in msgspec.convert(state["targets"], list[TargetState])}
+        self.counted = deque(msgspec.convert(state["counted"], list[Counted]))
 
 
 def side_of(servers: Servers, phases: Mapping[str | None, int]) -> Side:
@@ -160,11 +162,7 @@ def _matches(counted: Counted, scope: Mapping[str, str]) -> bool:
     name = scope.get("router") or scope.get("node")
     if name is not None and counted.target != name:
         return False
-    if "version" in scope and counted.version != scope["version"]:
-        return False
-    if "endpoint" in scope and counted.endpoint != scope["endpoint"]:
-        return False
-    if "table" in scope and counted.table != scope["table"]:
+    if any(key in scope and getattr(counted, key) != scope[key] for key in ("version", "endpoint", "table")):
         return False
     return scope.get("partition") in (None, counted.partition) or counted.partition is None
 

@@ -64,7 +64,7 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True)
 class Snapshot:
     """The judgement's whole state after the entry at ``cursor``, received at ``received_at``."""
 
@@ -198,32 +198,21 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReplicaRows):
         rows = self._db.execute(
             "SELECT cursor, received_at, judgement, notices, answered FROM snapshots ORDER BY number DESC"
         )
-        return [
-            Snapshot(
-                cursor=cursor,
-                received_at=at,
-                judgement=_inflated(judgement),
-                notifications=notifications,
-                answered=answered,
-            )
-            for cursor, at, judgement, notifications, answered in rows
-        ]
+        return [Snapshot(cursor, at, _inflated(judgement), *rest) for cursor, at, judgement, *rest in rows]
 
     def incidents(self, since: float = 0.0, until: float = 1e18, limit: int = 1000) -> list[Incident]:
         """Incidents that were open at some time in ``[since, until)``, newest first; no fire drills."""
-        rows = self._db.execute(
-            "SELECT body FROM incidents WHERE opened_at < ? AND (closed_at IS NULL OR closed_at >= ?) AND id NOT LIKE 't-%' "
-            "ORDER BY opened_at DESC, id DESC LIMIT ?",
-            (until, since, limit),
-        )
-        return [msgspec.json.decode(body, type=Incident) for (body,) in rows]
+        return self._incidents("opened_at < ? AND (closed_at IS NULL OR closed_at >= ?)", until, since, limit=limit)
 
     def open_incidents(self) -> list[Incident]:
         """All incidents that are open, newest first; no fire drills."""
-        rows = self._db.execute(
-            "SELECT body FROM incidents WHERE closed_at IS NULL AND id NOT LIKE 't-%' ORDER BY opened_at DESC, id DESC"
+        return self._incidents("closed_at IS NULL", limit=ALL)
+
+    def _incidents(self, where: str, *values: float, limit: int) -> list[Incident]:
+        query = (
+            f"SELECT body FROM incidents WHERE {where} AND id NOT LIKE 't-%' ORDER BY opened_at DESC, id DESC LIMIT ?"  # noqa: S608 -- constants
         )
-        return [msgspec.json.decode(body, type=Incident) for (body,) in rows]
+        return [msgspec.json.decode(body, type=Incident) for (body,) in self._db.execute(query, (*values, limit))]
 
     def incident(self, name: str) -> Incident | None:
         """One incident by its id."""

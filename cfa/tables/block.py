@@ -11,14 +11,12 @@ from cfa.measuring.packing import pack, unpack
 from cfa.tables.assessment import Assessment
 from cfa.tables.columns import Counts, Rows
 from cfa.tables.detector import Detector, log_threshold
-from cfa.tables.policy import FRESH_SECONDS, HOT_LOG_E, SEGMENTS, TICK_SECONDS
-from cfa.tables.rings import BAD, GOOD, KINDS, Rings
+from cfa.tables.policy import FRESH_SECONDS, HOT_LOG_E, HOUR, SEGMENTS, TICK_SECONDS
+from cfa.tables.rings import BAD, EXCLUDED, GOOD, Rings
 from cfa.tables.rowsets import minus, union
 
 WEIGHED_MOST = 100_000
 """So many rows are weighed in a tick. When more fail at once, they take turns: the roll-ups, of which there are few, say at once what it is."""
-
-HOUR = next(i for i, segment in enumerate(SEGMENTS) if segment.name == "1h")
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,12 +69,10 @@ class Block:
     def tick(self, now: int, gathered: Sequence[Gathered], sharers: int, false_pages_per_year: float) -> Weighed:
         """What was gathered up to ``now``. ``sharers``: rows, here and elsewhere, that share the false pages allowed."""
         self.rings.advance(now)
-        fresh: list[Counts | None] = [None] * KINDS
         for one in gathered:
             self.rings.add(one.at, one.counts)
-            if one.at >= now - FRESH_SECONDS - TICK_SECONDS:
-                fresh = [_sum(a, b) for a, b in zip(fresh, one.counts, strict=True)]
-        weighed = self._weigh(fresh[GOOD], fresh[BAD], sharers, false_pages_per_year)
+        fresh = [one for one in gathered if one.at >= now - FRESH_SECONDS - TICK_SECONDS]
+        weighed = self._weigh(total(fresh, GOOD), total(fresh, BAD), sharers, false_pages_per_year)
         if self.rows:
             self.assessment.take(self.rings, self.rows, self.detector.level, self.detector.allowed)
         return weighed
@@ -148,13 +144,10 @@ class Block:
         self.hot = minus(self.hot, rows)
 
 
-EXCLUDED = BAD + 1
-
-
-def _sum(a: Counts | None, b: Counts | None) -> Counts | None:
-    if a is None or b is None:
-        return b if a is None else a
-    return a + b
+def total(gathered: Sequence[Gathered], kind: int) -> Counts | None:
+    """The counts of one kind together; None where there are none."""
+    there = [counts for one in gathered if (counts := one.counts[kind]) is not None]
+    return sum(there[1:], there[0]) if there else None
 
 
 def _at(counts: Counts | None, rows: Rows) -> Counts:

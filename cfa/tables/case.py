@@ -12,11 +12,10 @@ from cfa.measuring.objective import jeffreys
 from cfa.measuring.packing import pack, unpack
 from cfa.tables.columns import Rows
 from cfa.tables.fleet import Fleet, Tick
-from cfa.tables.policy import QUIET_SECONDS, SEGMENTS, TICK_SECONDS
+from cfa.tables.policy import HOUR, QUIET_SECONDS, TICK_SECONDS
 from cfa.tables.recovery import last_spell
 from cfa.tables.rowsets import distinct, minus, union
 
-HOUR = next(i for i, segment in enumerate(SEGMENTS) if segment.name == "1h")
 MANY_ROWS = 50_000
 
 

@@ -1,6 +1,5 @@
 """A case of tables in words and figures: the incident that people and programs get (pure)."""
 
-import datetime as dt
 from dataclasses import dataclass
 from math import log
 
@@ -16,7 +15,7 @@ from cfa.incident.incident import (
     once_in_years,
 )
 from cfa.incident.lifecycle import Details
-from cfa.incident.share import percent
+from cfa.incident.share import percent, time_of_day
 from cfa.measuring.cube import SIDES
 from cfa.measuring.objective import jeffreys
 from cfa.tables.case import Case
@@ -121,7 +120,7 @@ def _summary(case: Case, fleet: Fleet, word: Word, share: str) -> str:
         "tables": (f"{tables} tables", False),
         "service": (f"The service ({tables} tables)", True),
     }[case.kind]
-    since = dt.datetime.fromtimestamp(case.since, tz=dt.UTC).strftime("%H:%M:%S")
+    since = time_of_day(case.since)
     if word.limit_ms is not None:
         late = f"{case.bad} of {case.attempts} answers ({share}) took longer than {word.limit_ms:g} ms"
         return f"{what} {'is' if is_one else 'are'} slow: {late} since {since} UTC"

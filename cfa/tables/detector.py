@@ -100,13 +100,9 @@ class Detector:
             return int(known[0])
         if len(self.allowed) >= 2**16 - 1:
             raise ValueError("more than 65,535 different objectives")
-        self.set_levels(np.append(self.allowed, allowed))
+        self.allowed = np.append(self.allowed, allowed)
+        self._factors = factors(self.allowed)
         return len(self.allowed) - 1
-
-    def set_levels(self, allowed: Floats) -> None:
-        """All distinct p0, by number."""
-        self.allowed = allowed
-        self._factors = factors(allowed)
 
     def count(self, good: Counts) -> None:
         """``good[row]`` more successes, to be weighed when the row is looked at. After :meth:`weigh` of the same tick."""

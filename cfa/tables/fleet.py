@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 
 from cfa.measuring.objective import Objective
 from cfa.measuring.packing import pack, unpack
-from cfa.tables.block import Block, Gathered, Weighed
+from cfa.tables.block import Block, Gathered, Weighed, total
 from cfa.tables.columns import Counts, Rows
 from cfa.tables.policy import TICK_SECONDS
 from cfa.tables.rings import BAD, EXCLUDED, GOOD, KINDS
@@ -117,10 +117,7 @@ class Fleet:
         """Takes an entry in; an entry at or below the cursor was taken before."""
         if told.cursor <= self.cursor:
             return
-        self.cursor, self.received_at = told.cursor, max(self.received_at, told.received_at)
-        if self.at is None:
-            self.at = int(told.received_at) // TICK_SECONDS * TICK_SECONDS
-        slot = min(told.at, int(self.received_at)) // TICK_SECONDS * TICK_SECONDS
+        self.cursor, slot = told.cursor, self._slot(told.received_at, told.at)
         for one in increments:
             kind = KIND_OF.get(one.place)
             if kind is not None and len(one.numbers):
@@ -130,10 +127,7 @@ class Fleet:
 
     def add(self, received_at: float, at: int, row: int, kind: int, count: int) -> None:
         """Takes one count of one row in, without a feed of columns."""
-        self.received_at = max(self.received_at, received_at)
-        if self.at is None:
-            self.at = int(received_at) // TICK_SECONDS * TICK_SECONDS
-        self._counts(min(at, int(self.received_at)) // TICK_SECONDS * TICK_SECONDS, kind)[row] += count
+        self._counts(self._slot(received_at, at), kind)[row] += count
 
     def _counts(self, slot: int, kind: int) -> Counts:
         kinds = self._open.setdefault(slot, [None] * KINDS)
@@ -189,25 +183,27 @@ class Fleet:
     def tick(self, received_at: float) -> Tick:
         """Judges what was counted since the last tick; the feed has come to ``received_at``."""
         now = int(received_at) // TICK_SECONDS * TICK_SECONDS
-        size = self.tables.rows
-        gathered = [Gathered(at, self._closed(kinds, size)) for at, kinds in sorted(self._open.items())]
+        gathered = [self._closed(slot) for slot in sorted(self._open)]
         self._open = {}
         sums = [Gathered(one.at, tuple(map(self._rolled_up, one.counts))) for one in gathered]
         tables = self.tables.tick(now, gathered, self.sharers, self.false_pages)
         rollups = self.rollups.tick(now, sums, self.sharers, self.false_pages)
         self.at = now
-        return Tick(now, tables, rollups, _total(gathered, GOOD), _total(gathered, BAD))
+        return Tick(now, tables, rollups, total(gathered, GOOD), total(gathered, BAD))
 
-    def _closed(self, kinds: list[NDArray[np.int64] | None], size: int) -> tuple[Counts | None, ...]:
-        closed: list[Counts | None] = []
-        for counts in kinds:
-            if counts is not None and len(counts) <= size:
-                grown = np.zeros(size, np.int64)
-                grown[: len(counts) - 1] = counts[:-1]
-                closed.append(grown)
-            else:
-                closed.append(None if counts is None else counts[:size])
-        return tuple(closed)
+    def _closed(self, slot: int) -> Gathered:
+        """A slot's counts of every row, also of those that came later."""
+        kinds = enumerate(self._open[slot])
+        return Gathered(
+            slot, tuple(None if counts is None else self._counts(slot, kind)[:-1] for kind, counts in kinds)
+        )
+
+    def _slot(self, received_at: float, at: int) -> int:
+        """The feed has come to ``received_at``: the slot of a count of the second ``at``."""
+        self.received_at = max(self.received_at, received_at)
+        if self.at is None:
+            self.at = int(received_at) // TICK_SECONDS * TICK_SECONDS
+        return min(at, int(self.received_at)) // TICK_SECONDS * TICK_SECONDS
 
     def _rolled_up(self, counts: Counts | None) -> Counts | None:
         if counts is None:
@@ -218,12 +214,3 @@ class Fleet:
             row = SERVICE_ROWS + 2 * number
             sums[2 * vantage : 2 * vantage + 2] += sums[row : row + 2]
         return sums
-
-
-def _total(gathered: Sequence[Gathered], kind: int) -> Counts | None:
-    total: Counts | None = None
-    for one in gathered:
-        counts = one.counts[kind]
-        if counts is not None:
-            total = counts if total is None else total + counts
-    return total

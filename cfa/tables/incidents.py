@@ -17,7 +17,7 @@ from cfa.incident.incident import Incident, IncidentEvent, Severity
 from cfa.incident.lifecycle import Detection, Signal, State, advanced, described, noted
 from cfa.measuring.objective import Verdict, jeffreys, verdict
 from cfa.measuring.set_back import earlier
-from cfa.tables.case import HOUR, Case, kept, restored
+from cfa.tables.case import Case, kept, restored
 from cfa.tables.columns import Rows
 from cfa.tables.describe import Word, counted, details_of
 from cfa.tables.detector import discovered
@@ -25,6 +25,7 @@ from cfa.tables.fleet import SERVICE_ROWS, Fleet, Tick
 from cfa.tables.policy import (
     CLOSED_KEPT,
     GROUP_SHARE,
+    HOUR,
     PAUSES_VANISHED,
     QUIET_SECONDS,
     RETURN_SECONDS,

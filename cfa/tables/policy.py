@@ -32,6 +32,7 @@ SEGMENTS: tuple[Segment, ...] = (
     Segment("30d", 2_592_000, 43_200),
 )
 """The windows of :data:`cfa.config.policy.WINDOWS`, each with its edge: 10 s, 1 min, 1 min, 6 min, 30 min, 4 h, 12 h."""
+HOUR = [segment.name for segment in SEGMENTS].index("1h")
 
 FRESH_SECONDS = 60
 """Counts of a second longer ago than this are for the windows only: nobody is paged for the past."""

@@ -10,7 +10,6 @@ from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from cfa.measuring.packing import pack as pack_array
 from cfa.measuring.packing import unpack
@@ -48,7 +47,6 @@ class Rings:
         self.slots: list[Slots] = [{} for _ in SEGMENTS]
         self.sums: list[Counts] = [np.zeros((len(SEGMENTS), self.capacity), np.int64) for _ in range(KINDS)]
         self.parts_made = 0
-        self.too_old = 0
         self._scratch = np.zeros(self.capacity, np.int64)
         self._packed: dict[int, list[Any]] = {}
 
@@ -88,8 +86,8 @@ class Rings:
         width = SEGMENTS[segment].width
         return self.now // width - SEGMENTS[segment].seconds // width
 
-    def add(self, at: int, counts: tuple[Counts | None, ...]) -> bool:
-        """Adds counts of the second ``at`` by kind; the future counts as now. False when it is before all windows."""
+    def add(self, at: int, counts: tuple[Counts | None, ...]) -> None:
+        """Adds counts of the second ``at`` by kind; the future counts as now. What is before all windows is dropped."""
         at = min(at, self.now)
         for i, segment in enumerate(SEGMENTS):
             if at // segment.width >= self._oldest(i):
@@ -97,9 +95,7 @@ class Rings:
                 if any(column is not None for column in columns):
                     self.parts_made += 1
                     self._put(i, at // segment.width, Part(self.parts_made, columns))
-                return True
-        self.too_old += 1
-        return False
+                return
 
     def _put(self, i: int, slot: int, part: Part) -> None:
         parts = self.slots[i].setdefault(slot, [])
@@ -185,8 +181,3 @@ def _packed(column: Column | None) -> list[Any] | None:
 
 def _unpacked(kept: list[Any] | None) -> Column | None:
     return None if kept is None else Column(*map(unpack, kept))
-
-
-def empty(rows: int) -> NDArray[np.int64]:
-    """Counts of nothing."""
-    return np.zeros(rows, np.int64)

@@ -40,11 +40,6 @@ class Roster:
         self._vantages = np.zeros(0, np.int64)
 
     @property
-    def rows(self) -> int:
-        """Rows that are in use."""
-        return 2 * len(self.tables)
-
-    @property
     def row_of_series(self) -> NDArray[np.int64]:
         """The row of each series id; :data:`NO_ROW` for what is not judged here."""
         return self._row_of[: self.series]

@@ -97,7 +97,7 @@ def test_what_comes_before_the_span_only_warms_up(feed: list[FeedEntry], recorde
     assert trial.finding(outside).incidents == ()
 
 
-def test_silence_is_ticked_as_in_the_engine(feed: list[FeedEntry]) -> None:
+def test_silence_is_ticked_as_in_the_engine(monkeypatch: pytest.MonkeyPatch, feed: list[FeedEntry]) -> None:
     """Two minutes without an entry are told to the judgement second by second until it must know, and not for ever."""
     ticks: list[float] = []
 
@@ -106,7 +106,8 @@ def test_silence_is_ticked_as_in_the_engine(feed: list[FeedEntry]) -> None:
             ticks.append(at)
             return super().tick(at)
 
-    trial = Trial("new", CfaConfig(), since=START, until=START + SECONDS, factory=Judge)
+    monkeypatch.setattr("cfa.backtest.Judgement", Judge)
+    trial = Trial("new", CfaConfig(), since=START, until=START + SECONDS)
     trial.take(feed[0])
     trial.take(replace(feed[1], received_at=feed[0].received_at + 120))
     assert 15 <= len(ticks) <= 20
