@@ -19,6 +19,7 @@ from fivenines.commands import (
     maintenance,
     mitigation,
     parts,
+    reload,
     report,
     rules,
     silence,
@@ -64,6 +65,7 @@ app.command("mitigation")(mitigation.mitigation)
 app.command("tables")(tables.tables)
 app.command("report")(report.report)
 app.command("backtest")(backtest.backtest)
+config.app.command("reload")(reload.reload)
 app.add_typer(config.app, name="config")
 app.add_typer(fault.app, name="fault")
 app.add_typer(drill.app, name="drill")

@@ -11,6 +11,7 @@ from prometheus_client.registry import Collector
 from canary.reporting.figures import Delays, Figures
 from canary.schedule.plan import Cell
 from collector.contract.observation import Level
+from collector.contract.process_metrics import PROCESS
 from collector.contract.series import LATENCY_BOUNDS_MS
 
 _CELL = ("endpoint", "operation", "connection")
@@ -82,6 +83,7 @@ class Metrics:
     """All metrics of one process; names live here alone."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
+        registry.register(PROCESS)
         self.registry = registry
         self._probes = _Probes()
         registry.register(self._probes)

@@ -2,6 +2,7 @@
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
+from collector.contract.process_metrics import PROCESS
 from collector.contract.wire import Batch
 from collector.ingest.batch import Duplicate, Refusal
 from collector.ingest.submission import Stored
@@ -14,6 +15,8 @@ class Metrics:
     """All metrics of the collector."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
+        registry.register(PROCESS)
+
         def counter(name: str, about: str, *labels: str) -> Counter:
             return Counter(f"collector_{name}", about, labels, registry=registry)
 

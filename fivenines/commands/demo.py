@@ -4,11 +4,12 @@ import asyncio
 
 import typer
 
-from fivenines.commands.follow import follow, say
-from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, configured, fail
-from fivenines.config import Config
+from fivenines.commands.follow import follow, reloader_of, say
+from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
 from fivenines.embedded.preflight import InTheWay
-from fivenines.embedded.stack import Stack, StackFailed, running
+from fivenines.embedded.reloading import Reloader
+from fivenines.embedded.stack import Stack, StackFailed
+from fivenines.embedded.stack_reload import reloadable
 
 NOT_BESIDE_SERVICES = (
     "fivenines.yaml names services of your own, and their figures are kept here. "
@@ -21,18 +22,21 @@ def demo(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Q
 
     Example: fivenines demo
     """
-    loaded = configured(config, state_dir)
+    reloader = reloader_of(config, state_dir)
+    loaded = reloader.config
     if loaded.services:
         fail(f"fivenines demo: {NOT_BESIDE_SERVICES}")
-    run_demo(loaded, quiet=quiet)
+    run_demo(reloader, quiet=quiet)
 
 
-def run_demo(config: Config, *, quiet: bool) -> None:
+def run_demo(reloader: Reloader, *, quiet: bool) -> None:
     """Until Ctrl-C."""
     try:
-        asyncio.run(follow(running(config, say), _greet, config, quiet=quiet))
+        asyncio.run(follow(reloadable(reloader, say), _greet, reloader, quiet=quiet))
     except (InTheWay, StackFailed) as error:
         fail(f"fivenines up: {error}")
+    except ExceptionGroup as group:
+        fail(f"fivenines up: {first_cause(group)}")
     except KeyboardInterrupt:
         raise typer.Exit from None
 

@@ -7,6 +7,7 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
+from pathlib import Path
 from typing import TypeVar
 
 import typer
@@ -14,8 +15,10 @@ from rich.console import Console
 from rich.live import Live
 
 from fivenines.clients.judgement import JudgementClient, Unreachable
+from fivenines.commands.options import configured
 from fivenines.commands.views import render
 from fivenines.config import Config
+from fivenines.embedded.reloading import Reloader
 
 Running = TypeVar("Running")
 
@@ -25,8 +28,17 @@ def say(line: str) -> None:
     typer.echo(f"fivenines: {line}", err=True)
 
 
+def reloader_of(path: Path | None, state_dir: Path | None) -> Reloader:
+    """The configuration of ``--config`` and ``--state-dir``, now and after each reload."""
+
+    def amend(config: Config) -> Config:
+        return config.model_copy(update={"state_dir": state_dir}) if state_dir else config
+
+    return Reloader(configured(path, state_dir), path, amend, say)
+
+
 async def follow(
-    running: AbstractAsyncContextManager[Running], greet: Callable[[Running], None], config: Config, *, quiet: bool
+    running: AbstractAsyncContextManager[Running], greet: Callable[[Running], None], reloader: Reloader, *, quiet: bool
 ) -> None:
     """Start what is ``running``, greet when it is ready, and show what its alarm engine says until SIGINT or SIGTERM."""
     stop = asyncio.Event()
@@ -41,7 +53,13 @@ async def follow(
 
     for number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(number, on_signal)
-    client, since = JudgementClient(f"http://{config.cfa.host}:{config.cfa.port}"), time.time()
+    reloader.catch_sighup()
+    since = time.time()
+
+    def client() -> JudgementClient:
+        config = reloader.config
+        return JudgementClient(f"http://{config.cfa.host}:{config.cfa.port}")
+
     with contextlib.suppress(asyncio.CancelledError):
         async with running as what:
             started = True
@@ -52,21 +70,21 @@ async def follow(
     say("stopped; nothing is left running")
 
 
-async def _show(client: JudgementClient, stop: asyncio.Event) -> None:
+async def _show(client: Callable[[], JudgementClient], stop: asyncio.Event) -> None:
     with Live(console=Console(), auto_refresh=False) as live:
         while not stop.is_set():
             with contextlib.suppress(Unreachable):
-                live.update(render(*await asyncio.to_thread(client.now)), refresh=True)
+                live.update(render(*await asyncio.to_thread(client().now)), refresh=True)
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(stop.wait(), 1.0)
 
 
-async def _tell_events(client: JudgementClient, since: float, stop: asyncio.Event) -> None:
+async def _tell_events(client: Callable[[], JudgementClient], since: float, stop: asyncio.Event) -> None:
     """Without a terminal: a line when an incident opens, pages or closes."""
     seen: dict[str, tuple[str, str]] = {}
     while not stop.is_set():
         with contextlib.suppress(Unreachable):
-            for incident in await asyncio.to_thread(client.incidents, "all", since):
+            for incident in await asyncio.to_thread(client().incidents, "all", since):
                 now = (incident["state"], incident["severity"])
                 if seen.get(incident["id"]) != now:
                     seen[incident["id"]] = now

@@ -7,9 +7,11 @@ import typer
 
 from canary.client.credentials import MissingBotocore
 from cfa.delivery.destinations.by_apprise import MissingPackage
-from fivenines.commands.options import ConfigOption, configured, fail, resolved
-from fivenines.config import Config
-from fivenines.embedded.part import configure_logging, serve
+from fivenines.commands.options import ConfigOption, configured, fail, first_cause, resolved
+from fivenines.embedded.part import configure_logging
+from fivenines.embedded.reloading import Reloader
+from fivenines.embedded.resolved import read
+from fivenines.embedded.single import serve
 
 cluster = typer.Typer(help="The bundled store.\n\nExample: fivenines cluster run --zone az1", no_args_is_help=True)
 canary = typer.Typer(help="The canaries.\n\nExample: fivenines canary run --zone az1", no_args_is_help=True)
@@ -38,7 +40,7 @@ def run_cluster(zone: ZoneOption, config: ConfigOption = None) -> None:
     loaded = _named(config)
     if zone == "dns":
         return _serve("dns", loaded, None)
-    _check_zone(zone, loaded.cluster.zones)
+    _check_zone(zone, loaded.config.cluster.zones)
     return _serve("zone", loaded, zone)
 
 
@@ -49,8 +51,8 @@ def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
     Example: fivenines canary run --zone az1 --config fivenines.yaml
     """
     loaded = _named(config)
-    _check_zone(zone, loaded.canary.zones)
-    if not loaded.canary.endpoints and not loaded.canary.checks:
+    _check_zone(zone, loaded.config.canary.zones)
+    if not loaded.config.canary.endpoints and not loaded.config.canary.checks:
         fail("fivenines canary run: canary.endpoints and canary.checks are empty; name what to ask in fivenines.yaml")
     _serve("canary", loaded, zone)
 
@@ -82,16 +84,18 @@ def run_console(config: ConfigOption = None) -> None:
     _serve("console", _named(config), None)
 
 
-def _named(path: Path | None) -> Config:
+def _named(path: Path | None) -> Reloader:
     """The file that was named, as it is: whatever an embedded stack has left in this folder is none of its business."""
-    return resolved(None) if path is None else configured(path)
+    return Reloader(resolved(None), None, read) if path is None else Reloader(configured(path), path)
 
 
-def _serve(kind: str, config: Config, zone: str | None) -> None:
+def _serve(kind: str, reloader: Reloader, zone: str | None) -> None:
     configure_logging()
     try:
-        serve(kind, config, zone)
-    except (OSError, MissingPackage, MissingBotocore) as error:
+        serve(kind, reloader, zone)
+    except ExceptionGroup as group:
+        if not isinstance(error := first_cause(group), OSError | ValueError | MissingPackage | MissingBotocore):
+            raise
         fail(f"fivenines: {error}")
 
 

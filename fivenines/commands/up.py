@@ -4,8 +4,8 @@ import typer
 
 from cfa.config.destinations import Destination, named
 from fivenines.commands.demo import run_demo
-from fivenines.commands.follow import follow
-from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, configured, fail, first_cause
+from fivenines.commands.follow import follow, reloader_of
+from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
 from fivenines.config import Config
 from fivenines.embedded.part import run
 from fivenines.embedded.preflight import InTheWay
@@ -17,11 +17,12 @@ def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Qui
 
     Example: fivenines up
     """
-    loaded = configured(config, state_dir)
+    reloader = reloader_of(config, state_dir)
+    loaded = reloader.config
     if not loaded.services:
-        return run_demo(loaded, quiet=quiet)
+        return run_demo(reloader, quiet=quiet)
     try:
-        run(follow(watching(loaded), _greet, loaded, quiet=quiet))
+        run(follow(watching(reloader), _greet, reloader, quiet=quiet))
     except InTheWay as error:
         fail(f"fivenines up: {error}")
     except ExceptionGroup as group:
@@ -35,6 +36,7 @@ def _greet(config: Config) -> None:
     typer.echo(f"  Console   http://{config.console.host}:{config.console.port}")
     typer.echo(f"  Pages to  {' · '.join(_place(one, config) for one in named(config.cfa.destinations).values())}")
     typer.echo("  Look      fivenines status · fivenines incidents")
+    typer.echo("  Change    edit the file, then: fivenines config reload")
     typer.echo(f"  Logs      {log_file(config.state_dir)}")
     typer.echo("  Stop      Ctrl-C\n")
 

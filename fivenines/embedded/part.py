@@ -19,38 +19,41 @@ from typing import Any
 from prometheus_client import disable_created_metrics
 
 from fivenines.config import Config, ConfigError, load
+from fivenines.embedded.reloading import last_reload
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
+REFUSED = "reload.refused"
+"""The supervisor keeps a file of this name in ``state_dir`` while its last reload was refused."""
 
 
-def coroutine_of(kind: str, config: Config, zone: str | None) -> Awaitable[None]:
+def coroutine_of(kind: str, config: Config, zone: str | None, ready: asyncio.Event | None = None) -> Awaitable[None]:
     """The coroutine that is the part. Rooms are imported here, so that a process loads only its own."""
     needs_zone = zone or ""
     match kind:
         case "zone":
             from cluster.process import run as run_zone  # noqa: PLC0415
 
-            return run_zone(config.cluster, needs_zone)
+            return run_zone(config.cluster, needs_zone, ready)
         case "dns":
             from cluster.dns.server import run as run_dns  # noqa: PLC0415
 
-            return run_dns(config.cluster)
+            return run_dns(config.cluster, ready)
         case "canary":
             from canary.process import run as run_canary  # noqa: PLC0415
 
-            return run_canary(config.canary, needs_zone)
+            return run_canary(config.canary, needs_zone, ready)
         case "collector":
             from collector.process import run as run_collector  # noqa: PLC0415
 
-            return run_collector(config.collector)
+            return run_collector(config.collector, ready)
         case "cfa":
             from cfa.process import run as run_cfa  # noqa: PLC0415
 
-            return run_cfa(config.cfa)
+            return run_cfa(config.cfa, ready)
         case "console":
             from dashboards.console.app import run as run_console  # noqa: PLC0415
 
-            return run_console(config.console)
+            return run_console(config.console, ready)
         case "traffic":
             from fivenines.embedded.traffic import run as run_traffic  # noqa: PLC0415
 
@@ -130,6 +133,7 @@ def main() -> int:
     except ConfigError as error:
         print(error, file=sys.stderr)
         return 2
+    last_reload().set_function(lambda: not (config.state_dir / REFUSED).exists())
     serve(arguments.kind, config, arguments.zone, arguments.parent_pipe)
     return 0
 

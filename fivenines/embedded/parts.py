@@ -17,6 +17,11 @@ class Part:
     wave: int
     listens: tuple[Address, ...] = ()
 
+    @property
+    def section(self) -> str:
+        """The section of the configuration that it runs by."""
+        return "cluster" if self.kind in ("zone", "dns") else self.kind
+
 
 def parts_of(config: Config, topology: Topology) -> tuple[Part, ...]:
     """Every process of the stack: first the store and the judges, then those who ask."""

@@ -157,11 +157,14 @@ class Supervisor:
 
     async def restart(self, name: str) -> None:
         """A planned restart: SIGTERM, wait for its end, start."""
-        child = self.children[name]
         holder = f"restart-{time.monotonic_ns()}"
-        child.holders.add(holder)
-        await self._end(child)
+        await self.shut_down(name, holder)
         await self.release(name, holder)
+
+    async def shut_down(self, name: str, holder: str) -> None:
+        """SIGTERM, wait for its end, and keep it down until :meth:`release`."""
+        self.children[name].holders.add(holder)
+        await self._end(self.children[name])
 
     async def _end(self, child: Child) -> None:
         process = child.process

@@ -3,7 +3,7 @@
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator
-from functools import partial
+from importlib import import_module
 from logging.handlers import RotatingFileHandler
 from pathlib import Path
 
@@ -11,14 +11,16 @@ from prometheus_client import disable_created_metrics
 
 from fivenines.config import Config
 from fivenines.embedded import preflight, secrets
-from fivenines.embedded.apart import Run, apart
-from fivenines.embedded.part import configure_logging, settle
-from fivenines.embedded.parts import watchers
+from fivenines.embedded.apart import apart
+from fivenines.embedded.part import configure_logging, coroutine_of, settle
+from fivenines.embedded.part_tasks import PartTasks
+from fivenines.embedded.parts import Part, watchers
+from fivenines.embedded.reloading import Refused, Reloader
 from fivenines.embedded.resolved import save
 from fivenines.embedded.wiring import joined
 
 LOG_BYTES = 10_000_000
-PATIENCE_SECONDS = 10.0
+PROGRAMS = ("canary.process", "cfa.process", "collector.process", "dashboards.console.app")
 
 
 def log_file(state_dir: Path) -> Path:
@@ -27,12 +29,13 @@ def log_file(state_dir: Path) -> Path:
 
 
 @contextlib.asynccontextmanager
-async def watching(config: Config) -> AsyncIterator[Config]:
+async def watching(reloader: Reloader) -> AsyncIterator[Config]:
     """Everything runs while the block does; the resolved configuration.
 
     Raises :class:`~fivenines.embedded.preflight.InTheWay` before anything starts. A part that ends by itself ends the block,
     and its error is raised in an ``ExceptionGroup``.
     """
+    config = reloader.config
     state_dir = config.state_dir.resolve()
     with preflight.only_one(state_dir, f"http://{config.console.host}:{config.console.port}"):
         preflight.check_ports(watchers(config))
@@ -42,40 +45,30 @@ async def watching(config: Config) -> AsyncIterator[Config]:
         log = log_file(state_dir)
         log.parent.mkdir(exist_ok=True)
         configure_logging(RotatingFileHandler(log, maxBytes=LOG_BYTES, backupCount=1, encoding="utf-8"))
-        parts = _parts(resolved)
+        for program in PROGRAMS:  # only now, because most commands need none of them
+            import_module(program)
+        disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double what every part's /metrics shows
         settle()
-        async with asyncio.TaskGroup() as group:
-            tasks = [await _started(group, run) for run in parts]
+        async with _Watchers().running(reloader):
             yield resolved
-            for task in reversed(tasks):  # who asks ends before who is told
-                task.cancel()
-                await asyncio.wait([task])
 
 
-async def _started(group: asyncio.TaskGroup, run: Run) -> asyncio.Task[None]:
-    """A part that is ready, or that goes on trying: what it waits for may be the outage that it has to tell."""
-    ready = asyncio.Event()
-    task = group.create_task(run(ready))
-    with contextlib.suppress(TimeoutError):
-        await asyncio.wait_for(ready.wait(), PATIENCE_SECONDS)
-    return task
+class _Watchers(PartTasks):
+    def resolve(self, given: Config) -> Config:
+        if not given.services:
+            raise Refused("services is empty; to watch nothing, stop fivenines")
+        return joined(given, given.state_dir.resolve())
 
+    def parts(self, config: Config) -> tuple[Part, ...]:
+        probes = config.canary.checks or config.canary.endpoints  # else only the services' own counters are read
+        return tuple(part for part in watchers(config) if probes or part.kind != "canary")
 
-def _parts(config: Config) -> list[Run]:
-    """In the order of their start; imported here, because most commands need none of them."""
-    from canary.process import run as run_canary  # noqa: PLC0415
-    from cfa.process import run as run_cfa  # noqa: PLC0415
-    from collector.process import run as run_collector  # noqa: PLC0415
-    from dashboards.console.app import run as run_console  # noqa: PLC0415
+    def save(self, given: Config, resolved: Config) -> None:
+        save(resolved.state_dir, given, resolved)
 
-    disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double what every part's /metrics shows
-    judges: list[Run] = [
-        partial(run_collector, config.collector),
-        partial(run_cfa, config.cfa),
-        partial(run_console, config.console),
-    ]
-    if not (config.canary.checks or config.canary.endpoints):  # services that only their own servers speak for
-        return judges
-    # The alarm engine may compute for longer than a canary can stand still and still believe itself.
-    canaries = (partial(apart, partial(run_canary, config.canary, zone)) for zone in config.canary.zones)
-    return [*judges, *canaries]
+    async def run(self, part: Part, config: Config, ready: asyncio.Event) -> None:
+        async def work(started: asyncio.Event) -> None:
+            await coroutine_of(part.kind, config, part.zone, started)
+
+        # The alarm engine may compute for longer than a canary can stand still and still believe itself.
+        await (apart(work, ready) if part.kind == "canary" else work(ready))

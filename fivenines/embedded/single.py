@@ -1,0 +1,41 @@
+"""One part alone in its process, as ``fivenines … run`` deploys it (shell)."""
+
+import asyncio
+
+from prometheus_client import disable_created_metrics
+
+from fivenines.config import Config
+from fivenines.embedded.part import coroutine_of, run, settle, until_stopped
+from fivenines.embedded.part_tasks import PartTasks
+from fivenines.embedded.parts import Part, watchers
+from fivenines.embedded.reloading import Reloader
+
+
+class _Single(PartTasks):
+    def __init__(self, kind: str, zone: str | None) -> None:
+        super().__init__()
+        self.name = f"{kind}-{zone}" if zone else kind
+        self._part = Part(self.name, kind, zone, "", 0)
+
+    def resolve(self, given: Config) -> Config:
+        return given
+
+    def parts(self, config: Config) -> tuple[Part, ...]:
+        return (next((part for part in watchers(config) if part.name == self.name), self._part),)
+
+    async def run(self, part: Part, config: Config, ready: asyncio.Event) -> None:
+        work = coroutine_of(part.kind, config, part.zone, ready)
+        settle()
+        await work
+
+
+def serve(kind: str, reloader: Reloader, zone: str | None) -> None:
+    """Run the part until it is stopped; its error is raised in an ``ExceptionGroup``."""
+
+    async def work() -> None:
+        reloader.catch_sighup()
+        async with _Single(kind, zone).running(reloader):
+            await asyncio.Event().wait()
+
+    disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double what every part's /metrics shows
+    run(until_stopped(work))

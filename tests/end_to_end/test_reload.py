@@ -1,0 +1,140 @@
+"""Real processes take up a changed file, or refuse it and go on."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+import urllib.request
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+from typer.testing import CliRunner
+
+from fivenines.cli import app
+from tests.ports import free_port
+from tests.site import Site, site
+
+pytestmark = pytest.mark.end_to_end
+FIVENINES = str(Path(sys.executable).parent / "fivenines")
+
+
+def until(condition: Callable[[], object]) -> None:
+    end = time.monotonic() + 90
+    while time.monotonic() < end:
+        with suppress(OSError):
+            if condition():
+                return
+        time.sleep(0.05)
+    pytest.fail("it did not happen")
+
+
+class Setup:
+    """A file with ports of its own, and the processes that run by it."""
+
+    def __init__(self, folder: Path, **settings: Any) -> None:
+        self.file, self.state = folder / "fivenines.yaml", folder / ("a-long-name-" * 9)
+        self.settings: dict[str, Any] = {part: {"port": free_port()} for part in ("collector", "cfa", "console")}
+        self.settings |= {"state_dir": str(self.state), "canary": {"admin_ports": {"local": free_port()}}, **settings}
+        self.write()
+
+    def write(self, **changes: Any) -> None:
+        """The first settings with ``changes``, which are merged into a part's section."""
+        merged = {key: self.settings[key] | changes[key] for key in changes.keys() - {"services", "notify"}}
+        self.file.write_text(yaml.safe_dump(self.settings | changes | merged))
+
+    @contextmanager
+    def running(self, *command: str, **options: Any) -> Iterator[subprocess.Popen[bytes]]:
+        """From when it takes reloads."""
+        with subprocess.Popen([*command, "--config", str(self.file)], cwd=self.file.parent, **options) as process:
+            try:
+                until(lambda: process.poll() or any(map(Path.exists, self.state.glob(f"reload/*.{process.pid}.sock"))))
+                assert process.returncode is None
+                yield process
+            finally:
+                process.terminate()
+
+    def reload(self, status: int, **changes: Any) -> dict[str, Any]:
+        """What the first process says of the changed file."""
+        self.write(**changes)
+        done = CliRunner().invoke(app, ["config", "reload", "--json", "--config", str(self.file)])
+        assert done.exit_code == status, done.output
+        return dict(json.loads(done.stdout)["processes"][0])
+
+    def get(self, part: str, path: str) -> str:
+        """At the part's first port."""
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.settings[part]['port']}{path}", timeout=30) as answer:
+            return str(answer.read().decode())
+
+    def successful(self, part: str = "collector") -> bool:
+        """The metric."""
+        return self.get(part, "/metrics").split("\nfivenines_config_last_reload_successful ")[1][0] == "1"
+
+
+def told(hook: Site, notify: str) -> list[dict[str, Any]]:
+    return [body["incident"] for _, body in hook.posts if body["notify"] == notify]
+
+
+def test_what_cannot_run_is_refused_by_name_and_the_old_settings_go_on(tmp_path: Path) -> None:
+    with site() as shop, site() as blog:
+        setup = Setup(tmp_path, services={"shop": shop.url()}, notify=[{"webhook": shop.url()}])
+        both, twice = {"shop": shop.url(), "blog": blog.url()}, free_port()
+        (tmp_path / "garbage.pem").write_text("nonsense")
+        wrong: dict[str, dict[str, Any]] = {
+            "cfa.prot: no such key": {"cfa": {"prot": 1}},
+            "cfa.data_dir cannot change": {"cfa": {"data_dir": "elsewhere"}},
+            str(shop.port): {"console": {"port": shop.port}},
+            "nowhere": {"notify": [{"slack": "nowhere"}]},
+            "'name: webhook'": {"notify": [{"webhook": blog.url()}, {"webhook": shop.url()}]},
+            "cannot start": {"console": {"port": twice}, "cfa": {"port": twice}},
+            "certificate": {"canary": {"ca_file": "garbage.pem"}},
+        }
+        with setup.running(FIVENINES, "up") as process:
+            assert setup.successful()
+            for reason, changes in wrong.items():
+                assert reason in "\n".join(setup.reload(1, services=both, **changes)["problems"])
+                assert not setup.successful()
+            asked = shop.asked
+            until(lambda: shop.asked > asked and setup.get("console", "/api/health"))
+            assert (blog.asked, shop.posts) == (0, [])
+            setup.write(services=both)
+            process.send_signal(signal.SIGHUP)
+            until(lambda: blog.asked)
+            assert setup.reload(0, services=both)["restarted"] == []
+            assert setup.successful()
+    assert process.returncode == 0
+    assert CliRunner().invoke(app, ["config", "reload", "--config", str(setup.file)]).exit_code == 2
+
+
+@pytest.mark.proof
+def test_no_process_changes_if_another_refuses(tmp_path: Path) -> None:
+    setup, port = Setup(tmp_path), free_port()
+    with site() as taken, setup.running(FIVENINES, "collector", "run"), setup.running(FIVENINES, "console", "run"):
+        assert setup.reload(1, collector={"port": port}, console={"port": taken.port})["process"] == "console"
+        assert setup.successful("collector")
+        setup.settings["collector"]["port"] = port
+        assert setup.reload(0)["changed"] == ["collector.port"]
+        assert setup.successful("collector")
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("nohup", [[], ["nohup"]])
+def test_a_closed_terminal_stops_it_except_under_nohup(tmp_path: Path, nohup: list[str]) -> None:
+    setup, (window, terminal) = Setup(tmp_path), os.openpty()
+    login = (sys.executable, "-c", "import os, sys; os.login_tty(0); os.execvp(sys.argv[1], sys.argv[1:])")
+    with setup.running(*login, *nohup, FIVENINES, "collector", "run", stdin=terminal) as process:
+        setup.write(collector={"prot": 1})
+        process.send_signal(signal.SIGHUP)
+        until(lambda: not setup.successful())
+        os.close(terminal)
+        os.close(window)
+        if nohup:
+            assert setup.reload(0, collector={"connections_max": 99})["restarted"] == ["collector"]
+        else:
+            process.wait(60)
+            assert list(setup.state.glob("reload/*")) == []
