@@ -1,5 +1,6 @@
 """The canaries' section of ``fivenines.yaml``."""
 
+from collections import Counter
 from itertools import count
 from pathlib import Path
 from typing import Annotated, Literal, Self
@@ -156,7 +157,7 @@ class CanaryConfig(Frozen):
     @model_validator(mode="after")
     def _check_names(self) -> Self:
         names = [endpoint.name for endpoint in self.endpoints] + [check.name for check in self.checks]
-        twice = sorted({name for name in names if names.count(name) > 1})
+        twice = sorted(name for name, times in Counter(names).items() if times > 1)
         if twice:
             raise ValueError(f"names of endpoints and checks must be unique; twice: {', '.join(twice)}")
         return self

@@ -2,7 +2,7 @@
 
 from functools import cached_property
 from pathlib import Path
-from typing import Any, Literal, Self
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
@@ -12,6 +12,7 @@ from cfa.config.fire_drill import FireDrill
 from cfa.config.mitigation import MitigationConfig
 from cfa.config.openslo import targets
 from cfa.config.slow import SlowObjective
+from collector.contract.text_file import text_in
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
 
@@ -19,19 +20,13 @@ __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig",
 BUILTIN_BURN_RATES = Path(__file__).with_name("burn_rates.yaml")
 
 
-def _text_of(path: Path) -> str:
-    """A file's text; ``ValueError`` names it when it cannot be read."""
-    try:
-        return path.read_text(encoding="utf-8")
-    except (OSError, UnicodeDecodeError) as error:
-        raise ValueError(f"{path} cannot be read: {error}") from error
-
-
 class Objectives(Frozen):
     """Availability objectives as ratios; a table may have its own, and one of how fast it answers."""
 
     default: float = Field(0.9999, gt=0, lt=1, description="99.99 % for regional tables, 0.99999 for global ones")
-    tables: dict[str, float] = Field({}, description="objectives of tables that have one of their own")
+    tables: dict[str, Annotated[float, Field(gt=0, le=1)]] = Field(
+        {}, description="objectives of tables that have one of their own"
+    )
     slow: dict[str, SlowObjective] = Field(
         {}, description="by table or service: the share of good answers that come within a limit; a budget of its own"
     )
@@ -43,11 +38,12 @@ class Objectives(Frozen):
     @classmethod
     def _read_openslo(cls, given: Any) -> Any:
         files = given.get("openslo") if isinstance(given, dict) else None
-        if not files:
+        if not files or not isinstance(files, list | tuple):
             return given
-        found = targets((str(name), _text_of(Path(name))) for name in ([files] if isinstance(files, str) else files))
+        found = targets((str(name), text_in(Path(str(name)))) for name in files)
         default = {} if found.default is None else {"default": found.default}
-        both = {key: getattr(found, key) | dict(given.get(key) or {}) for key in ("tables", "slow")}
+        own = {key: given.get(key) or {} for key in ("tables", "slow")}
+        both = {key: getattr(found, key) | its for key, its in own.items() if isinstance(its, dict)}
         return default | given | both
 
 
@@ -56,10 +52,7 @@ def rules_of(name: str) -> tuple[Rule, ...]:
     if name == "none":
         return ()
     path = BUILTIN_BURN_RATES if name == "builtin" else Path(name)
-    try:
-        return parse(_text_of(path))
-    except ValueError as error:
-        raise ValueError(f"burn_rate_rules: {path}: {error}") from error
+    return parse(text_in(path), str(path))
 
 
 class DurabilityConfig(Frozen):

@@ -10,12 +10,11 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-import yaml
-
 from cfa.config.slow import SlowObjective, counted
+from collector.contract.quantities import share_of
+from collector.contract.yaml_tree import Node, documents
 
 TABLE_LABEL = "fivenines/table"
-BYTES_MOST = 1 << 20
 PERIODS = ("30d", "4w2d", "720h", "1M")
 """Budgets are for 30 days; a calendar month is taken for the same."""
 _BUCKET = re.compile(r"""\ble\s*=~?\s*["']([^"']+)""")
@@ -23,14 +22,6 @@ _BUCKET = re.compile(r"""\ble\s*=~?\s*["']([^"']+)""")
 _UNITS = {"_seconds": 1000, "_ms": 1, "milliseconds": 1}
 _UNIT = re.compile(rf"({'|'.join(_UNITS)})(?![a-z0-9])")
 _STATISTIC = re.compile(r"quantile|percentile|average|(?<![a-z])(avg|p\d\d)(?![a-z])|_sum(?![a-z])")
-
-
-class OpenSloError(ValueError):
-    """An SLO that cannot be taken: where it is, what is wrong, and what to write instead."""
-
-    def __init__(self, file: str, line: int, problem: str, remedy: str) -> None:
-        super().__init__(f"{file}:{line}: {problem}; {remedy}")
-        self.file, self.line, self.problem, self.remedy = file, line, problem, remedy
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,51 +33,13 @@ class Targets:
     slow: Mapping[str, SlowObjective]
 
 
-@dataclass(frozen=True, slots=True)
-class _Place:
-    """A YAML node, and the file that it is in."""
-
-    file: str
-    node: yaml.Node
-
-    def refuse(self, problem: str, remedy: str) -> OpenSloError:
-        return OpenSloError(self.file, self.node.start_mark.line + 1, problem, remedy)
-
-    def children(self) -> dict[str, "_Place"]:
-        if not isinstance(self.node, yaml.MappingNode):
-            raise self.refuse("a mapping is needed here", "write key: value")
-        return {str(key.value): _Place(self.file, value) for key, value in self.node.value}
-
-    def get(self, *path: str) -> "_Place | None":
-        here: _Place | None = self
-        for name in path:
-            here = here.children().get(name) if here is not None else None
-        return here
-
-    def items(self) -> list["_Place"]:
-        if not isinstance(self.node, yaml.SequenceNode):
-            raise self.refuse("a list is needed here", "begin each entry with a dash")
-        return [_Place(self.file, item) for item in self.node.value]
-
-    def text(self) -> str:
-        if not isinstance(self.node, yaml.ScalarNode):
-            raise self.refuse("a single value is needed here", "write one word or number")
-        return str(self.node.value)
-
-    def words(self) -> str:
-        """All that is written below."""
-        return " ".join(one.value for one in yaml.scan(yaml.serialize(self.node)) if isinstance(one, yaml.ScalarToken))
-
-
 def targets(files: Iterable[tuple[str, str]]) -> Targets:
-    """The objectives of (name, text) files; raises :class:`OpenSloError`."""
+    """The objectives of (name, text) files; raises ``FileError``."""
     shares: dict[str | None, float] = {}
     slow: dict[str, SlowObjective] = {}
-    documents = [(_kind(place), place) for name, text in files for place in _documents(name, text)]
-    indicators = {
-        name.text(): sli for kind, sli in documents if kind == "SLI" and (name := sli.get("metadata", "name"))
-    }
-    for slo in (place for kind, place in documents if kind == "SLO"):
+    objects = [(_kind(one), one) for name, text in files for some in documents(text, name) for one in some.several()]
+    indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
+    for slo in (place for kind, place in objects if kind == "SLO"):
         table, share, limit = _table(slo), *_objective(slo, indicators)
         if table in (shares if limit is None else slow):
             what = "a default" if table is None else f"an objective of table {table}"
@@ -101,20 +54,7 @@ def targets(files: Iterable[tuple[str, str]]) -> Targets:
     return Targets(default=shares.get(None), tables=tables, slow=slow)
 
 
-def _documents(name: str, text: str) -> list[_Place]:
-    if len(text) > BYTES_MOST:
-        raise OpenSloError(name, 1, f"more than {BYTES_MOST} characters", "split the file")
-    try:
-        nodes = [node for node in yaml.compose_all(text, yaml.SafeLoader) if node is not None]
-    except yaml.MarkedYAMLError as error:
-        line = error.problem_mark.line + 1 if error.problem_mark else 1
-        raise OpenSloError(name, line, f"not YAML: {error.problem}", "mend the syntax") from error
-    except yaml.YAMLError as error:
-        raise OpenSloError(name, 1, f"not YAML: {error}", "mend the syntax") from error
-    return [_Place(name, node) for node in nodes]
-
-
-def _kind(place: _Place) -> str:
+def _kind(place: Node) -> str:
     version, kind = place.get("apiVersion"), place.get("kind")
     if version is None or version.text() != "openslo/v1":
         raise (version or place).refuse("not an OpenSLO v1 document", "write apiVersion: openslo/v1")
@@ -123,19 +63,18 @@ def _kind(place: _Place) -> str:
     return kind.text()
 
 
-def _table(slo: _Place) -> str | None:
+def _table(slo: Node) -> str | None:
     label = slo.get("metadata", "labels", TABLE_LABEL)
-    if label is None:
-        return None
-    if isinstance(label.node, yaml.SequenceNode):
-        values = label.items()
-        if len(values) != 1:
-            raise label.refuse(f"{len(values)} values of {TABLE_LABEL}", "write one SLO for each table")
-        label = values[0]
-    return label.text()
+    if label and len(label.several()) != 1:
+        raise label.refuse(f"{len(label.several())} values of {TABLE_LABEL}", "write one SLO for each table")
+    return label.several()[0].text() if label else None
 
 
-def _objective(slo: _Place, indicators: Mapping[str, _Place]) -> tuple[float, float | None]:
+def _words(node: Node) -> str:
+    return " ".join(leaf.text() for _, leaf in node.leaves())
+
+
+def _objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, float | None]:
     """The share that must be good, and within how many milliseconds answers must come for it; None: it is one of availability."""
     spec = slo.get("spec")
     if spec is None:
@@ -156,7 +95,7 @@ def _objective(slo: _Place, indicators: Mapping[str, _Place]) -> tuple[float, fl
     return _ratio(found[0]), _limit(found[0], indicator)
 
 
-def _indicator(spec: _Place, indicators: Mapping[str, _Place]) -> _Place | None:
+def _indicator(spec: Node, indicators: Mapping[str, Node]) -> Node | None:
     reference = spec.get("indicatorRef")
     if reference is None:
         return spec.get("indicator", "spec")
@@ -165,25 +104,25 @@ def _indicator(spec: _Place, indicators: Mapping[str, _Place]) -> _Place | None:
     return indicators[reference.text()].get("spec")
 
 
-def _limit(objective: _Place, indicator: _Place | None) -> float | None:
+def _limit(objective: Node, indicator: Node | None) -> float | None:
     """An objective of latency must not become one of availability."""
     threshold = indicator and indicator.get("thresholdMetric")
     op, value = objective.get("op"), objective.get("value")
     if threshold:
         if op is None or value is None or op.text() not in ("lte", "lt"):
             raise (op or objective).refuse("a thresholdMetric without an upper limit", "write op: lte and a value")
-        return _milliseconds(value, value.text(), threshold.words())
+        return _milliseconds(value, value.text(), _words(threshold))
     if given := op or value:
         raise given.refuse("an objective with a threshold", "write a target alone, or a thresholdMetric")
     ratio = indicator and indicator.get("ratioMetric")
     if indicator and not ratio:
         raise indicator.refuse("an indicator without metric", "write a ratioMetric or a thresholdMetric")
-    if ratio and (bounds := set(_BUCKET.findall(ratio.words())) - {"+Inf"}):
-        return _milliseconds(ratio, " and ".join(sorted(bounds)), ratio.words())
+    if ratio and (bounds := set(_BUCKET.findall(_words(ratio))) - {"+Inf"}):
+        return _milliseconds(ratio, " and ".join(sorted(bounds)), _words(ratio))
     return None
 
 
-def _milliseconds(place: _Place, limit: str, metric: str) -> float:
+def _milliseconds(place: Node, limit: str, metric: str) -> float:
     """The limit, in the unit that the metric's name tells."""
     if _STATISTIC.search(metric):
         raise place.refuse(
@@ -201,13 +140,13 @@ def _milliseconds(place: _Place, limit: str, metric: str) -> float:
         raise place.refuse(problem, remedy or "write one number") from error
 
 
-def _ratio(objective: _Place) -> float:
+def _ratio(objective: Node) -> float:
     target, percent = objective.get("target"), objective.get("targetPercent")
     given = target or percent
     if given is None:
         raise objective.refuse("an objective without target", "write target: 0.9999")
     try:
-        value = float(given.text()) / (1 if target is not None else 100)
+        value = share_of(given.text() if target else given.text().removesuffix("%") + "%")
     except ValueError as error:
         raise given.refuse(f"{given.text()!r} is no number", "write target: 0.9999") from error
     if not 0 < value < 1:

@@ -3,32 +3,27 @@
 from collections.abc import Mapping
 from typing import Any
 
-import yaml
 from pydantic import ValidationError
 
 from cfa.config import CfaConfig
-from fivenines.config.yaml_lines import WordsLoader
+from collector.contract.mistakes import explained
+from collector.contract.yaml_tree import document
+from collector.contract.yaml_values import shape_of, values_of
 
 
-def policy_of(current: CfaConfig, text: str) -> CfaConfig:
+def policy_of(current: CfaConfig, text: str, file: str = "policy") -> CfaConfig:
     """``current`` with what ``text`` says: keys of the section ``cfa``, or a whole ``fivenines.yaml`` with that section.
 
     Mappings are merged key by key, anything else is replaced. Raises ValueError, which names each wrong key.
     """
+    whole, shape = document(text, file), shape_of(CfaConfig)
+    changes = whole.mapping().get("cfa", whole)
+    if changes.is_null or not changes.mapping():
+        raise changes.refuse("the section cfa is empty", "say what is to be changed")
     try:
-        said = yaml.load(text, Loader=WordsLoader)  # noqa: S506 -- a SafeLoader
-    except yaml.YAMLError as error:
-        raise ValueError(f"it is not YAML: {error}") from error
-    if not isinstance(said, Mapping):
-        raise ValueError("it must be a mapping, like 'false_pages_per_year: 4'")  # noqa: TRY004 (an error of the file, like the others)
-    changes = said.get("cfa", said)
-    if not isinstance(changes, Mapping) or not changes:
-        raise ValueError("the section cfa is empty: say what is to be changed")
-    try:
-        return CfaConfig.model_validate(_merged(current.model_dump(), changes))
+        return CfaConfig.model_validate(_merged(current.model_dump(), values_of(changes, shape)))
     except ValidationError as error:
-        problems = [f"{'.'.join(str(part) for part in one['loc'])}: {one['msg']}" for one in error.errors()]
-        raise ValueError("; ".join(problems)) from error
+        raise ValueError(explained(error.errors(), changes, shape)) from None
 
 
 def _merged(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:

@@ -12,7 +12,7 @@ from fivenines.commands.answers import Answer, steps
 from fivenines.commands.asking import ask
 from fivenines.commands.options import FINDING, configured, fail
 from fivenines.commands.up import up
-from fivenines.config import Config, ConfigError, parse
+from fivenines.config import USUAL_FILES, Config, ConfigError, default_file, parse, text_of
 from fivenines.config.additions import NotEditable, added
 from fivenines.config.typed_url import candidates, name_of
 
@@ -34,7 +34,9 @@ def watch(
     name: Annotated[str | None, typer.Option("--name", help="The service's name. Default: the host name.")] = None,
     notify: NotifyOption = None,
     mail_server: Annotated[str | None, typer.Option("--mail-server", help="HOST[:PORT], for mailto.")] = None,
-    config: Annotated[Path, typer.Option("--config", "-c", help="The file to write.")] = Path("fivenines.yaml"),
+    config: Annotated[
+        Path | None, typer.Option("--config", "-c", help="The file to write. Default: fivenines.yaml.")
+    ] = None,
     anyway: Annotated[bool, typer.Option("--anyway", help="Also watch what does not answer well.")] = False,
     start: Annotated[bool, typer.Option("--start/--no-start", help="Start watching, or only write the file.")] = True,
 ) -> None:
@@ -44,6 +46,7 @@ def watch(
 
     Example: fivenines watch https://shop.example/health --name shop --notify webhook:https://hooks.example/pages
     """
+    config = config or default_file() or USUAL_FILES[0]
     loaded = configured(config) if config.exists() else Config()
     try:
         told = [_notice(one, mail_server) for one in notify or ()]
@@ -109,7 +112,7 @@ def _new(answers: list[Answer], name: str | None, config: Config) -> dict[str, l
 def _write(path: Path, services: dict[str, list[str]], notify: list[dict[str, Any]]) -> None:
     """Add both to the file, if the whole is right then."""
     try:
-        text = path.read_bytes().decode() if path.exists() else ""
+        text = text_of(path) if path.exists() else ""
         result = added(text, services, notify)
         parse(result, str(path))
     except NotEditable as error:

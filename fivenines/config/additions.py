@@ -10,7 +10,8 @@ from typing import Any
 
 import yaml
 
-from fivenines.config.yaml_lines import WordsLoader
+from collector.contract.yaml_tree import document
+from collector.contract.yaml_values import Shape, values_of
 
 Services = Mapping[str, Sequence[str]]
 """Names and URLs."""
@@ -31,7 +32,7 @@ class _Indented(yaml.SafeDumper):
 def added(text: str, services: Services, notify: Notify) -> str:
     """``text`` with these URLs and notices; a notice that is there already is not added again. Raises :class:`NotEditable`."""
     try:
-        before = yaml.load(text, Loader=WordsLoader) or {}  # noqa: S506 -- a SafeLoader
+        before = values_of(document(text, "the file"), Shape())
         notify = [one for one in notify if one not in (before.get("notify") or [])]
         wanted, result = _said(before, services, notify), text
         for name, urls in services.items():
@@ -39,7 +40,7 @@ def added(text: str, services: Services, notify: Notify) -> str:
                 result = _with_url(result, name, url)
         for one in notify:
             result = _inserted(result, ("notify",), [dict(one)])
-        after = yaml.load(result, Loader=WordsLoader) or {}  # noqa: S506 -- a SafeLoader
+        after = values_of(document(result, "the new file"), Shape())
     except (yaml.YAMLError, AttributeError, TypeError, ValueError) as error:
         raise NotEditable(str(error)) from error
     if after != wanted:
@@ -64,7 +65,7 @@ def _said(before: dict[str, Any], services: Services, notify: Notify) -> dict[st
 
 
 def _with_url(text: str, name: str, url: str) -> str:
-    node = _found(yaml.compose(text, Loader=WordsLoader), ("services", name))
+    node = _found(yaml.compose(text, Loader=yaml.SafeLoader), ("services", name))
     if isinstance(node, yaml.ScalarNode) and node.value:  # home: URL
         start, end = node.start_mark.index, node.end_mark.index
         return f"{text[:start]}[{text[start:end]}, {_dumped([url], flow=True)[1:]}{text[end:]}"
@@ -81,7 +82,7 @@ def _found(node: yaml.Node | None, path: Sequence[str]) -> yaml.Node | None:
 
 def _inserted(text: str, path: tuple[str, ...], more: dict[str, Any] | list[Any]) -> str:
     """``more`` at the end of what is at ``path``; what is missing on the way is made."""
-    root = yaml.compose(text, Loader=WordsLoader)
+    root = yaml.compose(text, Loader=yaml.SafeLoader)
     node = _found(root, path)
     if node is None and path:
         return _inserted(text, path[:-1], {path[-1]: more})

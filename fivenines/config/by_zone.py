@@ -1,5 +1,6 @@
 """Addresses as people write them: one, several, or those of each zone (pure)."""
 
+from collections import Counter
 from typing import Any
 
 
@@ -20,7 +21,7 @@ def by_zone(given: Any) -> Any:
 def apart(zones: dict[str, tuple[str, ...]]) -> dict[str, tuple[str, ...]]:
     """Each address is in one zone, once."""
     addresses = [address for some in zones.values() for address in some]
-    twice = sorted({address for address in addresses if addresses.count(address) > 1})
+    twice = sorted(address for address, times in Counter(addresses).items() if times > 1)
     if twice:
         raise ValueError(f"{', '.join(twice)} stands here twice")
     return zones

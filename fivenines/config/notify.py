@@ -8,10 +8,10 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, JsonValue, model_validator
 
-from cfa.config.destinations import Destination, is_loopback
+from cfa.config.destinations import Destination, SmtpConfig, is_loopback
 
 SMTPS_PORT = 465
-_TEXT_OR_SETTINGS = str | dict[str, JsonValue]
+_TEXT_OR_SETTINGS = str | Destination | SmtpConfig | dict[str, JsonValue]
 
 
 def _several(given: Any) -> Any:

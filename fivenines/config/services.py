@@ -53,8 +53,9 @@ _Zones = Annotated[
     AfterValidator(apart),
     BeforeValidator(by_zone, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
 ]
-_Check = Annotated[AnyCheck, BeforeValidator(written_out, json_schema_input_type=str | Asked)]
-_Checks = Annotated[tuple[_Check, ...], BeforeValidator(several, json_schema_input_type=str | list[str | Asked])]
+_Written = str | Asked | AnyCheck
+_Check = Annotated[AnyCheck, BeforeValidator(written_out, json_schema_input_type=_Written)]
+_Checks = Annotated[tuple[_Check, ...], BeforeValidator(several, json_schema_input_type=_Written | list[_Written])]
 
 
 class Service(BaseModel):
@@ -100,7 +101,7 @@ class Service(BaseModel):
         return {address: zone for zone, addresses in self.zones.items() for address in addresses if zone}
 
 
-_Service = Annotated[Service, BeforeValidator(_service, json_schema_input_type=str | list[str | Asked] | Service)]
+_Service = Annotated[Service, BeforeValidator(_service, json_schema_input_type=str | list[_Written] | Service)]
 Services = Annotated[dict[Annotated[str, AfterValidator(_service_name)], _Service], BeforeValidator(_by_name)]
 
 
@@ -108,15 +109,13 @@ def unfolded(services: Mapping[str, Service], taken: set[str]) -> dict[str, Any]
     """The settings that follow from ``services``; ``taken``: names that checks cannot have any more."""
     if not services:
         return {}
-    taken, checks, endpoints = set(taken), [], []
+    names, checks, endpoints = dict.fromkeys(taken, 1), [], []
     for service, its in services.items():
         if its.dynamodb:
-            name = _free(service, taken)
-            taken.add(name)
+            name = _take(service, names)
             endpoints.append(_store(its, its.dynamodb) | {"name": name, "service": service})
         for check in its.checks:
-            name = _free(_name(service, check), taken)
-            taken.add(name)
+            name = _take(_name(service, check), names)
             checks.append(check.model_dump(mode="json") | {"name": name, "service": service} | _asked_at(check, its))
     asked = {"checks": checks, "endpoints": endpoints, "path_hops": _hops(services.values())}
     tables = {
@@ -183,9 +182,11 @@ def _name(service: str, check: AnyCheck) -> str:
     return f"{service}-{part}"[:_NAME_LENGTH] if part else service[:_NAME_LENGTH]
 
 
-def _free(name: str, taken: set[str]) -> str:
-    number = 2
+def _take(name: str, taken: dict[str, int]) -> str:
+    """``name``, or ``name-2`` and so on; ``taken`` has each name with its last number."""
     found = name
     while found in taken:
-        found, number = f"{name}-{number}", number + 1
+        taken[name] += 1
+        found = f"{name}-{taken[name]}"
+    taken[found] = 1
     return found

@@ -2,12 +2,14 @@
 
 from typing import Annotated, Literal, Self
 
-import yaml
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError, model_validator
 
 from cluster.faults.fault import NOT_BUILT_YET, Fault, RolePlace
+from collector.contract.encodings import FileError
+from collector.contract.mistakes import explained
+from collector.contract.yaml_tree import Node, document
+from collector.contract.yaml_values import shape_of, values_of
 from fivenines.config.durations import seconds_of
-from fivenines.config.yaml_lines import line_of, line_of_error
 from fivenines.drills.power_off import RandomPowerOffs
 
 Duration = Annotated[float, BeforeValidator(seconds_of)]
@@ -158,6 +160,18 @@ class Scenario(Frozen):
         return max((fault.at + (fault.lasts or 0.0) for fault in self.faults), default=0.0)
 
 
+class _Time(Frozen):
+    at: Duration
+    lasts: Duration = Field(alias="for")
+    random: RandomPowerOffs
+
+
+class _Faults(Frozen):
+    """``faults`` as the file has them: a fault's keys stand beside those of its time."""
+
+    faults: tuple[Fault | _Time, ...]
+
+
 class ScenarioError(ValueError):
     """A scenario file that cannot be run; one line a problem."""
 
@@ -167,23 +181,21 @@ def parse(text: str, name: str) -> Scenario:
     if len(text) > MAX_SCENARIO_BYTES:
         raise ScenarioError(f"{name}:1: larger than {MAX_SCENARIO_BYTES} bytes")
     try:
-        tree, values = yaml.compose(text, Loader=yaml.SafeLoader), yaml.safe_load(text)
-    except (yaml.YAMLError, RecursionError, ValueError) as error:
-        line = line_of_error(error) if isinstance(error, yaml.YAMLError) else 1
-        raise ScenarioError(f"{name}:{line}: not YAML: {' '.join(str(error).split())[:300]}") from error
-    if not isinstance(values, dict):
-        raise ScenarioError(f"{name}:1: a scenario has the keys name, about, faults, expect")
+        tree = document(text, name)
+    except FileError as error:
+        raise ScenarioError(str(error)) from error
+    shape = shape_of(Scenario | _Faults)
+    values = values_of(tree, shape)
     places, random = _places(values.get("faults"))
     try:
-        return Scenario.model_validate({**values, **_sorted(values.get("faults"), name, tree)})
+        return Scenario.model_validate({**values, **_sorted(values.get("faults"), tree)})
     except ValidationError as error:
         problems = [
-            (_location(tuple(e["loc"]), places, random), e["msg"].removeprefix("Value error, "))
-            for e in error.errors()
-            if not _of_another_branch(tuple(e["loc"]), e["type"], e["input"])
+            {**one, "loc": _location(one["loc"], places, random)}
+            for one in error.errors()
+            if not _of_another_branch(one["loc"], one["type"], one["input"])
         ]
-        lines = [f"{name}:{line_of(tree, at)}: {'.'.join(map(str, at)) or 'scenario'}: {says}" for at, says in problems]
-        raise ScenarioError("\n".join(dict.fromkeys(lines))) from error
+        raise ScenarioError(explained(problems, tree, shape)) from error
 
 
 def _places(faults: object) -> tuple[list[int], int]:
@@ -215,7 +227,7 @@ _UNION_BRANCHES = frozenset({"ExpectedIncident", "literal['none','any']"})
 """Words that pydantic puts into a location for the choices of a union, and that are in no file."""
 
 
-def _sorted(faults: object, name: str, tree: yaml.Node | None) -> dict[str, object]:
+def _sorted(faults: object, tree: Node) -> dict[str, object]:
     """The file's faults: each within its schedule, random ones apart; what is no list is left to the model to refuse."""
     if not isinstance(faults, list):
         return {"faults": () if faults is None else faults}
@@ -226,7 +238,7 @@ def _sorted(faults: object, name: str, tree: yaml.Node | None) -> dict[str, obje
     first = faults[drawn[0]]
     if len(drawn) > 1 or first.get("kind") != "power_off" or set(first) != {"kind", "random"}:
         raise ScenarioError(
-            f"{name}:{line_of(tree, ('faults', drawn[-1]))}: faults: "
+            f"{tree.file}:{tree.mapping()['faults'].items()[drawn[-1]].line}: faults: "
             "at most one is random, and it is written {kind: power_off, random: {…}}"
         )
     return scheduled | {"power_offs": first["random"]}

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from collector.contract.text_file import text_in
 from fivenines.drills import power_off_run
 from fivenines.drills import run as drill_run
 from fivenines.drills.ground import Ground
@@ -29,12 +30,9 @@ def named(name: str) -> Scenario:
 def from_file(path: Path) -> Scenario:
     """The scenario in ``path``; raises :class:`ScenarioError` naming the file."""
     try:
-        with path.open(encoding="utf-8") as file:
-            return parse(file.read(MAX_SCENARIO_BYTES + 1), str(path))
-    except OSError as error:
-        raise ScenarioError(f"{path}: {error.strerror}") from error
-    except UnicodeDecodeError as error:
-        raise ScenarioError(f"{path}: not UTF-8 text") from error
+        return parse(text_in(path, MAX_SCENARIO_BYTES), str(path))
+    except ValueError as error:
+        raise ScenarioError(str(error)) from error
 
 
 async def run_one(scenario: Scenario, ground: Ground, *, seed: int, progress: Progress) -> Verdict:

@@ -29,11 +29,11 @@ def windows(*added: tuple[float, int, int]) -> Windows:
 
 def test_the_builtin_rows_are_those_of_the_workbook() -> None:
     """14.4, 6, 3 and 1 times over an hour, six hours, a day and three days."""
-    assert [(r.burn_rate, r.long, r.short, r.severity) for r in RULES] == [
-        (14.4, "1h", "5m", "page"),
-        (6, "6h", "30m", "page"),
-        (3, "1d", "2h", "ticket"),
-        (1, "3d", "6h", "ticket"),
+    assert [(r.burn_rate, r.long_seconds, r.short_seconds, r.severity) for r in RULES] == [
+        (14.4, 3600, 300, "page"),
+        (6, 21600, 1800, "page"),
+        (3, 86400, 7200, "ticket"),
+        (1, 259200, 21600, "ticket"),
     ]
 
 
@@ -99,7 +99,7 @@ def test_a_wrong_file_is_refused_with_its_name(text: str, tmp_path: Path) -> Non
     """The error names the option and the file."""
     path = tmp_path / "mine.yaml"
     path.write_text(text)
-    with pytest.raises(ValueError, match=r"burn_rate_rules.*mine\.yaml"):
+    with pytest.raises(ValueError, match=r"burn_rate_rules\n.*mine\.yaml:\d: "):
         CfaConfig(burn_rate_rules=str(path))
     with pytest.raises(ValueError, match="cannot be read"):
         CfaConfig(burn_rate_rules=str(tmp_path / "none.yaml"))

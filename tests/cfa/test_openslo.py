@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.config.openslo import OpenSloError, targets
+from cfa.config.openslo import targets
 from cfa.config.slow import SlowObjective
+from collector.contract.encodings import FileError
 
 SLO = """apiVersion: openslo/v1
 kind: SLO
@@ -64,7 +65,7 @@ def test_tables_and_the_default() -> None:
 )
 def test_what_cannot_be_kept_is_refused(old: str, new: str, line: int, word: str) -> None:
     """The error names the file, the line and what to write instead."""
-    with pytest.raises(OpenSloError) as refused:
+    with pytest.raises(FileError) as refused:
         targets([("slo.yaml", SLO.replace(old, new))])
     assert refused.value.file == "slo.yaml"
     assert abs(refused.value.line - line) <= 1
@@ -77,9 +78,9 @@ def test_an_indicator_in_another_document_must_be_one_of_availability() -> None:
     slo = SLO.replace(inline, "  indicatorRef: answers\n")
     sli = "apiVersion: openslo/v1\nkind: SLI\nmetadata: {name: answers}\nspec: {KIND: {}}\n"
     assert targets([("a.yaml", slo), ("b.yaml", sli.replace("KIND", "ratioMetric"))]).tables == {"orders": 0.99999}
-    with pytest.raises(OpenSloError, match=r"a\.yaml:15: a thresholdMetric without an upper limit"):
+    with pytest.raises(FileError, match=r"a\.yaml:15: a thresholdMetric without an upper limit"):
         targets([("a.yaml", slo), ("b.yaml", sli.replace("KIND", "thresholdMetric"))])
-    with pytest.raises(OpenSloError, match=r"a\.yaml:9: no SLI answers in these files"):
+    with pytest.raises(FileError, match=r"a\.yaml:9: no SLI answers in these files"):
         targets([("a.yaml", slo)])
 
 
@@ -143,7 +144,7 @@ def test_a_limit_for_answers_is_an_objective_of_its_own(text: str, limit_ms: flo
 )  # fmt: skip
 def test_a_limit_that_cannot_be_kept_is_refused(text: str, line: int, words: str) -> None:
     """It becomes neither another limit nor an objective of availability."""
-    with pytest.raises(OpenSloError) as refused:
+    with pytest.raises(FileError) as refused:
         targets([("slo.yaml", text)])
     assert refused.value.line == line
     assert words in str(refused.value)
@@ -158,7 +159,7 @@ def test_all_requests_of_a_histogram_are_no_limit() -> None:
 @pytest.mark.parametrize("text", [SLO, of_metric(TIMES)])
 def test_two_objectives_of_one_table_are_refused(text: str) -> None:
     """There can be only one of availability, and one of latency."""
-    with pytest.raises(OpenSloError, match="already"):
+    with pytest.raises(FileError, match="already"):
         targets([("a.yaml", text), ("b.yaml", text)])
 
 

@@ -33,7 +33,7 @@ def test_an_empty_file_means_the_defaults() -> None:
         ("cnary: {}\n", "my.yaml:1: cnary: no such key; did you mean 'canary'?"),
         (
             "canary:\n  zones: [az1]\n  cadence_seconds: fast\n",
-            "my.yaml:3: canary.cadence_seconds: Input should be a valid number",
+            "my.yaml:3: canary.cadence_seconds: write a number, or a duration",
         ),
         (
             "cluster:\n  tables:\n    - name: x\n    - name: y\n      partitions: 900\n",
@@ -41,7 +41,7 @@ def test_an_empty_file_means_the_defaults() -> None:
         ),
         (
             "cfa:\n  objectives:\n    default: 99.99\n",
-            "my.yaml:3: cfa.objectives.default: Input should be less than 1 (it is 99.99)",
+            "my.yaml:3: cfa.objectives.default: write a share between 0 and 1, such as 0.999 or 99.9 %, not 99.99",
         ),
         ("a: [\n", "my.yaml:2: not YAML"),
         ("- 1\n", "my.yaml:1: the file must hold keys and values"),
@@ -55,7 +55,7 @@ def test_an_error_names_file_line_key_and_what_would_be_right(text: str, expecte
 
 def test_every_problem_is_told_at_once() -> None:
     """Two mistakes give two lines."""
-    assert len(problem("cfa:\n  port: 0\n  region: 5\n").splitlines()) == 2
+    assert len(problem("cfa:\n  port: 0\n  region: [5]\n").splitlines()) == 2
 
 
 def test_a_file_that_cannot_be_read_is_named(tmp_path: Path) -> None:

@@ -198,8 +198,8 @@ def test_an_error_names_the_line_and_no_choice_that_was_not_meant() -> None:
         parse(text, "mine.yaml")
     assert str(caught.value).splitlines() == [
         "mine.yaml:5: faults.1.for: '5x' is not a duration; write it like 500ms, 5s, 10m or 1h30m",
-        "mine.yaml:7: expect.incident.scope: Field required",
-        "mine.yaml:8: expect.incident.side: Input should be 'client', 'server', 'both', 'client-only' or 'server-only'",
+        "mine.yaml:7: expect.incident.scope: this key is missing",
+        "mine.yaml:8: expect.incident.side: write 'client', 'server', 'both', 'client-only' or 'server-only', not 'left'",
     ]
 
 
@@ -212,10 +212,10 @@ def test_an_error_names_the_line_and_no_choice_that_was_not_meant() -> None:
         ("name: x\nfaults: [{kind: delay, from: az1-router-1, to: az1-node-1}]\n", "needs ms"),
         ("name: x\nfaults: [{kind: delay, from: az1-router-1, ms: 5}]\n", "go together"),
         ("name: X Y\n", "name"),
-        ("name: x\nfaults: 5\n", "faults: Input should be a valid tuple"),
-        ("about: no name\n", "name: Field required"),
+        ("name: x\nfaults: 5\n", "faults: write a list"),
+        ("about: no name\n", "name: this key is missing"),
         ("name: x\nfaults: [{at: soon, kind: crash, zone: az1}]\n", "write it like"),
-        ("- 1", "a scenario has the keys"),
+        ("- 1", "must hold keys and values"),
         ("a: [", "not YAML"),
     ],
 )

@@ -1,0 +1,36 @@
+"""The text of a file, as editors and shells save it (pure; a contract module)."""
+
+import codecs
+import re
+from contextlib import suppress
+
+_MARKS = {
+    codecs.BOM_UTF32_LE: "utf-32",
+    codecs.BOM_UTF32_BE: "utf-32",
+    codecs.BOM_UTF16_LE: "utf-16",
+    codecs.BOM_UTF16_BE: "utf-16",
+    codecs.BOM_UTF8: "utf-8",
+}
+_NOT_WESTERN = re.compile(rb"[\xa1-\xff]{4}|[\xc2\xc3\xe2][\x80-\xbf]|[\x00\x83\x86-\x8b\x8e\x98-\x9b\x9f]")
+"""Signs of another script, of some UTF-8, or of the accents of DOS and Mac OS: Windows-1252 would misread them."""
+
+
+class FileError(ValueError):
+    """A mistake at a line of a file."""
+
+    def __init__(self, file: str, line: int, problem: str) -> None:
+        super().__init__(f"{file}:{line}: {problem}")
+        self.file, self.line = file, line
+
+
+def decoded(data: bytes, file: str) -> str:
+    """UTF-8, UTF-16 or UTF-32 by the first bytes (YAML 1.2, section 5.2), else Windows-1252. Raises :class:`FileError`."""
+    known = next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)
+    known = known or {0: "utf-16-be", 1: "utf-16-le"}.get(data[:2].find(0))
+    try:
+        return data.decode(known or "utf-8").lstrip("\ufeff")
+    except UnicodeDecodeError as error:
+        if not known and not _NOT_WESTERN.search(data):
+            with suppress(UnicodeDecodeError):
+                return data.decode("cp1252")
+        raise FileError(file, data.count(b"\n", 0, error.start) + 1, "not UTF-8 text; save the file as UTF-8") from None
