@@ -2,6 +2,7 @@
 
 import csv
 import datetime as dt
+import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
@@ -87,8 +88,11 @@ TABLES = {
     "incidents": "incidents",
 }
 """File name ending → attribute of the report."""
-TIMES = ("start", "began_at", "paged_at", "closed_at")
+TIMES = ("start", "began_at", "paged_at", "closed_at", "episodes")
 """Columns in seconds since 1970: a column beside each says the same in ISO 8601."""
+_MONTH = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
+NOT_TEXT = re.compile(rf"(?i)\s*[-=+@']|(true|false|(?=.*\d)([-+\d\s.,:/%$€£()et]|[ap]m|({_MONTH})[a-z]{{0,6}}+)++)$")
+"""What a spreadsheet would read as a formula, a number, a date or a truth value."""
 
 
 def write_csv(report: Report, folder: Path) -> list[Path]:
@@ -98,12 +102,14 @@ def write_csv(report: Report, folder: Path) -> list[Path]:
         path = folder / f"fivenines-{report.period}-{name}.csv"
         columns = _columns(report, attribute)
         times = {f"{column}_utc": column for column in TIMES if column in columns}
-        with path.open("w", encoding="utf-8", newline="") as file:
+        with path.open("w", encoding="utf-8-sig", newline="") as file:
             lines = csv.writer(file, lineterminator="\n")
             lines.writerow([*columns, *times])
             for row in getattr(report, attribute):
-                cells = {column: _words(value) for column, value in msgspec.to_builtins(row).items()}
-                lines.writerow([*(cells[one] for one in columns), *(_iso(cells[one]) for one in times.values())])
+                cells = msgspec.to_builtins(row)
+                lines.writerow(
+                    [*(_cell(one, cells[one]) for one in columns), *(_iso(cells[one]) for one in times.values())]
+                )
         paths.append(path)
     path = folder / f"fivenines-{report.period}-provenance.json"
     path.write_bytes(msgspec.json.format(msgspec.json.encode(report.provenance)) + b"\n")
@@ -116,11 +122,15 @@ def _columns(report: Report, attribute: str) -> list[str]:
     return [one.name for one in field.type.item_type.fields]
 
 
-def _iso(at: float | None) -> str:
+def _iso(at: Any) -> str:
+    if isinstance(at, list | tuple):
+        return " ".join(f"{_iso(start)}/{_iso(end)}" for start, end in at)
     return "" if at is None else dt.datetime.fromtimestamp(at, tz=dt.UTC).isoformat().replace("+00:00", "Z")
 
 
-def _words(value: Any) -> Any:
+def _cell(column: str, value: Any) -> Any:
+    if isinstance(value, str):
+        return f"'{value}" if column != "day" and NOT_TEXT.match(value) else value
     if isinstance(value, dict):
         return " ".join(f"{key}={item}" for key, item in value.items())
     return " ".join(str(item) for item in value) if isinstance(value, list | tuple) else value

@@ -23,16 +23,15 @@ class Period:
     @classmethod
     def parse(cls, text: str) -> Self:
         """The period of that name; raises ``ValueError`` that says what would be right."""
+        name = re.sub(r"[-/\s]+", "-", text.strip().upper())
         try:
-            if match := re.fullmatch(r"(\d{4})-W(\d{2})", text, flags=re.ASCII):
+            if match := re.fullmatch(r"(\d{4})-?W-?(\d\d?)", name, flags=re.ASCII):
                 first = dt.date.fromisocalendar(int(match[1]), int(match[2]), 1)
-                return cls(text, _midnight(first), _midnight(first + dt.timedelta(days=7)))
-            if match := re.fullmatch(r"(\d{4})-(\d{2})", text, flags=re.ASCII):
-                first = dt.date(int(match[1]), int(match[2]), 1)
-                return cls(text, _midnight(first), _midnight((first + dt.timedelta(days=31)).replace(day=1)))
-            if re.fullmatch(r"\d{4}-\d{2}-\d{2}", text, flags=re.ASCII):
-                first = dt.date.fromisoformat(text)
-                return cls(text, _midnight(first), _midnight(first + dt.timedelta(days=1)))
+                return cls(f"{first:%G-W%V}", _midnight(first), _midnight(first + dt.timedelta(days=7)))
+            if match := re.fullmatch(r"(\d{4})-(\d\d?)(?:-(\d\d?))?", name, flags=re.ASCII):
+                first = dt.date(int(match[1]), int(match[2]), int(match[3] or 1))
+                after = first + dt.timedelta(days=1) if match[3] else (first + dt.timedelta(days=31)).replace(day=1)
+                return cls(str(first) if match[3] else f"{first:%Y-%m}", _midnight(first), _midnight(after))
         except (ValueError, OverflowError) as error:
             raise ValueError(f"{text!r} does not exist: write {_FORMS} ({error})") from error
         raise ValueError(f"{text!r} is not a period: write {_FORMS}")

@@ -84,7 +84,7 @@ async def test_what_nobody_measured_is_not_measured(world: World, tmp_path: Path
     assert row is not None
     assert "100 %" not in row[0]
     write_report(report, ("csv", "json"), tmp_path)
-    with (tmp_path / "fivenines-2025-W48-latency.csv").open() as file:
+    with (tmp_path / "fivenines-2025-W48-latency.csv").open(encoding="utf-8-sig") as file:
         (line,) = csv.DictReader(file)
     assert (line["scope"], line["ratio"], line["verdict"]) == ("shop", "", "unobserved")
     (same,) = json.loads((tmp_path / "fivenines-2025-W48.json").read_text())["latency"]

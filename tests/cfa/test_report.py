@@ -258,13 +258,13 @@ def test_every_figure_in_the_csv_is_in_the_json(tmp_path: Path) -> None:
             ".json",
         )
     ]
-    with (tmp_path / "fivenines-2026-W46-figures.csv").open() as file:
+    with (tmp_path / "fivenines-2026-W46-figures.csv").open(encoding="utf-8-sig") as file:
         lines = list(csv.DictReader(file))
     figures = json.loads((tmp_path / "fivenines-2026-W46.json").read_text())["figures"]
     assert len(lines) == len(figures)
     assert [float(line["ratio"]) for line in lines] == [one["ratio"] for one in figures]
     write_report(build(TERMS, WEEK, [], now=NOW), ("csv",), tmp_path)
-    assert (tmp_path / "fivenines-2026-W46-incidents.csv").read_text().startswith("id,severity,state")
+    assert (tmp_path / "fivenines-2026-W46-incidents.csv").read_text().startswith("\ufeffid,severity,state")
 
 
 def test_percentages_are_rounded_down() -> None:
@@ -435,3 +435,25 @@ def test_what_was_excluded_is_in_no_figure() -> None:
     report = build(TERMS, WEEK, [excluded, row(1, {SUCCESS: 9})], now=WEEK.end)
     assert figure(report, "canary", "requests").n == 9
     assert report.provenance.excluded_attempts == {"canary": 10}
+
+
+def test_names_stay_text_in_a_spreadsheet(tmp_path: Path) -> None:
+    """What would be a formula, number or date gets an apostrophe; other names, and our own days, do not."""
+    guarded = ["=1+1", "@shop", "-x", "00123", "1e5", "2026-11-24", "SEPT2", "true", "10:30 pm", "'quoted"]
+    plain = ["Zürich", "az1", "orders-2026", "market", "3 tables fail"]
+    report = rich_report()
+    days = tuple(replace(report.days[0], scope=name) for name in guarded + plain)
+    write_report(replace(report, days=days), ("csv",), tmp_path)
+    with (tmp_path / "fivenines-2026-W46-days.csv").open(encoding="utf-8-sig") as file:
+        lines = list(csv.DictReader(file))
+    assert [line["scope"] for line in lines] == [f"'{name}" for name in guarded] + plain
+    assert lines[0]["day"] == report.days[0].day
+
+
+@pytest.mark.parametrize(
+    ("typed", "name"),
+    [("2026-w5", "2026-W05"), (" 2026W05", "2026-W05"), ("2026-2", "2026-02"), ("2026/2/3", "2026-02-03")],
+)
+def test_a_period_has_one_name_however_it_is_typed(typed: str, name: str) -> None:
+    """So its files have one name, too."""
+    assert (Period.parse(typed), Period.parse(typed).name) == (Period.parse(name), name)

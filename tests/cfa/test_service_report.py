@@ -101,7 +101,7 @@ async def test_programs_find_every_figure_where_it_was(world: World, tmp_path: P
     """A check's counts still stand as a table's and an endpoint's too, marked as a service's, and the SLA's view after the others."""
     await world.hear(check("shop", 0, DOWN))
     write_report(await report_of(world), ("csv",), tmp_path)
-    with (tmp_path / "fivenines-2025-W48-figures.csv").open() as file:
+    with (tmp_path / "fivenines-2025-W48-figures.csv").open(encoding="utf-8-sig") as file:
         lines = list(csv.DictReader(file))
     assert (lines[0]["scope_kind"], lines[0]["scope"], lines[0]["view"], lines[0]["ratio"]) == (
         "service",
@@ -124,6 +124,6 @@ async def test_times_are_readable_beside_their_seconds(world: World, tmp_path: P
     """In ISO 8601 and UTC."""
     await world.hear(check("shop", 0, UP, 1))
     write_report(await report_of(world), ("csv",), tmp_path)
-    with (tmp_path / "fivenines-2025-W48-intervals.csv").open() as file:
+    with (tmp_path / "fivenines-2025-W48-intervals.csv").open(encoding="utf-8-sig") as file:
         (line,) = csv.DictReader(file)
     assert (line["start"], line["start_utc"]) == (str(WEEK.start), "2025-11-24T00:00:00Z")

@@ -196,7 +196,7 @@ def test_the_weekly_report_comes_from_the_ledger(stack: Any) -> None:
     assert all(texts.values())
     figures = next(text for name, text in texts.items() if name.endswith("figures.csv"))
     assert figures.startswith(
-        "vantage,scope_kind,scope,"
+        "\ufeffvantage,scope_kind,scope,"
     )  # rows come with the first finished interval, minutes from now
     page = next(text for name, text in texts.items() if name.endswith(".html"))
     assert f"{year}-W{week:02}" in page
