@@ -18,7 +18,7 @@ Told = Literal["page", "ticket"]
 PAGERDUTY_URL = "https://events.pagerduty.com/v2/enqueue"
 LOG_NAME = "log"
 
-_ACCESS = ("token_file", "username", "password_file", "ca_file", "certificate_file", "key_file")
+_ACCESS = ("token_file", "username", "password_file", "ca_file", "certificate_file", "key_file", "tenant")
 _NEEDS: dict[Kind, tuple[tuple[str, ...], ...]] = {
     "log": (),
     "webhook": (("url", "url_file"),),
@@ -102,6 +102,7 @@ class Access(Frozen):
     ca_file: Path | None = Field(None, description="certificate authority of the address; none: the machine's own")
     certificate_file: Path | None = Field(None, description="our certificate, for a receiver that asks for one")
     key_file: Path | None = None
+    tenant: str = Field("", pattern=r"^[!-~]*$", description="of Mimir or Cortex; sent as X-Scope-OrgID")
 
     @model_validator(mode="after")
     def _is_whole(self) -> Self:

@@ -16,7 +16,7 @@ from cfa.config.destinations import Destination, SmtpConfig, checked_url
 from cfa.delivery.destinations import by_apprise
 from cfa.delivery.destinations.by_apprise import AppriseDestination
 from cfa.delivery.destinations.http import seconds_of
-from cfa.delivery.destinations.mail import SmtpDestination
+from cfa.delivery.destinations.mail import SmtpDestination, mail
 from cfa.delivery.destinations.pagerduty import PagerDutyDestination
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack import SlackDestination
@@ -124,7 +124,8 @@ async def test_slack_gets_blocks_that_keep_its_bounds(tmp_path: Path) -> None:
     assert all(len(block["text"]["text"]) <= 3000 for block in one["blocks"][:3])
     assert "<!channel>" not in str(one)
     assert one["blocks"][3]["elements"][0]["url"] == f"{CONSOLE}/incidents/i-one"
-    assert both["text"] == "2 notices about 1 incidents"
+    assert both["text"].startswith(f"PAGE (+1 more) {incident().summary[:50]}")
+    assert one["blocks"][2]["text"]["verbatim"]
 
 
 def test_a_very_long_summary_of_many_incidents_still_fits() -> None:
@@ -212,6 +213,7 @@ async def test_mails_about_an_incident_are_one_thread(tmp_path: Path, security: 
     assert resolve.get_content().startswith("RESOLVED: shop: HTTP 503 on 3 checks")
     assert trigger["X-Fivenines-Alert"] == "CustomerFacingAlarm"
     assert both["Message-ID"] != trigger["Message-ID"]
+    assert both["Subject"].startswith(f"[local] PAGE (+1 more) {incident().summary[:50]}")
     assert "Do next" in trigger.get_content()
     assert mailbox.encrypted == [security != "plain"] * 5
 
@@ -310,3 +312,9 @@ def test_mail_in_the_clear_is_for_this_machine_only() -> None:
         SmtpConfig(sender="a@b.c\nBcc: x@y.z", recipients=("d@e.f",))
     assert checked_url("https://x.test/a") == "https://x.test/a"
     assert Destination(kind="log").wants == {"page", "ticket"}
+
+
+def test_pages_of_two_regions_in_the_same_second_are_two_mails() -> None:
+    """A mailbox keeps only one of two mails with the same id."""
+    pages = [replace(notification(), labels={**notification().labels, "region": name}) for name in ("eu", "us")]
+    assert len({mail(page, CONSOLE, "a@example.org", ["b@example.org"], EPOCH)["Message-ID"] for page in pages}) == 2

@@ -25,11 +25,13 @@ class Door:
 
     def __init__(self, says: str = "") -> None:
         self.says = says
+        self.tenants: list[str | None] = []
         self.asked: list[tuple[str, str | None]] = []
 
     async def take(self, request: web.Request) -> web.Response:
         """Takes everything."""
         self.asked.append((request.raw_path, request.headers.get("Authorization")))
+        self.tenants.append(request.headers.get("X-Scope-OrgID"))
         return web.Response(text=self.says)
 
     def application(self) -> web.Application:
@@ -50,6 +52,18 @@ async def test_an_alertmanager_is_reached_by_login_and_by_an_address_in_a_file(t
             await place.close()
     shown = f"Basic {b64encode('fivenines:pass:wörd'.encode()).decode()}"
     assert door.asked == [("/api/v2/alerts", shown)] * 4
+
+
+async def test_mimirs_alertmanager_is_told_the_tenant() -> None:
+    """Below its prefix; without a tenant there is no such header."""
+    door = Door()
+    async with serving(door.application()) as url:
+        for tenant in ("team-a", ""):
+            configured = Destination(kind="alertmanager", url=f"{url}/alertmanager", tenant=tenant)
+            place = AlertmanagerDestination("am", configured.url, CONSOLE, configured)
+            await place.send(notification(), EPOCH)
+            await place.close()
+    assert (door.asked[0][0], door.tenants) == ("/alertmanager/api/v2/alerts", ["team-a", None])
 
 
 async def test_a_receiver_that_asks_for_a_certificate_gets_ours(tmp_path: Path) -> None:

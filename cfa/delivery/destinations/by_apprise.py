@@ -14,7 +14,7 @@ from typing import Any
 from cfa.delivery.destinations.http import secret
 from cfa.delivery.destinations.page_text import headline, page_text
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.destinations.slack_message import ordered
+from cfa.delivery.destinations.slack_message import ordered, title_of
 from cfa.incident.notification import Notification
 
 REMEDY = "kind: apprise needs its package: python -m pip install 'apprise>=1.9'"
@@ -56,7 +56,7 @@ class AppriseDestination:
         """One message about all of them; raises ``DeliveryFailed``."""
         rows = ordered(notifications)
         lines = "\n".join(f"{headline(one)}\n  {one.incident.summary}" for one in rows)
-        await self._notify(f"{len(rows)} notices", lines, _type(rows[0]))
+        await self._notify(title_of(*rows), lines, _type(rows[0]))
 
     async def _notify(self, title: str, body: str, kind: str) -> None:
         address = secret(self._url_file)

@@ -57,7 +57,7 @@ class JsonPoster:
         self._session = aiohttp.ClientSession(
             timeout=timeout,
             connector=connector,
-            headers={"User-Agent": "fivenines"},
+            headers={"User-Agent": "fivenines"} | ({"X-Scope-OrgID": access.tenant} if access.tenant else {}),
             cookie_jar=aiohttp.DummyCookieJar(),
         )
 

@@ -25,7 +25,7 @@ from cfa.config.destinations import SmtpConfig
 from cfa.delivery.destinations.http import secret
 from cfa.delivery.destinations.page_text import heading, headline, page_text, where
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.destinations.slack_message import ordered
+from cfa.delivery.destinations.slack_message import ordered, title_of
 from cfa.incident.notification import Notification
 from collector.contract.client_tls import client_tls
 
@@ -140,14 +140,14 @@ def mail(
     """One notification. The subject says what a locked telephone should show: how urgent, where, and what fails; the text begins with what is new."""
     incident, labels = notification.incident, notification.labels
     found = _headed(sender, recipients, now)
-    found["Message-ID"] = message_id(sender, f"{notification.key}@{','.join(recipients)}")
-    first = [message_id(sender, f"{key}@{','.join(recipients)}") for key in _beginnings(incident.id)]
+    among = ",".join((labels["region"], *recipients))  # two regions may give an incident the same id
+    found["Message-ID"] = message_id(sender, f"{notification.key}@{among}")
+    first = [message_id(sender, f"{key}@{among}") for key in _beginnings(incident.id)]
     before = first[: first.index(found["Message-ID"])] if found["Message-ID"] in first else first
     if before:
         found["In-Reply-To"] = before[-1]
         found["References"] = " ".join(before)
-    urgency = f"{'TEST ' if incident.is_test else ''}{labels['severity'].upper()}"
-    subject = f"[{labels['region']}] {urgency} {notification.title or incident.summary}"
+    subject = f"[{labels['region']}] {title_of(notification)}"
     found["Subject"] = _line(subject if found["Message-ID"] in first else f"Re: {subject}")
     found["X-Fivenines-Notice"] = notification.key
     found["X-Fivenines-Alert"] = notification.labels["alertname"]
@@ -167,10 +167,10 @@ def digest(
 ) -> EmailMessage:
     """Several notifications in one mail, pages first, each whole. It answers none: that would join their threads."""
     rows = ordered(notifications)
-    incidents = {one.incident.id for one in rows}
+    region = rows[0].labels["region"]
     found = _headed(sender, recipients, now)
-    found["Subject"] = _line(f"[{rows[0].labels['region']}] {len(rows)} notices about {len(incidents)} incidents")
-    found["Message-ID"] = message_id(sender, "\n".join((*sorted(one.key for one in rows), *recipients)))
+    found["Subject"] = _line(f"[{region}] {title_of(*rows)}")
+    found["Message-ID"] = message_id(sender, "\n".join((*sorted(one.key for one in rows), region, *recipients)))
     if any(one.notify == "trigger" for one in rows):
         found["Importance"] = "high"
     overview = "\n".join(f"{headline(one)}\n  {where(one.incident.scope)}: {one.incident.summary}" for one in rows)

@@ -33,14 +33,8 @@ def message(notification: Notification, console_url: str) -> dict[str, Any]:
         "text": escaped(f"{headline(notification)}\n{notification.incident.summary}"),
         "blocks": [
             {"type": "header", "text": {"type": "plain_text", "text": first[:HEADER_MOST], "emoji": False}},
-            {
-                "type": "section",
-                "text": {
-                    "type": "mrkdwn",
-                    "text": f"{_mark(notification)} *{escaped(notification.incident.summary, 1000)}*",
-                },
-            },
-            {"type": "section", "text": {"type": "mrkdwn", "text": f"```{body}```"}},
+            _section(f"{_mark(notification)} *{escaped(notification.incident.summary, 1000)}*"),
+            _section(f"```{body}```"),
             _button(notification, console_url),
         ],
     }
@@ -48,7 +42,7 @@ def message(notification: Notification, console_url: str) -> dict[str, Any]:
 
 def together(notifications: Sequence[Notification], console_url: str) -> dict[str, Any]:
     """Several notifications in one message: a line for each, pages first."""
-    title = f"{len(notifications)} notices about {len({one.incident.id for one in notifications})} incidents"
+    title = title_of(*ordered(notifications))[:HEADER_MOST]
     lines = [
         f"{_mark(one)} <{incident_url(console_url, one.incident)}|{escaped(one.key)}> {escaped(one.incident.summary, SUMMARY_MOST)}"
         for one in ordered(notifications)
@@ -58,8 +52,20 @@ def together(notifications: Sequence[Notification], console_url: str) -> dict[st
         if len(sections[-1]) + len(line) >= SECTION_MOST:
             sections.append("")
         sections[-1] += f"{line}\n"
-    blocks = [{"type": "section", "text": {"type": "mrkdwn", "text": text}} for text in sections]
-    return {"text": title, "blocks": [{"type": "header", "text": {"type": "plain_text", "text": title}}, *blocks]}
+    header = {"type": "header", "text": {"type": "plain_text", "text": title}}
+    return {"text": escaped(title), "blocks": [header, *map(_section, sections)]}
+
+
+def _section(text: str) -> dict[str, Any]:
+    """Without ``verbatim`` Slack makes a mention of an @here in a service's answer (Block Kit, "Text object")."""
+    return {"type": "section", "text": {"type": "mrkdwn", "text": text, "verbatim": True}}
+
+
+def title_of(first: Notification, *more: Notification) -> str:
+    """Severity, service and what fails; of several notices, those of the first."""
+    urgency = "RESOLVED" if more and first.is_end else first.labels["severity"].upper()
+    others = f" (+{len(more)} more)" if more else ""
+    return f"{'TEST ' if first.incident.is_test else ''}{urgency}{others} {first.title or first.incident.summary}"
 
 
 def ordered(notifications: Sequence[Notification]) -> list[Notification]:
