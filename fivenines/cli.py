@@ -28,8 +28,10 @@ from fivenines.commands import (
     up,
     watch,
 )
+from fivenines.commands.repeated import OnceGroup
 
 app = typer.Typer(
+    cls=OnceGroup,
     name="fivenines",
     help="Availability monitoring and canaries for replicated, multi-zone stores.\n\nExample: fivenines up",
     no_args_is_help=True,

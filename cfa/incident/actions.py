@@ -61,11 +61,11 @@ def malformed(action: Action, at: float) -> Refusal | None:
         return Refusal("bad_value", "say who does it: by")
     if len(action.by) > BY_CHARACTERS_MOST or len(action.text) > TEXT_CHARACTERS_MOST:
         return Refusal("bad_value", f"by has at most {BY_CHARACTERS_MOST} characters, a text {TEXT_CHARACTERS_MOST}")
-    words = [action.by, action.text, action.subject]
+    words = [action.by, action.subject]
     if action.mute is not None:
-        words += [action.mute.author, action.mute.comment, *action.mute.scope.values()]
+        words += [action.mute.author, *action.mute.scope.values()]
     if not all(word.replace("\n", " ").isprintable() for word in words):
-        return Refusal("bad_value", "texts are printable")
+        return Refusal("bad_value", "a name has no tabs or other control characters")
     if action.kind == "note" and not action.text.strip():
         return Refusal("bad_value", "a note has a text")
     if action.mute is None:

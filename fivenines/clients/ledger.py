@@ -6,6 +6,8 @@ from typing import Any
 import aiohttp
 import msgspec
 
+from collector.contract.secret_file import secret_in
+
 SECONDS = 120.0
 
 
@@ -35,7 +37,10 @@ class LedgerClient:
     async def _ask(self, method: str, path: str, **what: Any) -> Any:
         headers = {}
         if self._token_file is not None and self._token_file.exists():
-            headers["Authorization"] = f"Bearer {self._token_file.read_text().strip()}"
+            try:
+                headers["Authorization"] = f"Bearer {secret_in(self._token_file).strip()}"
+            except (OSError, ValueError) as error:
+                raise LedgerRefused(f"collector.token_file: {error}") from error
         timeout = aiohttp.ClientTimeout(total=SECONDS, connect=3.0)
         try:
             async with (

@@ -21,6 +21,7 @@ from cfa.incident.incident import Incident
 from fivenines.clients.judgement import JudgementClient, Unreachable
 from fivenines.commands.backtest_policy import policy_of
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.times import moment_of
 from fivenines.config import Config
 from fivenines.config.durations import seconds_of
 
@@ -71,12 +72,11 @@ def backtest(
 
 def _moment(text: str, now: float) -> float:
     with contextlib.suppress(ValueError):
-        return now - seconds_of(text)
+        return now if text == "now" else now - seconds_of(text.removesuffix(" ago"))
     try:
-        moment = datetime.fromisoformat(text)
+        return moment_of(text)
     except ValueError:
         fail(f"fivenines backtest: {text!r} is neither a time like 2026-11-24T12:00:00Z nor a duration like 6h")
-    return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).timestamp()
 
 
 def _new(current: CfaConfig, path: Path) -> CfaConfig:

@@ -11,6 +11,7 @@ from canary.config import CanaryConfig
 from canary.config.tables import Table, tables
 from canary.table import TableFailed, TableMaker, policy
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.times import duration
 
 
 def table(
@@ -22,7 +23,7 @@ def table(
     print_policy: Annotated[
         bool, typer.Option("--print-policy", help="Only print the IAM policy; nothing is asked or created.")
     ] = False,
-    seconds: Annotated[float, typer.Option("--wait", help="Seconds until the table must be active.")] = 120.0,
+    wait: Annotated[str, typer.Option("--wait", help="Time until the table must be active: 120, 5 min.")] = "120s",
     json_: JsonOption = False,
     config: ConfigOption = None,
 ) -> None:
@@ -32,7 +33,7 @@ def table(
 
     Example: fivenines canary table --service carts --profile admin
     """
-    canary = resolved(config).canary
+    canary, seconds = resolved(config).canary, duration("--wait", wait, "s")
     wanted = [one for one in tables(canary) if service in (None, one.service)]
     if not wanted:
         known = ", ".join(sorted({one.service for one in tables(canary) if one.service})) or "none"

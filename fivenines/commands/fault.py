@@ -70,10 +70,10 @@ def add(
     Example: fivenines fault add dns endpoint=standard answer=empty --for 20s
     """
     try:
-        values: dict[str, Any] = dict(item.split("=", 1) for item in settings or [])
+        values = _pairs(settings or [], "=")
         for end in ("from", "to"):
             if values.get(end, "").count("-") < 2 and end in values:
-                values[end] = dict(part.split(":", 1) for part in values[end].split(","))  # from=zone:az1,role:router
+                values[end] = _pairs(values[end].split(","), ":")  # from=zone:az1,role:router
         fault = Fault.model_validate({"kind": kind, **values})
         seconds = seconds_of(lasts) if lasts else None
     except ValidationError as error:
@@ -108,6 +108,28 @@ def clear(
         return print_json(removed)
     typer.echo(f"removed {', '.join(fault['id'] for fault in removed)}" if removed else "no fault was in force")
     return None
+
+
+def _pairs(words: list[str], sign: str) -> dict[str, Any]:
+    """Settings by name; raises ValueError."""
+    found: dict[str, Any] = {}
+    for word in words:
+        name, has_sign, value = (part.strip() for part in word.partition(sign))
+        if not has_sign:
+            raise ValueError(f"{word!r} has no {sign}")
+        if name in found:
+            fail(f"fivenines fault add: {name} is given twice. Add one fault for each.")
+        found[name] = _quantity(name, value)
+    return found
+
+
+def _quantity(name: str, value: str) -> str | float:
+    """``probability=5 %``, ``seconds=-5 min`` and ``ms=2s`` as numbers; anything else as it is."""
+    if name == "probability" and value.endswith("%"):
+        return float(value[:-1].replace(",", ".")) / 100
+    if name in ("seconds", "ms") and value[-1:].isalpha():
+        return seconds_of(value.lstrip("+-")) * (-1 if value.startswith("-") else 1) * (1000 if name == "ms" else 1)
+    return value
 
 
 def _describe(kind: FaultKind) -> dict[str, Any]:

@@ -8,7 +8,7 @@ from rich.console import Console
 
 from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json
-from fivenines.commands.options_operators import ByOption, CfaOption, judgement, who
+from fivenines.commands.options_operators import ByOption, CfaOption, judgement, pasted, who
 from fivenines.commands.views import incident_table, incident_text
 
 DOES = {"ack": "acknowledge", "note": "note", "resolve": "resolve"}
@@ -44,10 +44,10 @@ def incidents(
             case ["show", name]:
                 _show(client.incident(name), as_json)
             case ["note", name, *text] if text:
-                _told(client.about(name, "note", who(by), " ".join(text)), "note added to", as_json)
+                _told(client.about(name, "note", who(by), pasted(" ".join(text))), "note added to", as_json)
             case ["ack" | "resolve" as verb, name]:
                 done = {"ack": "acknowledged:", "resolve": "resolved until something fails anew:"}[verb]
-                _told(client.about(name, DOES[verb], who(by), comment), done, as_json)
+                _told(client.about(name, DOES[verb], who(by), pasted(comment)), done, as_json)
             case _:
                 fail(f"fivenines incidents: expected one of: {FORMS}")
     except (Unreachable, NotDone) as error:

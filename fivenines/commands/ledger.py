@@ -1,7 +1,6 @@
 """``fivenines ledger``: prove it whole, take time out of its figures, ask it how available a table was (shell)."""
 
 import asyncio
-import getpass
 import json
 import time
 from datetime import UTC, datetime
@@ -10,9 +9,13 @@ from typing import Annotated, Any
 
 import typer
 
+from collector.contract.interval import INTERVAL_SECONDS, interval_of
 from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
+from fivenines.commands.names import AnywayOption, check_place
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
-from fivenines.commands.views import percent
+from fivenines.commands.options_operators import pasted, who
+from fivenines.commands.times import duration, from_until, moment
+from fivenines.commands.views import percent, visible
 from fivenines.config import Config
 
 ledger = typer.Typer(help="The ledger of counts.\n\nExample: fivenines ledger verify", no_args_is_help=True)
@@ -54,6 +57,8 @@ def verify_(
     collector = settings.collector
     try:
         stores = [_store(settings, address) for address in history or ()]
+        if empty := [store.address for store in stores if not store.list()]:
+            fail(f"fivenines ledger verify: nothing to verify: {', '.join(empty)} is empty or does not exist")
         folders = data_dir or ([] if history else [collector.data_dir])
         ledgers = [(folder, None if history else _store_of(settings, folder)) for folder in folders]
         audit = verify(ledgers, stores)
@@ -82,7 +87,8 @@ def exclude(
     operation: Annotated[str | None, typer.Option("--operation")] = None,
     vantage: Annotated[str | None, typer.Option("--vantage", help="canary, customer or server.")] = None,
     reason: Annotated[str | None, typer.Option("--reason", help="The reason, kept in the ledger.")] = None,
-    who: Annotated[str | None, typer.Option("--who", help="Your name. Default: login name.")] = None,
+    anyway: AnywayOption = False,
+    by: Annotated[str | None, typer.Option("--who", "--by", help="Your name. Default: login name.")] = None,
     undo: Annotated[int | None, typer.Option("--undo", help="Exclusion to remove.")] = None,
     list_: Annotated[bool, typer.Option("--list", help="List exclusions.")] = False,
     as_json: JsonOption = False,
@@ -98,33 +104,32 @@ def exclude(
         return
     if not reason:
         fail("fivenines ledger exclude: say why with --reason")
-    wanted: dict[str, Any] = {"reason": reason, "who": who or getpass.getuser()}
-    if undo is not None:
-        wanted["undoes"] = undo
-    elif start and end:
-        given = {
-            "zone": zone,
-            "endpoint": endpoint,
-            "host": host,
-            "table": table,
-            "operation": operation,
-            "vantage": vantage,
-        }
-        place = {name: value for name, value in given.items() if value is not None}
-        wanted |= {"start": _time(start), "end": _time(end), "where": place}
+    wanted: dict[str, Any] = {"reason": pasted(reason), "who": who(by)}
+    given = {"zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": vantage}  # fmt: skip
+    place = {name: value for name, value in given.items() if value is not None}
+    if undo is not None and not (start or end or place):
+        wanted["undoes"], what = undo, f"undoes {undo}"
+    elif start and end and undo is None:
+        first, last = moment("--start", start), moment("--end", end)
+        wanted |= {"start": first, "end": last, "where": place}
+        what = from_until(interval_of(first), interval_of(last - 1e-6) + INTERVAL_SECONDS)
+        try:
+            check_place({} if anyway else place, first, last, _client(settings), settings.collector.data_dir)
+        except OSError as error:
+            fail(f"fivenines ledger exclude: {error}")
     else:
-        fail("fivenines ledger exclude: give --start and --end, or --undo NUMBER, or --list")
+        fail("fivenines ledger exclude: give either --start and --end, or --undo NUMBER, or --list")
     number = _asked(settings, wanted)
     if as_json:
         print_json({"id": number})
     else:
-        typer.echo(f"exclusion {number}: the intervals it touches get a new version within seconds")
+        typer.echo(f"exclusion {number}: {what}; the intervals it touches get a new version within seconds")
 
 
 @ledger.command("availability")
 def availability(
     table: Annotated[str | None, typer.Option("--table", help="Only this table. Default: all.")] = None,
-    days: Annotated[float, typer.Option("--days", help="Number of days back from now.", min=0.01, max=400)] = 30.0,
+    days: Annotated[str, typer.Option("--days", help="Number of days back from now, or a duration like 1w.")] = "30",
     version: Annotated[
         int | None, typer.Option("--version", help="Use this version of each interval. Default: the newest.")
     ] = None,
@@ -136,8 +141,10 @@ def availability(
     Example: fivenines ledger availability --table orders --days 30
     """
     settings = resolved(config)
-    now = time.time()
-    asked = {"start": f"{now - days * 86400:.0f}", "end": f"{now:.0f}"}
+    now, back = time.time(), duration("--days", days, "d")
+    if not INTERVAL_SECONDS <= back <= 400 * 86400:
+        fail("--days: give between 5 minutes and 400 days")
+    asked = {"start": f"{now - back:.0f}", "end": f"{now:.0f}"}
     asked |= {"table": table} if table else {}
     asked |= {"version": str(version)} if version is not None else {}
     try:
@@ -192,21 +199,15 @@ def _list(settings: Config, as_json: bool) -> None:
         what = f"undoes {one['undoes']}" if one["undoes"] else f"{_shown(one['start'])} – {_shown(one['end'])}"
         place = " ".join(f"{name}={value}" for name, value in one["where"].items()) or "everything"
         state = "" if one["in_force"] or one["undoes"] else " (undone)"
-        typer.echo(f"{one['id']}{state}: {what}, {place}: {one['reason']} ({one['who']}, {_shown(one['made_at'])})")
+        typer.echo(
+            visible(f"{one['id']}{state}: {what}, {place}: {one['reason']} ({one['who']}, {_shown(one['made_at'])})")
+        )
     if not found:
         typer.echo("No exclusions.")
 
 
 def _shown(at: float) -> str:
     return datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-
-
-def _time(text: str) -> float:
-    try:
-        moment = datetime.fromisoformat(text)
-    except ValueError:
-        fail(f"{text!r} is not a time: write 2026-11-24T12:00:00Z")
-    return (moment if moment.tzinfo else moment.replace(tzinfo=UTC)).timestamp()
 
 
 def _store(settings: Config, address: str) -> Any:

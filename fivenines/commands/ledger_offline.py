@@ -1,6 +1,8 @@
 """The ledger's folder when no collector runs, or beside one that only reads (shell)."""
 
 import sqlite3
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -29,10 +31,22 @@ def exclude_offline(folder: Path, body: bytes, *, at: float) -> int:
 
 def exclusions_offline(folder: Path) -> list[dict[str, Any]]:
     """Every statement, read beside a collector that may be running."""
+    with _reading(folder) as database:
+        return listed(read_exclusions(database))
+
+
+def names_offline(folder: Path, dimension: str) -> set[str]:
+    """Every zone, endpoint, host or table that the ledger has counted."""
+    with _reading(folder) as database:
+        return {name for (name,) in database.execute(f"SELECT DISTINCT [{dimension}] FROM series") if name}  # noqa: S608 -- our own word
+
+
+@contextmanager
+def _reading(folder: Path) -> Iterator[sqlite3.Connection]:
     uri = f"{database_of(_existing(folder)).absolute().as_uri()}?mode=ro"
     database = sqlite3.connect(uri, uri=True)
     try:
-        return listed(read_exclusions(database))
+        yield database
     except sqlite3.Error as error:
         raise OSError(f"{folder}: {error}; has a collector of this version run there?") from error
     finally:

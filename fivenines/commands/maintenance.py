@@ -9,6 +9,7 @@ import typer
 
 from fivenines.clients.judgement import NotDone, Unreachable
 from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
+from fivenines.commands.names import AnywayOption, check_scope
 from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
 from fivenines.commands.options_operators import (
     AllOption,
@@ -20,10 +21,12 @@ from fivenines.commands.options_operators import (
     ScopeOption,
     StartOption,
     judgement,
+    pasted,
     scope_of,
     span,
     who,
 )
+from fivenines.commands.times import from_until
 from fivenines.commands.views import mute_text
 
 maintenance = typer.Typer(
@@ -40,6 +43,7 @@ def add(
     end: EndOption = None,
     exclude: Annotated[bool, typer.Option("--exclude", help="Also exclude the time from the SLA (see 'fivenines ledger exclude').")] = False,
     comment: CommentOption = "",
+    anyway: AnywayOption = False,
     by: ByOption = None,
     config: ConfigOption = None,
     as_json: JsonOption = False,
@@ -50,8 +54,10 @@ def add(
     Example: fivenines maintenance add --scope zone=az1 --for 2h --comment "power works"
     """
     place, client = scope_of(scope), judgement(config, cfa)
-    wanted: dict[str, Any] = {"by": who(by), "scope": place, "comment": comment} | span(lasts, start, end)
+    wanted: dict[str, Any] = {"by": who(by), "scope": place, "comment": pasted(comment)} | span(lasts, start, end)
     try:
+        if not anyway:
+            check_scope(place, client, resolved(config))
         if exclude:
             wanted["exclusion"] = _excluded(config, wanted, place)
         made = client.mute("maintenance", wanted)
@@ -63,7 +69,8 @@ def add(
         print_json(made)
     else:
         left_out = f"; exclusion {made['exclusion']} of the ledger" if made["exclusion"] else ""
-        typer.echo(f"{made['id']}{left_out}: end it with: fivenines maintenance expire {made['id']}")
+        when = from_until(made["starts_at"], made["ends_at"])
+        typer.echo(f"{made['id']}{left_out}: {when}; end it with: fivenines maintenance expire {made['id']}")
 
 
 @maintenance.command("list")

@@ -6,7 +6,7 @@ from typing import Any
 import typer
 
 from fivenines.clients.judgement import JudgementClient, Unreachable
-from fivenines.commands.options import ConfigOption, JsonOption, configured, fail, print_json
+from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
 
 
 def mitigation(config: ConfigOption = None, as_json: JsonOption = False) -> None:
@@ -14,7 +14,7 @@ def mitigation(config: ConfigOption = None, as_json: JsonOption = False) -> None
 
     Example: fivenines mitigation
     """
-    cfa = configured(config).cfa
+    cfa = resolved(config).cfa
     try:
         view = JudgementClient(f"http://{cfa.host}:{cfa.port}").mitigation()
     except Unreachable as error:

@@ -1,7 +1,7 @@
 """What commands for operators share: the alarm engine's address, the operators' token, who acts (shell)."""
 
 import getpass
-from datetime import UTC, datetime
+import re
 from pathlib import Path
 from typing import Annotated
 
@@ -9,14 +9,16 @@ import typer
 
 from fivenines.clients.judgement import JudgementClient
 from fivenines.commands.options import fail, resolved
-from fivenines.config.durations import seconds_of
+from fivenines.commands.times import duration, moment
 from fivenines.embedded import secrets
 
 ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
 CfaOption = Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")]
 ScopeOption = Annotated[
     list[str] | None,
-    typer.Option("--scope", help="key=value, repeatable: zone=az1, endpoint=fips, table=orders-* …"),
+    typer.Option(
+        "--scope", help="key=value, once for each key; all must fit: zone=az1, endpoint=fips, table=orders-* …"
+    ),
 ]
 ForOption = Annotated[str | None, typer.Option("--for", help="Duration, e.g. 30m or 2h.")]
 StartOption = Annotated[str | None, typer.Option("--start", help="A UTC time like 2026-11-24T12:00:00Z. Default: now.")]
@@ -48,31 +50,30 @@ def who(by: str | None) -> str:
         fail("No login name here. Pass --by NAME.")
 
 
+def pasted(text: str) -> str:
+    """Free text from the command line; bytes that are not UTF-8 are kept as escapes."""
+    return text.encode(errors="surrogateescape").decode(errors="backslashreplace")
+
+
 def scope_of(words: list[str] | None) -> dict[str, str]:
     """``["zone=az1"]`` as a scope; ends with what would be right when it is not one."""
-    pairs = [word.partition("=") for word in words or ()]
-    if bad := [key for key, equals, value in pairs if not (key and equals and value)]:
-        fail(f"--scope is key=value, for example --scope zone=az1, not {bad[0]!r}")
-    return {key: value for key, _, value in pairs}
+    scope: dict[str, str] = {}
+    for word in words or ():
+        key, _, value = (part.strip() for part in word.partition("="))
+        if not key or not value or re.search(r"[,;\s]\w+=", value):
+            fail(f"Each --scope is one key=value, for example --scope zone=az1 --scope endpoint=fips, not {word!r}")
+        if scope.setdefault(key, value) != value:
+            fail(
+                f"--scope names {key} twice: {scope[key]} and {value}. Run the command once for each, or use a pattern such as zone=az[12]."
+            )
+    return scope
 
 
 def span(lasts: str | None, start: str | None, end: str | None) -> dict[str, float]:
     """``--for``, ``--start`` and ``--end`` as the API's fields."""
     if (lasts is None) == (end is None):
         fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z")
-    found = {"starts_at": moment(start)} if start else {}
+    found = {"starts_at": moment("--start", start)} if start else {}
     if end is not None:
-        return found | {"ends_at": moment(end)}
-    try:
-        return found | {"for_seconds": seconds_of(lasts or "")}
-    except ValueError as error:
-        fail(f"--for: {error}")
-
-
-def moment(text: str) -> float:
-    """A UTC time as epoch seconds."""
-    try:
-        found = datetime.fromisoformat(text)
-    except ValueError:
-        fail(f"{text!r} is not a time: write 2026-11-24T12:00:00Z")
-    return (found if found.tzinfo else found.replace(tzinfo=UTC)).timestamp()
+        return found | {"ends_at": moment("--end", end)}
+    return found | {"for_seconds": duration("--for", lasts or "")}

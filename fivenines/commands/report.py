@@ -21,7 +21,10 @@ def report(
             help="A week such as 2026-W47, a month such as 2026-11, or a day such as 2026-11-16. Default: the last complete week.",
         ),
     ] = None,
-    formats: Annotated[str, typer.Option("--format", help="html, csv, json; separated by commas.")] = "html,csv",
+    formats: Annotated[
+        list[str] | None,
+        typer.Option("--format", help="html, csv, json; repeated, or separated by commas. Default: html,csv."),
+    ] = None,
     out: Annotated[Path, typer.Option("--out", help="The folder to write to.")] = Path("reports"),
     history: Annotated[
         str | None,
@@ -39,7 +42,7 @@ def report(
     from cfa.report.files import check_formats, fetch_report, write_report  # noqa: PLC0415
 
     settings = resolved(config)
-    wanted = tuple(part.strip() for part in formats.split(",") if part.strip())
+    wanted = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
     try:
         check_formats(wanted)
         period = Period.parse(week) if week is not None else Period.last_week(time.time())
@@ -52,7 +55,7 @@ def report(
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
     try:
-        paths = write_report(found, wanted, out)
+        paths = write_report(found, wanted, out.expanduser())
     except OSError as error:
         fail(f"fivenines report: {out} cannot be written ({error.strerror}): name another folder with --out")
     typer.echo(f"{period}{': provisional' if found.provisional else ''}", err=True)

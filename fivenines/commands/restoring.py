@@ -6,7 +6,6 @@ import itertools
 import json
 import time
 from collections.abc import Callable, Iterator, Sequence
-from datetime import datetime
 from typing import Any
 
 import aiohttp
@@ -14,6 +13,7 @@ import aiohttp
 from canary.client.signature import CONTENT_TYPE, Signer
 from cluster.archive.restore import Restored
 from cluster.contract.store import Item, Table
+from fivenines.commands.times import moment_of
 
 BATCH_ITEMS = 25
 BATCH_BYTES = 4 * 1024 * 1024
@@ -30,15 +30,10 @@ class RestoreFailed(Exception):
 
 def instant_of(text: str) -> float | None:
     """``latest`` (None) or a UTC time like ``2026-11-24T12:00:00Z`` in epoch seconds; raises ValueError with an example."""
-    if text == "latest":
-        return None
     try:
-        moment = datetime.fromisoformat(text)
+        return None if text == "latest" else moment_of(text, zone=None)
     except ValueError:
-        moment = None
-    if moment is None or moment.tzinfo is None:
-        raise ValueError(f"'{text}' is not a time; write it like 2026-11-24T12:00:00Z, or latest")
-    return moment.timestamp()
+        raise ValueError(f"'{text}' is not a time; write it like 2026-11-24T12:00:00Z, or latest") from None
 
 
 class StoreWriter:

@@ -5,7 +5,8 @@ from typing import Annotated, Any, Literal
 import typer
 
 from fivenines.clients.judgement import NotDone, Unreachable
-from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json
+from fivenines.commands.names import AnywayOption, check_scope
+from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
 from fivenines.commands.options_operators import (
     AllOption,
     ByOption,
@@ -16,10 +17,12 @@ from fivenines.commands.options_operators import (
     ScopeOption,
     StartOption,
     judgement,
+    pasted,
     scope_of,
     span,
     who,
 )
+from fivenines.commands.times import from_until
 from fivenines.commands.views import mute_text
 
 silence = typer.Typer(
@@ -37,6 +40,7 @@ def add(
     only: Annotated[Literal["read", "write"] | None, typer.Option("--only", help="Silence only incidents that affect no other operations.")] = None,
     severity: Annotated[Literal["watch", "ticket", "page"], typer.Option("--severity", help="Silence only up to this severity.")] = "page",
     comment: CommentOption = "",
+    anyway: AnywayOption = False,
     by: ByOption = None,
     config: ConfigOption = None,
     as_json: JsonOption = False,
@@ -46,16 +50,20 @@ def add(
 
     Example: fivenines silence add --scope zone=az1 --scope endpoint=fips --for 1h --comment "certificate is being renewed"
     """
-    wanted: dict[str, Any] = {"by": who(by), "scope": scope_of(scope), "severity": severity, "comment": comment}
+    wanted: dict[str, Any] = {"by": who(by), "scope": scope_of(scope), "severity": severity, "comment": pasted(comment)}
     wanted |= span(lasts, start, end) | {"operations": [only] if only else []}
+    client = judgement(config, cfa)
     try:
-        made = judgement(config, cfa).mute("silences", wanted)
+        if not anyway:
+            check_scope(wanted["scope"], client, resolved(config))
+        made = client.mute("silences", wanted)
     except (Unreachable, NotDone) as error:
         fail(f"fivenines silence add: {error}")
     if as_json:
         print_json(made)
     else:
-        typer.echo(f"{made['id']}: end it with: fivenines silence expire {made['id']}")
+        when = from_until(made["starts_at"], made["ends_at"])
+        typer.echo(f"{made['id']}: {when}; end it with: fivenines silence expire {made['id']}")
 
 
 @silence.command("list")

@@ -1,15 +1,19 @@
 """``fivenines tables`` (shell)."""
 
+from contextlib import suppress
 from typing import Annotated, Any
 
 import typer
 from rich.console import Console
 from rich.table import Table
+from rich.text import Text
 
 from dashboards.console.wording import duration
 from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
+from fivenines.commands.names import table_names, there_are
 from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
 from fivenines.commands.views import percent
+from fivenines.config.durations import seconds_of
 
 WINDOWS = ("5m", "1h", "1d", "30d")
 
@@ -31,9 +35,9 @@ def tables(
     settings = resolved(config).cfa
     client = JudgementClient(cfa or f"http://{settings.host}:{settings.port}")
     try:
-        found = client.tables(order, limit) if name is None else client.table(name)
+        found = client.tables(_order(order), limit) if name is None else client.table(name)
     except NotDone as error:
-        fail(str(error))
+        fail(str(error) if name is None else f"{error}. {there_are(name, table_names(client, name))}")
     except Unreachable as error:
         fail(str(error))
     if as_json:
@@ -44,6 +48,16 @@ def tables(
         Console().print(_table(rows))
     else:
         typer.echo("No server or customer has counted a request in this time.")
+
+
+def _order(text: str) -> str:
+    """A window as the API spells it: ``1w`` is ``7d``."""
+    with suppress(ValueError):
+        seconds = seconds_of(text)
+        for unit in "dhm":
+            if not seconds % (size := seconds_of(f"1{unit}")):
+                return f"{seconds / size:.0f}{unit}"
+    return text
 
 
 def _table(rows: list[dict[str, Any]]) -> Table:
@@ -62,7 +76,7 @@ def _table(rows: list[dict[str, Any]]) -> Table:
             month = windows["30d"]
             burns = [_figure(windows[window]["burn_rate"]) for window in WINDOWS]
             shown.add_row(
-                row["table"], row["vantage"], side, *burns, percent(month["availability"]),
+                Text(row["table"]), row["vantage"], side, *burns, percent(month["availability"]),
                 percent(month["budget_remaining"], 1), windows["1h"]["verdict"],
                 duration(row.get("outage_seen_after_seconds", {}).get(side)),
             )  # fmt: skip

@@ -1,5 +1,6 @@
 """What commands print about status, incidents and silences (pure): the API's JSON in, tables and text out."""
 
+import re
 import time
 from datetime import UTC, datetime
 from decimal import ROUND_FLOOR, Decimal
@@ -27,6 +28,12 @@ _VERDICTS = {
 }
 _MOODS = {"well": "green", "warn": "yellow", "hurt": "bold red", "blind": "bold yellow"}
 _SEVERITIES = {"page": "bold red", "ticket": "yellow", "watch": "dim"}
+_CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
+
+
+def visible(text: str) -> str:
+    """Pasted text for a terminal: control characters are spelled out, and further lines are indented, so that they pass for none of ours."""
+    return _CONTROL.sub(lambda found: ascii(found[0])[1:-1], text.replace("\r\n", "\n")).replace("\n", "\n      ")
 
 
 def percent(ratio: float | None, digits: int = 4) -> str:
@@ -96,7 +103,7 @@ def _checks(asked: list[dict[str, Any]]) -> Table:
     for zone in zones:
         table.add_column(zone, justify="right")
     for name in sorted({name for name, _ in cells}):
-        table.add_row(name, *(_half(cells.get((name, zone))) for zone in zones))
+        table.add_row(Text(name), *(_half(cells.get((name, zone))) for zone in zones))
     return table
 
 
@@ -146,7 +153,7 @@ def availability(status: dict[str, Any]) -> Table:
         (name,) = row["scope"].values()
         shown = [_window(row["windows"][window]) for window in windows]
         budget = row["windows"][windows[-1]].get("budget_remaining")
-        table.add_row(name, row["side"], *shown, percent(budget, 1))
+        table.add_row(Text(name), row["side"], *shown, percent(budget, 1))
     return table
 
 
@@ -164,7 +171,7 @@ def incident_table(incidents: list[dict[str, Any]]) -> Table:
     for incident in incidents:
         since = time.strftime("%m-%d %H:%M:%S", time.gmtime(incident["opened_at"]))
         severity = Text(incident["severity"], style=_SEVERITIES.get(incident["severity"], ""))
-        what = Text(incident["summary"].partition(";")[0])
+        what = Text(visible(incident["summary"].partition(";")[0]))
         below = "  ".join(filter(None, (incident["id"], told(msgspec.convert(incident, Incident)))))
         table.add_row(since, severity, incident["state"], what.append(f"\n{below}", style="dim"))
     return table
@@ -190,7 +197,7 @@ def incident_text(incident: dict[str, Any]) -> str:
     lines += [f"{name:<12} {text}" for name, text in _extras(incident)]
     lines.append("timeline")
     lines += [f"  {_moment(entry)}" for entry in incident["timeline"]]
-    return "\n".join(lines)
+    return "\n".join(map(visible, lines))
 
 
 def _extras(incident: dict[str, Any]) -> list[tuple[str, str]]:
@@ -234,5 +241,5 @@ def mute_text(mute: dict[str, Any]) -> str:
     upto = "" if mute["severity"] == "page" else f" up to {mute['severity']}"
     state = "" if mute["in_force"] else " (ended)" if mute.get("expired_at") else " (not in force)"
     over = mute["expired_at"] if mute.get("expired_at") else mute["ends_at"]
-    comment = f": {mute['comment']}" if mute["comment"] else ""
+    comment = f": {visible(mute['comment'])}" if mute["comment"] else ""
     return f"{mute['id']}{state}  {scope_words(mute['scope'])}{only}{upto}  {clock(mute['starts_at'])} – {clock(over)}  {mute['author']}{comment}"

@@ -373,7 +373,7 @@ async def test_the_status_counts_what_is_open_beside_us(tmp_path: Path) -> None:
 
 @given(st.text(max_size=20), st.text(max_size=20))
 def test_any_text_is_either_refused_or_stays_as_it_is(by: str, text: str) -> None:
-    """Nothing that cannot be printed gets into a timeline."""
+    """A note has a text, and an author whose name can be printed."""
     action = Action(kind="note", by=by, subject="i-one", text=text)
     if malformed(action, EPOCH) is None:
         assert by.strip()

@@ -53,6 +53,7 @@ def test_verify_says_whole_or_names_the_finding(fivenines: Callable[..., tuple[i
     status, text = fivenines("verify", "--history", str(tmp_path / "collector" / "history"))
     assert (status, "damaged_file" in text) == (1, True)
     assert fivenines("verify", "--data-dir", str(tmp_path / "nothing"))[0] == 2
+    assert fivenines("verify", "--history", "histroy")[0] == 2
 
 
 def test_exclusions_are_said_listed_and_undone(fivenines: Callable[..., tuple[int, str]]) -> None:
@@ -74,6 +75,16 @@ def test_exclusions_are_said_listed_and_undone(fivenines: Callable[..., tuple[in
     ]
     assert "zone=az1: power works (ann" in text
     assert fivenines("verify")[0] == 0
+
+
+def test_an_exclusion_names_what_was_counted(fivenines: Callable[..., tuple[int, str]]) -> None:
+    """A misspelt name is refused with the right one; the answer has the whole intervals that are excluded."""
+    words = ("exclude", "--start", "2025-11-25 0:02", "--end", "2025-11-25 00:56 UTC", "--reason", "x")
+    for option, wrong, right in (("--table", "ordesr", "orders"), ("--vantage", "customers", "customer")):
+        status, text = fivenines(*words, option, wrong)
+        assert (status, f"Did you mean {right}?" in text) == (2, True)
+    text = fivenines(*words, "--table", "later", "--anyway")[1]
+    assert "exclusion 1: from 2025-11-25 00:00:00 until 2025-11-25 01:00:00 UTC" in text
 
 
 def test_availability_needs_a_collector(fivenines: Callable[..., tuple[int, str]]) -> None:

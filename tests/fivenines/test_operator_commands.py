@@ -83,6 +83,18 @@ def test_a_silence_from_its_beginning_to_its_end(config: Path) -> None:
     assert json.loads(run(config, "silence", "list", "--all", "--json")[1])[0]["expired_by"] == "bob"
 
 
+def test_a_comment_keeps_what_was_pasted_and_cannot_steer_the_terminal(config: Path) -> None:
+    """Also: a zone that is yet to come is accepted on request, and the answer repeats the time."""
+    comment = "error:\tno\u00a0route\r\n\x1b[2Jagain"
+    status, made = run(
+        config, "silence", "add", "--scope", "zone=az4", "--anyway", "--for", "5 min", "--comment", comment
+    )
+    assert (status, " UTC (local time: " in made) == (0, True)
+    assert json.loads(run(config, "silence", "list", "--json")[1])[0]["comment"] == comment
+    assert "error:\tno\u00a0route\n      \\x1b[2Jagain" in run(config, "silence", "list")[1]
+    assert run(config, "silence", "expire", made.split(":")[0])[0] == 0
+
+
 def test_maintenance_is_listed_apart(config: Path) -> None:
     """A window is no silence; of a table there is none."""
     status, made = run(config, "maintenance", "add", "--scope", "zone=az2", "--for", "2h", "--by", "ann")
@@ -119,6 +131,13 @@ def test_maintenance_may_take_its_time_out_of_the_ledger(config: Path) -> None:
         (["silence", "add", "--scope", "zone=az1", "--for", "soon"], "write it like"),
         (["silence", "add", "--scope", "zone=az1", "--end", "later"], "2026-11-24T12:00:00Z"),
         (["silence", "add", "--scope", "zones=az1", "--for", "1h"], "there are region, service, zone"),
+        (["silence", "add", "--scope", "zone=az1", "--for", "30"], "30m"),
+        (["silence", "add", "--scope", "zone=az1", "--scope", "zone=az2", "--for", "1h"], "zone twice"),
+        (["silence", "add", "--scope", "zone=az1,endpoint=fips", "--for", "1h"], "one key=value"),
+        (["silence", "add", "--scope", "zone=AZ1", "--for", "1h"], "Did you mean az1? There are: az1, az2, az3"),
+        (["silence", "add", "--scope", "region=eu-*", "--for", "1h"], "There are: local"),
+        (["maintenance", "add", "--scope", "zone=az4", "--for", "1h"], "--anyway"),
+        (["fault", "add", "power_off", "zone=az1", "zone=az2"], "zone is given twice"),
         (["incidents", "ack", "i-none"], "fivenines incidents"),
         (["incidents", "show", "i-none"], "no incident i-none"),
         (["incidents", "note", "i-none"], "note ID TEXT"),
