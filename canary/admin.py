@@ -1,21 +1,23 @@
 """The canary process's own HTTP: /ready, /metrics, /echo, /faults (shell)."""
 
 import asyncio
-import hmac
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 
 from aiohttp import web
+from aiohttp.typedefs import Handler
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 from pydantic import ValidationError
 
 from canary.client.faults import Fault, Installation
+from canary.config import CanaryConfig
 from canary.reporting.metrics import Metrics
+from collector.contract.access import Access, Token
+from collector.contract.answers import Refused
+from collector.contract.listener import Options, listening
 
 MAX_BODY_BYTES = 64 * 1024
-MAX_REQUESTS = 64
 MAX_FAULTS = 1000
-Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 
 class Admin:
@@ -26,15 +28,20 @@ class Admin:
         faults: dict[str, Fault],
         hosts: frozenset[str],
         metrics: Metrics,
-        token: Callable[[], str | None],
+        config: CanaryConfig,
         missing: Callable[[], str | None],
     ) -> None:
         self._faults = faults
         self._hosts = hosts
         self._metrics = metrics
-        self._token = token
+        admin, read = (
+            Token("canary.admin_token_file", config.admin_token_file),
+            Token("canary.read_token_file", config.read_token_file),
+        )
+        self._access = Access(admin, read, public=("/ready", "/echo"))
+        self._access.load()
+        self._fault_access = Access(admin, admin if admin.file else read)
         self._missing = missing
-        self._free = MAX_REQUESTS
 
     async def run(self, host: str, port: int, started: Callable[[], None]) -> None:
         """Serve until cancelled."""
@@ -45,32 +52,21 @@ class Admin:
         app.router.add_get("/faults", self._list)
         app.router.add_post("/faults", self._install)
         app.router.add_delete("/faults/{id}", self._remove)
-        runner = web.AppRunner(app, access_log=None, handle_signals=False, shutdown_timeout=0.5)
-        await runner.setup()
-        try:
-            await web.TCPSite(runner, host, port).start()
+        options = Options(on_dropped=lambda reason: self._metrics.refused.labels(reason).inc())
+        async with listening(app, host, port, options):
             started()
             await asyncio.get_running_loop().create_future()
-        finally:
-            await runner.cleanup()
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        if not self._free:
-            return self._refuse(503, "busy", "too many requests at once")
-        if request.path.startswith("/faults") and not self._allowed(request):
-            return self._refuse(401, "no_token", "a bearer token is needed")
-        self._free -= 1
         try:
+            (self._fault_access if request.path.startswith("/faults") else self._access).check(request)
             return await handler(request)
+        except Refused:
+            self._metrics.refused.labels("no_token").inc()
+            raise
         except web.HTTPException as error:
             return self._refuse(error.status, f"http_{error.status}", error.reason)
-        finally:
-            self._free += 1
-
-    def _allowed(self, request: web.Request) -> bool:
-        shown, token = request.headers.get("Authorization", "").encode(), self._token()
-        return token is None or hmac.compare_digest(shown, f"Bearer {token}".encode())
 
     def _refuse(self, status: int, reason: str, text: str) -> web.Response:
         self._metrics.refused.labels(reason).inc()

@@ -177,7 +177,7 @@ class Process:
     async def run(self, ready: asyncio.Event) -> None:
         """Until cancelled."""
         names = frozenset(parts.host.name for parts in self._hosts)
-        admin = Admin(self._faults, names, self._metrics, _secret(self._config, "admin_token_file"), self._missing)
+        admin = Admin(self._faults, names, self._metrics, self._config, self._missing)
         listening = asyncio.Event()
         async with asyncio.TaskGroup() as group:
             host, port = self._config.admin_host, self._config.admin_port(self._zone)

@@ -12,11 +12,10 @@ from prometheus_client import CollectorRegistry
 
 from collector.api.confirmations import BoardApi
 from collector.api.counters import CountersApi
-from collector.api.http import listening, tokens_of
+from collector.api.http import access_of, listening
 from collector.api.jetstream import JetStreamIntake
 from collector.api.routes import Api
 from collector.config import CollectorConfig
-from collector.contract.renewal import Renewed
 from collector.customers.receivers import CustomerReceivers
 from collector.export.metrics import RemoteWriteFigures
 from collector.export.page import MergedPage
@@ -97,7 +96,7 @@ async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports
 
 def build(config: CollectorConfig, ports: Ports) -> Collector:
     """Every part of a collector, wired up; call it on the loop. Nothing runs yet; :meth:`Collector.close` it."""
-    clock = ports.clock
+    clock, access = ports.clock, access_of(config)
     ledger = Ledger(config.data_dir)
     history = _opened_history(config)
     writer, reader = Writer(ledger, clock=clock), Reader(config.data_dir, history)
@@ -132,7 +131,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
         customers=customers,
         board=board,
         targets=scraper.states,
-        tokens=Renewed(lambda: tokens_of(config), config.token_file, config.read_token_file),
+        access=access,
         merged=merged,
         late_seconds=config.late_seconds,
         body_seconds=config.request_seconds,

@@ -6,6 +6,8 @@ better than none, and receivers that know an incident by its id show it once.
 """
 
 import asyncio
+import contextlib
+import hmac
 import logging
 import ssl
 import time
@@ -16,6 +18,7 @@ import aiohttp
 import msgspec
 
 from cfa.feeds.feed import bearer
+from collector.contract.secret_file import secret_in
 
 logger = logging.getLogger("cfa.pair.lease")
 
@@ -41,12 +44,13 @@ class Lease:
         *,
         seconds: float,
         token_file: Path | None = None,
+        pair_token_file: Path | None = None,
         tls: ssl.SSLContext | None = None,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self._urls = sorted(urls)
         self._name, self._holder, self._seconds = name, holder, seconds
-        self._token_file = token_file
+        self._token_file, self._pair_token_file = token_file, pair_token_file
         self._monotonic = monotonic
         self._until = float("-inf")
         self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=tls or True))
@@ -92,8 +96,14 @@ class Lease:
         body = {"name": self._name, "holder": self._holder, "seconds": seconds, "epoch": epoch}
         timeout = aiohttp.ClientTimeout(total=max(0.3, self._seconds / 6))
         try:
+            headers = bearer(self._token_file)
+            if self._pair_token_file is not None:  # keeps other readers of the collector from our lease
+                with contextlib.suppress(OSError, ValueError):  # an unreadable file must not stop the pages
+                    headers["Lease-Key"] = hmac.digest(
+                        secret_in(self._pair_token_file).strip().encode(), b"lease", "sha256"
+                    ).hex()
             async with self._session.post(
-                f"{url.rstrip('/')}/v1/lease", json=body, headers=bearer(self._token_file), timeout=timeout
+                f"{url.rstrip('/')}/v1/lease", json=body, headers=headers, timeout=timeout
             ) as answer:
                 if answer.status != 200:
                     logger.warning("%s does not lend: HTTP %d", url, answer.status)

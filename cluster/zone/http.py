@@ -1,11 +1,13 @@
 """What the store's small HTTP servers have in common: how they listen, who may ask, and the pages of faults and metrics (shell)."""
 
+import asyncio
 import hmac
+import ipaddress
 import json
 import time
 from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager
-from typing import Any, Protocol
+from contextlib import asynccontextmanager, closing
+from typing import Any, Protocol, cast
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
@@ -16,6 +18,8 @@ from cluster.config.topology import Address
 from cluster.faults.fault import Fault
 
 MAX_BODY_BYTES = 64 * 1024
+MAX_CONNECTIONS = 64
+REQUEST_SECONDS = 10.0
 
 
 class NotHere(Exception):
@@ -54,14 +58,47 @@ class Faulty(Protocol):
 
 @asynccontextmanager
 async def listening(app: web.Application, address: Address) -> AsyncIterator[None]:
-    """Serve ``app`` at ``address`` inside the block."""
-    runner = web.AppRunner(app, access_log=None, shutdown_timeout=0.2, keepalive_timeout=30.0)
+    """Serve ``app`` at ``address`` inside the block. When all places are taken, the oldest waiting connection gives way."""
+    busy: set[web.RequestHandler] = set()
+
+    @web.middleware
+    async def whole_request(request: web.Request, handler: Handler) -> web.StreamResponse:
+        try:
+            async with asyncio.timeout(REQUEST_SECONDS):
+                await request.read()
+        except (TimeoutError, ConnectionError):
+            return web.json_response({"error": f"the body did not arrive within {REQUEST_SECONDS:g} s"}, status=408)
+        busy.add(request.protocol)
+        try:
+            return await handler(request)
+        finally:
+            busy.discard(request.protocol)
+
+    def accept() -> web.RequestHandler:
+        server = cast("web.Server", runner.server)
+        waiting = [one.transport for one in server.connections if one.transport is not None and one not in busy]
+        for transport in waiting[:-MAX_CONNECTIONS]:
+            transport.abort()
+        return server()
+
+    app.middlewares.insert(0, whole_request)
+    app.on_response_prepare.append(_hide_versions)
+    runner = web.AppRunner(app, access_log=None, shutdown_timeout=0.2, keepalive_timeout=30.0, lingering_time=1.0)
     await runner.setup()
     try:
-        await web.TCPSite(runner, address.host, address.port, backlog=64, reuse_address=True).start()
-        yield
+        with closing(await asyncio.get_running_loop().create_server(accept, address.host, address.port, backlog=64)):
+            yield
     finally:
         await runner.cleanup()
+
+
+async def _hide_versions(_request: web.Request, response: web.StreamResponse) -> None:
+    response.headers["Server"] = "fivenines"
+
+
+def _is_local_program(request: web.Request) -> bool:
+    """Browsers send ``Origin`` with every request that could change something."""
+    return "Origin" not in request.headers and bool(request.remote and ipaddress.ip_address(request.remote).is_loopback)
 
 
 def exposition(registry: CollectorRegistry) -> web.Response:
@@ -76,8 +113,15 @@ def admin_app(token: str | None, faulty: Faulty) -> web.Application:
     async def check(request: web.Request, handler: Handler) -> web.StreamResponse:
         given = request.headers.get("Authorization", "").removeprefix("Bearer ").strip()
         is_open = request.path in ("/ready", "/metrics")
-        if token is not None and not is_open and not hmac.compare_digest(given.encode(), token.encode()):
+        if (
+            token is not None
+            and not is_open
+            and not hmac.compare_digest(given.encode(errors="replace"), token.encode())
+        ):
             return web.json_response({"error": "a bearer token is needed"}, status=401)
+        if not token and request.method not in ("GET", "HEAD") and not _is_local_program(request):
+            detail = "other machines and web pages may not write without a token: set cluster.admin_token_file"
+            return web.json_response({"error": detail}, status=403)
         return await handler(request)
 
     async def listed(_request: web.Request) -> web.Response:

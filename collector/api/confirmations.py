@@ -11,8 +11,8 @@ from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
 from collector.api.confirmation_requests import Board
-from collector.api.http import json_answer
 from collector.api.parameters import QueryError
+from collector.contract.answers import json_answer
 from collector.contract.confirmation import WAIT_SECONDS_MAX, Ask, Asks
 from collector.contract.wire import Batch
 from collector.ingest.submission import Submission

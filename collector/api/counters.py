@@ -16,14 +16,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from aiohttp import web
+from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 
 from collector.api import parameters as query
-from collector.api.http import Handler, inviting, json_answer
+from collector.api.http import inviting
 from collector.api.parameters import QueryError
 from collector.bulk.metrics import BulkMetrics
 from collector.bulk.refusals import STATUS, BulkRefusal, BulkRefusedError
 from collector.config import CollectorConfig
+from collector.contract.answers import json_answer
 from collector.ingest.batch import RefusedError
 from collector.ingest.body import Bodies, refuse_encoded
 

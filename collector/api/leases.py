@@ -1,17 +1,19 @@
 """Leases over HTTP (shell).
 
 ``POST /v1/lease`` ``{"name", "holder", "seconds", "epoch"}`` → ``{"granted", "holder", "epoch", "seconds"}``; with
-``"seconds": 0`` it is given back. Whoever may read the feed may ask.
+``"seconds": 0`` it is given back. A reader sends its pair's key in the header ``Lease-Key``, which older collectors ignore.
 """
 
 import time
+from collections.abc import Callable
 from typing import Annotated
 
 import msgspec
 from aiohttp import web
 
-from collector.api.http import json_answer, read_json
-from collector.api.lease import SECONDS_MOST, Leases
+from collector.api.http import read_json
+from collector.api.lease import SECONDS_MOST, WRITER, Claim, Leases
+from collector.contract.answers import json_answer
 
 PATH = "/v1/lease"
 _NAME = Annotated[str, msgspec.Meta(min_length=1, max_length=128)]
@@ -29,7 +31,10 @@ class Asked(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class LeaseApi:
     """One handler; the application's middleware has checked who asks."""
 
-    def __init__(self, leases: Leases | None = None) -> None:
+    def __init__(
+        self, leases: Leases | None = None, may_write: Callable[[web.Request], bool] = lambda _: False
+    ) -> None:
+        self._may_write = may_write
         self._leases = leases or Leases(time.monotonic())
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -40,10 +45,11 @@ class LeaseApi:
         """``POST /v1/lease``."""
         asked = await read_json(request, Asked)
         now = time.monotonic()
+        claim = WRITER if self._may_write(request) else Claim(may_write=False, key=request.headers.get("Lease-Key", ""))
         if not asked.seconds:
-            self._leases.release(asked.name, asked.holder, now)
+            self._leases.release(asked.name, asked.holder, now, claim)
             return json_answer({"granted": False, "holder": "", "epoch": 0, "seconds": 0.0})
         grant = self._leases.ask(
-            asked.name, asked.holder, seconds=asked.seconds, epoch=asked.epoch, at=now, wall=time.time()
+            asked.name, asked.holder, seconds=asked.seconds, epoch=asked.epoch, at=now, wall=time.time(), claim=claim
         )
         return json_answer(grant)

@@ -17,8 +17,9 @@ import msgspec
 from aiohttp import web
 
 from collector.api import parameters as query
-from collector.api.http import json_answer, read_json
+from collector.api.http import read_json
 from collector.api.parameters import QueryError
+from collector.contract.answers import json_answer
 from collector.ledger.exclusion import Exclusion, in_force
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import Writer

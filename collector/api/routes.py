@@ -7,19 +7,21 @@ from collections.abc import AsyncIterator, Callable
 from typing import Any
 
 from aiohttp import web
+from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 from prometheus_client.registry import Collector
 
 from collector.api import parameters as query
 from collector.api.confirmations import BoardApi
 from collector.api.counters import CountersApi
-from collector.api.http import Handler, inviting, json_answer, metrics_page
+from collector.api.http import inviting, metrics_page
 from collector.api.leases import PATH as LEASE_PATH
 from collector.api.leases import LeaseApi
 from collector.api.ledger import LedgerApi
 from collector.api.parameters import QueryError
-from collector.api.tokens import Tokens
 from collector.contract import wire
+from collector.contract.access import Access
+from collector.contract.answers import Refused, json_answer
 from collector.contract.series import TargetState
 from collector.contract.wire import MAX_BODY_BYTES, Batch
 from collector.customers.receivers import CustomerReceivers
@@ -58,7 +60,7 @@ class Api:
         customers: CustomerReceivers,
         board: BoardApi,
         targets: Callable[[], list[TargetState]],
-        tokens: Callable[[], Tokens] = Tokens,
+        access: Access,
         merged: Collector | None = None,
         late_seconds: float = ingest.LATE_SECONDS,
         body_seconds: float = 10.0,
@@ -72,7 +74,7 @@ class Api:
         self._customers = customers
         self._board = board
         self._targets = targets
-        self._tokens = tokens
+        self._access = access
         self._merged = merged
         self._late_seconds = late_seconds
         self._body_seconds = body_seconds
@@ -84,7 +86,7 @@ class Api:
         """The routes."""
         application = web.Application(middlewares=[self._guard])
         application.router.add_post(
-            "/v1/batches", self._post_batch, expect_handler=inviting(MAX_BODY_BYTES, self._is_authorized)
+            "/v1/batches", self._post_batch, expect_handler=inviting(MAX_BODY_BYTES, self._access.may_write)
         )
         application.router.add_get("/v1/feed", self._get_feed)
         application.router.add_get("/v1/intervals", self._get_intervals)
@@ -92,11 +94,11 @@ class Api:
         application.router.add_get("/v1/health_spans", self._get_health_spans)
         application.router.add_get("/v1/failures", self._get_failures)
         application.router.add_get("/v1/targets", self._get_targets)
-        self._counters.add_routes(application.router, may=self._is_authorized)
+        self._counters.add_routes(application.router, may=self._access.may_write)
         self._customers.add_routes(application.router)
         self._board.add_routes(application.router)
         LedgerApi(self._reader, self._writer, clock=self._clock).add_routes(application.router)
-        LeaseApi().add_routes(application.router)
+        LeaseApi(may_write=self._access.may_write).add_routes(application.router)
         application.router.add_get("/ready", self._get_ready)
         application.router.add_get("/metrics", self._get_metrics)
         return application
@@ -107,9 +109,13 @@ class Api:
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """Token, and errors as JSON."""
         try:
-            if request.path.startswith("/v1/") and not self._is_authorized(request):
-                raise RefusedError(Refusal.UNAUTHORIZED, "Authorization: a bearer token is needed")  # noqa: TRY301
+            if not self._is_lease_of_a_reader(request):
+                self._access.check(request)
             return await handler(request)
+        except Refused:
+            if request.path == "/v1/batches":
+                self._metrics.refuse(Refusal.UNAUTHORIZED)
+            raise
         except RefusedError as refused:
             return self._refuse(request, refused)
         except QueryError as error:
@@ -128,11 +134,9 @@ class Api:
             logger.exception("%s %s failed", request.method, request.path)
             return _error(500, "internal", "this is a fault of the collector; its log has the details")
 
-    def _is_authorized(self, request: web.Request) -> bool:
-        shown = request.headers.get("Authorization")
-        if request.method in ("GET", "HEAD") or request.path == LEASE_PATH:
-            return self._tokens().may_read(shown)
-        return self._tokens().may_write(shown)
+    def _is_lease_of_a_reader(self, request: web.Request) -> bool:
+        """Alarm engines may have the read token only; :mod:`collector.api.lease` keeps other readers from their lease."""
+        return request.path == LEASE_PATH and Access(write=self._access.read).may_write(request)
 
     def _refuse(self, request: web.Request, refused: RefusedError) -> web.Response:
         if request.path == "/v1/batches":
@@ -179,7 +183,7 @@ class Api:
         self._metrics.feed_lag.set(max(0, self._writer.figures.newest - asked.after))
         if asked.after > self._writer.figures.newest and asked.after > await self._newest():
             return self._gone(await self._reader.feed(0, 1), "this ledger has not come so far: it is another one")
-        if asked.wait:
+        if asked.wait and self._writer.figures.healthy:
             try:
                 async with asyncio.timeout(asked.wait):
                     await self._writer.grown(asked.after)
@@ -188,6 +192,8 @@ class Api:
         found = await self._reader.feed(asked.after, asked.limit)
         if found[0] is not None and asked.after < found[0] - 1:
             return self._gone(found, "older entries are not kept any more")
+        if not found[1] and not self._writer.figures.healthy:  # an empty feed would blame the canaries
+            raise StorageUnavailableError(f"the collector cannot write to its disk: {self._writer.figures.problem}")
         return web.Response(body=b"[" + b",".join(found[1]) + b"]", content_type="application/json")
 
     async def _newest(self) -> int:
@@ -233,7 +239,7 @@ class Api:
         self._metrics.clock_held.set(max(0.0, figures.received_at - now))
         if self._feed_asked_at is not None:
             self._metrics.feed_lag_seconds.set(max(0.0, now - self._feed_asked_at))
-        merged = () if self._merged is None or not self._is_authorized(request) else (self._merged,)
+        merged = () if self._merged is None or not self._access.may_read(request) else (self._merged,)
         return metrics_page(request, self._registry, *merged)
 
 

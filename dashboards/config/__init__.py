@@ -17,6 +17,8 @@ class ConsoleConfig(Frozen):
     host: str = "127.0.0.1"
     port: int = Field(8080, ge=1, le=65535)
     cfa: str = "http://127.0.0.1:8082"
+    cfa_token_file: Path | None = Field(None, description="the token of cfa.read_token_file, if that is set")
+    read_token_file: Path | None = Field(None, description="the password of the login; none: everyone may read")
 
 
 class GrafanaConfig(Frozen):

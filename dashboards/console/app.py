@@ -1,28 +1,37 @@
 """The console's HTTP server: pages, the live part of pages, and the judgement's JSON passed on (shell)."""
 
 import asyncio
+import gzip
 import logging
 import re
-from collections.abc import Awaitable, Callable
+from functools import lru_cache
 from pathlib import Path
 
 import aiohttp
 import msgspec
 from aiohttp import web
+from aiohttp.typedefs import Handler
 
+from collector.contract.access import Access, Token
+from collector.contract.answers import Refused
+from collector.contract.listener import Options, listening
 from dashboards.config import ConsoleConfig
 from dashboards.console.metrics import ConsoleMetrics
 from dashboards.console.pages import Pages
 from dashboards.console.upstream import Answer, Judgement
 
 logger = logging.getLogger("dashboards")
-Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 HERE = Path(__file__).parent
 CONNECTIONS_MAX = 512
 QUERY_VALUE = re.compile(r"[A-Za-z0-9_.:-]{1,64}")
 INCIDENT_ID = "[A-Za-z0-9_.:×-]{1,160}"
 QUERIES = {"/api/status": (), "/api/incidents": ("state", "since"), "/api/pages": ("since",)}
+PUBLIC = ("/api/health",)
+LOGIN = 'Basic realm="fivenines", charset="UTF-8"'
+"""RFC 7617: makes a browser ask for a user name, which is ignored, and a password, which is the token."""
+TAKES_GZIP = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
+"""RFC 9110 §12.5.3: ``gzip;q=0`` refuses it."""
 HEADERS = {
     "Content-Security-Policy": (
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
@@ -38,12 +47,13 @@ HEADERS = {
 class Console:
     """Handlers over one judgement."""
 
-    def __init__(self, judgement: Judgement, metrics: ConsoleMetrics) -> None:
+    def __init__(self, judgement: Judgement, metrics: ConsoleMetrics, access: Access) -> None:
         self._judgement = judgement
         self._metrics = metrics
         self._pages = Pages(judgement)
-        self.server: web.Server | None = None
-        """Set once it listens: it knows how many connections are open."""
+        self._access = access
+        files = (file for file in (HERE / "static").rglob("*") if file.is_file())
+        self._static_files = {f"/{file.relative_to(HERE)}": file for file in files}
 
     def application(self) -> web.Application:
         """The aiohttp application; bodies are refused beyond a kilobyte, nothing here takes one."""
@@ -56,27 +66,30 @@ class Console:
         for path in QUERIES:
             app.router.add_get(path, self._pass_on)
         app.router.add_get("/metrics", self._own_metrics)
-        app.router.add_static("/static", HERE / "static", append_version=False)
+        app.router.add_get("/static/{name:.+}", self._static)
         return app
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Limits, security headers and counts for every answer."""
-        if self.server is not None and len(self.server.connections) > CONNECTIONS_MAX:
-            self._metrics.refused("too_many_connections")
-            response: web.StreamResponse = web.json_response({"error": "too many connections"}, status=503)
-            response.force_close()
-        else:
-            response = await self._answer(request, handler)
-        response.headers.update(HEADERS)
+        """Browsers store nothing but static files."""
+        response = await self._answer(request, handler)
         response.headers.setdefault("Cache-Control", "no-cache" if request.path.startswith("/static") else "no-store")
-        self._metrics.answered(response.status)
         return response
 
     async def _answer(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """The handler's answer; errors are polite."""
         try:
+            if request.match_info.http_exception is None:
+                self._access.check(request)
             return await handler(request)
+        except Refused as refused:
+            self._metrics.refused(f"http_{refused.status}")
+            if refused.status != 401:
+                raise
+            detail = "log in with any user name, and the token of console.read_token_file as the password"
+            response = Refused(401, refused.word, detail).answer()
+            response.headers["WWW-Authenticate"] = LOGIN
+            return response
         except web.HTTPException as refusal:
             if refusal.status >= 400:
                 self._metrics.refused(f"http_{refusal.status}")
@@ -85,18 +98,18 @@ class Console:
 
     async def _overview(self, request: web.Request) -> web.Response:
         """``GET /`` and its live part."""
-        return self._html(200, await self._pages.overview(live=request.path == "/live"))
+        return _html(request, 200, await self._pages.overview(live=request.path == "/live"))
 
     async def _incident(self, request: web.Request) -> web.Response:
         """``GET /incidents/ID`` and its live part."""
         live = request.path.startswith("/live/")
-        return self._html(*await self._pages.incident(request.match_info["id"], live=live))
+        return _html(request, *await self._pages.incident(request.match_info["id"], live=live))
 
-    def _html(self, status: int, text: str) -> web.Response:
-        """An HTML answer, compressed when the browser can."""
-        response = web.Response(text=text, status=status, content_type="text/html")
-        response.enable_compression()
-        return response
+    async def _static(self, request: web.Request) -> web.FileResponse:
+        """Only names that were there at the start reach the file system."""
+        if request.path not in self._static_files:
+            raise web.HTTPNotFound
+        return web.FileResponse(self._static_files[request.path])
 
     async def _health(self, _request: web.Request) -> web.Response:
         """200 when the judgement is ready, else 503 with the reason; answers within the upstream's patience."""
@@ -125,6 +138,20 @@ class Console:
         return web.Response(body=body, headers={"Content-Type": content_type})
 
 
+def _html(request: web.Request, status: int, text: str) -> web.Response:
+    """An HTML answer, compressed if the browser accepts that."""
+    headers = {"Content-Type": "text/html; charset=utf-8", "Vary": "Accept-Encoding"}
+    if TAKES_GZIP.search(request.headers.get("Accept-Encoding", "")):
+        return web.Response(body=_compressed(text), status=status, headers=headers | {"Content-Encoding": "gzip"})
+    return web.Response(body=text.encode(), status=status, headers=headers)
+
+
+@lru_cache(maxsize=16)
+def _compressed(text: str) -> bytes:
+    """Once for all browsers that get the same text."""
+    return gzip.compress(text.encode(), compresslevel=6)
+
+
 def _reason(answer: Answer) -> str:
     """Why the judgement is not ready, in its own words if it has some."""
     try:
@@ -136,20 +163,26 @@ def _reason(answer: Answer) -> str:
 
 async def run(config: ConsoleConfig, ready: asyncio.Event | None = None) -> None:
     """Serve the console until cancelled; sets ``ready`` once it listens. Raises OSError when the port is taken."""
+    access, metrics = (
+        Access(read=Token("console.read_token_file", config.read_token_file), public=PUBLIC),
+        ConsoleMetrics(),
+    )
+    access.load()
+    options = Options(
+        connections_max=CONNECTIONS_MAX,
+        headers=HEADERS,
+        on_dropped=lambda reason: metrics.refused(f"{reason}_connections"),
+        on_answer=lambda _request, status: metrics.answered(status),
+    )
     timeout = aiohttp.ClientTimeout(total=5.0)
     connector = aiohttp.TCPConnector(limit=16)
     async with aiohttp.ClientSession(timeout=timeout, connector=connector) as session:
-        judgement = Judgement(config.cfa, session)
-        console = Console(judgement, ConsoleMetrics())
-        runner = web.AppRunner(console.application(), access_log=None, keepalive_timeout=30.0, shutdown_timeout=1.0)
-        await runner.setup()
-        console.server = runner.server
+        judgement = Judgement(config.cfa, session, config.cfa_token_file)
         try:
-            await web.TCPSite(runner, config.host, config.port, backlog=128).start()
-            logger.info("console listens on http://%s:%d", config.host, config.port)
-            if ready is not None:
-                ready.set()
-            await asyncio.Event().wait()
+            async with listening(Console(judgement, metrics, access).application(), config.host, config.port, options):
+                logger.info("console listens on http://%s:%d", config.host, config.port)
+                if ready is not None:
+                    ready.set()
+                await asyncio.Event().wait()
         finally:
             await judgement.close()
-            await runner.cleanup()

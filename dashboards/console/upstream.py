@@ -5,8 +5,12 @@ import logging
 import time
 from collections import OrderedDict
 from dataclasses import dataclass
+from pathlib import Path
 
 import aiohttp
+from yarl import URL
+
+from collector.contract.secret_file import secret_in
 
 logger = logging.getLogger("dashboards")
 
@@ -28,7 +32,8 @@ class Answer:
 class Judgement:
     """A client with a small cache; concurrent askers of one path share one request."""
 
-    def __init__(self, url: str, session: aiohttp.ClientSession) -> None:
+    def __init__(self, url: str, session: aiohttp.ClientSession, token_file: Path | None = None) -> None:
+        self._token_file = token_file
         self._url = url.rstrip("/")
         self._session = session
         self._asked: OrderedDict[str, tuple[float, asyncio.Task[Answer]]] = OrderedDict()
@@ -63,8 +68,14 @@ class Judgement:
         """One request, one try."""
         self.requests += 1
         try:
+            headers = {"Authorization": f"Bearer {secret_in(self._token_file).strip()}"} if self._token_file else {}
+        except (OSError, ValueError):
+            return Answer(0, b"", "The file of console.cfa_token_file cannot be read")
+        try:
             async with asyncio.timeout(PATIENCE_SECONDS):
-                async with self._session.get(self._url + path) as response:
+                async with self._session.get(self._url + path, headers=headers) as response:
+                    if response.status == 401:
+                        return Answer(0, b"", "The alarm engine needs its read token in console.cfa_token_file")
                     body = await response.content.read(BODY_BYTES_MAX + 1)
                     while len(body) <= BODY_BYTES_MAX and (more := await response.content.read(BODY_BYTES_MAX)):
                         body += more
@@ -75,4 +86,4 @@ class Judgement:
             return Answer(0, b"", f"The alarm engine did not answer within {PATIENCE_SECONDS:.0f} s")
         except (aiohttp.ClientError, OSError) as error:
             logger.info("judgement unreachable: %s", error)
-            return Answer(0, b"", f"Cannot reach the alarm engine at {self._url}")
+            return Answer(0, b"", f"Cannot reach the alarm engine at {URL(self._url).with_user(None)}")

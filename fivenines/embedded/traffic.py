@@ -5,21 +5,22 @@ such: :mod:`fivenines.embedded.sdk_events`.
 """
 
 import asyncio
-import contextlib
 import hashlib
-import hmac
 import itertools
 import json
 import logging
 import random
 import time
-from collections.abc import Awaitable, Callable
 from typing import Any
 
 import aiohttp
 from aiohttp import web
+from aiohttp.typedefs import Handler
 
 from canary.client.signature import CONTENT_TYPE, Signer
+from collector.contract.access import Access, Token
+from collector.contract.answers import Refused
+from collector.contract.listener import listening
 from collector.contract.observation import Outcome
 from collector.customers.recorder import Recorder
 from collector.customers.vocabulary import outcome_of
@@ -155,44 +156,41 @@ async def load(application: Application, fault: dict[str, Any]) -> None:
         await asyncio.sleep(0.02)
 
 
-Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
-
-
 class _Admin:
-    def __init__(self, token: str | None, applications: list[Application], loader: Application) -> None:
-        self._token = token
+    def __init__(self, access: Access, applications: list[Application], loader: Application) -> None:
+        self._access = access
         self._applications = applications
         self._loader = loader
         self._loads: dict[str, asyncio.Task[None]] = {}
 
     def application(self) -> web.Application:
-        application = web.Application(client_max_size=64 * 1024)
+        application = web.Application(client_max_size=64 * 1024, middlewares=[self._guard])
         application.add_routes(
             [
                 web.get("/ready", self._ready),
-                web.post("/faults", self._guarded(self._add)),
-                web.delete("/faults/{id}", self._guarded(self._remove)),
+                web.post("/faults", self._add),
+                web.delete("/faults/{id}", self._remove),
             ]
         )
         return application
 
-    def _guarded(self, handler: Handler) -> Handler:
-        async def check(request: web.Request) -> web.StreamResponse:
-            shown = request.headers.get("Authorization", "").removeprefix("Bearer ")
-            if self._token and not hmac.compare_digest(shown.encode(), self._token.encode()):
-                return web.json_response({"error": "token"}, status=401)
-            return await handler(request)
-
-        return check
+    @web.middleware
+    async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        self._access.check(request)
+        return await handler(request)
 
     async def _ready(self, _request: web.Request) -> web.StreamResponse:
         return web.json_response({"ready": True, "calls": {one.table: one.calls for one in self._applications}})
 
     async def _add(self, request: web.Request) -> web.StreamResponse:
-        body = await request.json()
-        if body["fault"].get("kind") != "load":
+        try:
+            body = json.loads(await request.read())
+            name, kind = str(body["id"]), body["fault"]["kind"]
+        except (ValueError, LookupError, TypeError) as error:
+            raise Refused(400, "malformed", "send JSON in UTF-8, with id and fault") from error
+        if kind != "load":
             return web.json_response({"error": "only load"}, status=422)
-        self._loads[body["id"]] = asyncio.create_task(load(self._loader, body["fault"]))
+        self._loads[name] = asyncio.create_task(load(self._loader, body["fault"]))
         return web.json_response({"in_force_at": time.time()})
 
     async def _remove(self, request: web.Request) -> web.StreamResponse:
@@ -218,17 +216,13 @@ async def run(config: TrafficConfig) -> None:
             for seed, (table, sink) in enumerate(zip(config.tables, sinks, strict=True))
         ]
         loader = Application("", config, session, None, seed=0)
-        admin = _Admin(secrets.read(config.admin_token_file), applications, loader)
-        runner = web.AppRunner(admin.application(), access_log=None)
-        await runner.setup()
+        admin = _Admin(Access(Token("traffic.admin_token_file", config.admin_token_file)), applications, loader)
         try:
-            await web.TCPSite(runner, config.admin_host, config.admin_port).start()
-            await steady(config, applications)
-            await asyncio.Event().wait()
+            async with listening(admin.application(), config.admin_host, config.admin_port):
+                await steady(config, applications)
+                await asyncio.Event().wait()
         finally:
             await admin.close()
             for sink in sinks:
                 if sink is not None:
                     await asyncio.to_thread(sink.close)
-            with contextlib.suppress(asyncio.CancelledError):
-                await runner.cleanup()

@@ -22,7 +22,7 @@ MAY_IMPORT = {
     "cfa": CONTRACT,
     "cluster": set[str](),
     "collector": set[str](),
-    "dashboards": set[str](),
+    "dashboards": CONTRACT,
 }
 IO_MODULES = {
     "aiohttp", "asyncio", "httptools", "http", "logging", "multiprocessing", "os", "random", "secrets", "selectors", "shutil",

@@ -174,19 +174,17 @@ async def test_half_a_request_does_not_hold_a_connection(config_of: Configure) -
         assert metric((await client.get("/metrics"))[1], 'collector_connections_refused_total{reason="idle"}') == 1
 
 
-async def test_one_connection_too_many_is_turned_away(config_of: Configure) -> None:
-    """The limit holds, with 503, and lets others in again when there is room."""
-    async with running(config_of(connections_max=2)) as client:
-        held = [await asyncio.open_connection(client.config.host, client.config.port) for _ in range(2)]
-        await asyncio.sleep(0.05)
-        reader, writer = await asyncio.open_connection(client.config.host, client.config.port)
-        answer = await asyncio.wait_for(reader.read(), 2)
-        assert b" 503 " in answer
-        assert len(answer.split(b"\r\n\r\n")[1]) == 69
-        for _, one in [*held, (reader, writer)]:
-            one.close()
-        await asyncio.sleep(0.05)
+async def test_an_idle_connection_gives_way_to_a_new_one(config_of: Configure) -> None:
+    """At the limit the newcomer is answered, and the oldest idle connection is closed."""
+    async with running(config_of(connections_max=2, request_seconds=60)) as client:
+        held = []
+        for _ in range(2):
+            held.append(await asyncio.open_connection(client.config.host, client.config.port))
+            await asyncio.sleep(0.05)
         assert (await client.get("/ready"))[0] == 200
+        assert await asyncio.wait_for(held[0][0].read(), 20) == b""
+        for _, one in held:
+            one.close()
 
 
 async def test_the_token_is_needed_where_one_is_configured(config_of: Configure, tmp_path: Path) -> None:
