@@ -15,7 +15,7 @@ from aiohttp import web
 from prometheus_client import CollectorRegistry
 
 from cfa.api.metrics import CfaMetrics
-from cfa.api.routes import Api
+from cfa.api.routes import Api, access_of
 from cfa.config import CfaConfig
 from cfa.delivery.build import destinations, paces
 from cfa.delivery.commit import Committer, machinery_plan
@@ -36,12 +36,14 @@ from cfa.incident.actions import Action
 from cfa.mitigation import hooks
 from cfa.mitigation.mitigator import CallHook, Journal, Mitigator
 from cfa.report.compute import ReportSource, Several
-from cfa.standby.side import SideBySide, listening
+from cfa.standby.side import SideBySide
 from cfa.store.state import StateStore
 from cfa.tables.api import TablesApi
 from cfa.tables.judge import TableLane
 from cfa.tables.source import CountersSource
 from collector.contract.client_tls import client_tls
+from collector.contract.data_folder import data_folder
+from collector.contract.listener import listening
 
 logger = logging.getLogger("cfa")
 
@@ -104,7 +106,7 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
     Raises ``OSError`` when the port is taken or the data folder cannot be written, ``RuntimeError`` when a destination needs
     a package that is not installed.
     """
-    with StateStore(config.data_dir / "cfa.sqlite") as store:
+    with data_folder(config.data_dir, "alarm engine"), StateStore(config.data_dir / "cfa.sqlite") as store:
         await store.run(store.forget_old, time.time())
         judge = partial(_judge, config, store, ports or Ports(), ready)
         if config.pair is None:
@@ -112,7 +114,7 @@ async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Port
         else:
             await store.run(store.track)
             tls = _tls(config, config.feed_urls)
-            await SideBySide(config, store, tls).run(judge, ready)
+            await SideBySide(config, store, tls, access_of(config)).run(judge, ready)
 
 
 async def _judge(
@@ -160,7 +162,7 @@ async def build(
         mitigator = _mitigator(config, engine, ports.call_hook, lambda: permit() > 0)
         app = api.application()
         app.router.add_get("/v1/mitigations", mitigator.answer)
-        drills.add_routes(app.router, api.operators.guarded)
+        drills.add_routes(app.router)
         if side is not None:
             side.add_routes(app.router)
             registry.register(side)

@@ -5,16 +5,18 @@ import dataclasses
 import logging
 import time
 from collections import Counter
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from typing import Any
 
 import msgspec
 from aiohttp import web
+from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
 from cfa.api.metrics import CfaMetrics
 from cfa.api.operators import OperatorApi
+from cfa.config import CfaConfig
 from cfa.delivery.time_to_page import summary
 from cfa.engine.engine import Engine
 from cfa.engine.views import of_kind
@@ -24,15 +26,21 @@ from cfa.report.compute import ReportSource, week_report
 from cfa.report.figures import Interruption
 from cfa.report.period import Period
 from cfa.store.state import ALL, StateStore
+from collector.contract.access import READING, Access, Token
+from collector.contract.answers import Refused, json_answer
 
 logger = logging.getLogger("cfa.api")
 
 REQUESTS_AT_ONCE_MOST = 64
-REQUEST_BYTES_MOST = 64 * 1024
+REQUEST_BYTES_MOST = 16 * 1024
 STATUS_KEPT_SECONDS = 0.25
 """Many viewers ask for the same status; it is computed at most this often."""
 
-Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
+
+def access_of(config: CfaConfig) -> Access:
+    """Who may act and read. ``/v1/changes`` asks for the pair's token itself."""
+    operator = Token("cfa.operator_token_file", config.operator_token_file)
+    return Access(operator, Token("cfa.read_token_file", config.read_token_file), ("/ready", "/v1/changes"))
 
 
 class Api:
@@ -59,11 +67,12 @@ class Api:
         self._reporting = asyncio.Lock()
         self._in_hand = 0
         self.refused: Counter[str] = Counter()
-        self.operators = OperatorApi(engine, store, engine.config.operator_token_file, self._note_refused)
+        self.operators = OperatorApi(engine, store)
+        self._access = access_of(engine.config)
 
     def application(self) -> web.Application:
         """The aiohttp application."""
-        app = web.Application(client_max_size=REQUEST_BYTES_MOST, middlewares=[self._limit])
+        app = web.Application(client_max_size=REQUEST_BYTES_MOST, middlewares=[self._guard, self._limit])
         app.router.add_get("/v1/status", self.status)
         app.router.add_get("/v1/availability", self.availability)
         app.router.add_get("/v1/incidents", self.incidents)
@@ -75,8 +84,17 @@ class Api:
         app.router.add_get("/metrics", self.metrics)
         return app
 
-    def _note_refused(self, reason: str) -> None:
-        self.refused[reason] += 1
+    @web.middleware
+    async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        """The body is read first: a slow sender takes no place, and none of the actions of a minute."""
+        try:
+            self._access.check(request)
+            if request.method not in READING and request.match_info.http_exception is None:
+                await self.operators.admit(request)
+            return await handler(request)
+        except Refused as refused:
+            self.refused[refused.word] += 1
+            raise
 
     @web.middleware
     async def _limit(self, request: web.Request, handler: Handler) -> web.StreamResponse:
@@ -89,6 +107,8 @@ class Api:
         except web.HTTPException as refusal:
             self.refused[str(refusal.status)] += 1
             return _problem(refusal.status, refusal.text or refusal.reason)
+        except Refused:
+            raise
         except Exception:
             logger.exception("%s %s failed", request.method, request.path)
             return _problem(500, "the alarm engine could not answer: its log says why")
@@ -97,7 +117,7 @@ class Api:
 
     async def status(self, _: web.Request) -> web.Response:
         """``GET /v1/status``."""
-        return _json(self.current_status())
+        return json_answer(self.current_status())
 
     def current_status(self) -> dict[str, Any]:
         """The judgement's status with what only the engine knows."""
@@ -126,7 +146,7 @@ class Api:
         kind = request.query.get("scope")
         if kind is not None:
             rows = of_kind(rows, kind)
-        return _json({"at": self._engine.now(), "availability": rows})
+        return json_answer({"at": self._engine.now(), "availability": rows})
 
     async def incidents(self, request: web.Request) -> web.Response:
         """``GET /v1/incidents?state=&since=``: open ones as they are this moment, closed ones as they ended."""
@@ -135,7 +155,7 @@ class Api:
             raise web.HTTPBadRequest(text="state is open, closed or all")
         since = _number(request, "since", 0.0)
         stored = await self._store.run(self._store.incidents, since)
-        return _json({"incidents": await self._with_recipients(self.current_incidents(stored, state, since))})
+        return json_answer({"incidents": await self._with_recipients(self.current_incidents(stored, state, since))})
 
     def current_incidents(self, stored: list[Incident], state: str, since: float) -> list[dict[str, Any]]:
         """Those in the store and those that are judged, newest first."""
@@ -152,7 +172,7 @@ class Api:
         found = live or await self._store.run(self._store.incident, name)
         if found is None:
             raise web.HTTPNotFound(text=f"no incident {name}")
-        return _json((await self._with_recipients([found.to_json()]))[0])
+        return json_answer((await self._with_recipients([found.to_json()]))[0])
 
     async def _with_recipients(self, incidents: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """``told``: who is told of each beside the log; nobody, perhaps."""
@@ -161,7 +181,7 @@ class Api:
 
     async def pages(self, request: web.Request) -> web.Response:
         """``GET /v1/pages?since=``."""
-        return _json({"pages": await self._store.run(self._store.pages, _number(request, "since", 0.0))})
+        return json_answer({"pages": await self._store.run(self._store.pages, _number(request, "since", 0.0))})
 
     async def report(self, request: web.Request) -> web.Response:
         """``GET /v1/report?week=2026-W47``; one at a time, for it reads the whole week's ledger."""
@@ -180,7 +200,7 @@ class Api:
             except FeedUnavailable as error:
                 raise web.HTTPBadGateway(text=f"the collector's ledger: {error}") from error
             seconds = await self._store.run(self._store.times_to_page, period.start, period.end)
-        return _json({**msgspec.to_builtins(report), "time_to_page": summary(seconds)})
+        return json_answer({**msgspec.to_builtins(report), "time_to_page": summary(seconds)})
 
     def _reason_not_ready(self) -> str | None:
         engine = self._engine
@@ -194,8 +214,8 @@ class Api:
         """``GET /ready``."""
         reason = self._reason_not_ready()
         if reason is None:
-            return _json({"ready": True})
-        return _json({"ready": False, "reason": reason}, status=503)
+            return json_answer({"ready": True})
+        return json_answer({"ready": False, "reason": reason}, status=503)
 
     async def metrics(self, _: web.Request) -> web.Response:
         """``GET /metrics``."""
@@ -210,12 +230,8 @@ def _interruptions(incidents: list[Incident]) -> list[Interruption]:
     return [Interruption.of(one) for one in incidents if one.category != "monitoring"]
 
 
-def _json(value: object, status: int = 200) -> web.Response:
-    return web.Response(body=msgspec.json.encode(value), status=status, content_type="application/json")
-
-
 def _problem(status: int, reason: str) -> web.Response:
-    return _json({"error": reason}, status)
+    return json_answer({"error": reason}, status)
 
 
 def _number(request: web.Request, name: str, default: float) -> float:

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import msgspec
@@ -16,14 +16,13 @@ from cfa.fire_drill.course import is_due, moments, next_scope, over, page_of_tes
 from cfa.incident.incident import Incident
 from cfa.measuring.metric_families import gauge
 from cfa.store.state import StateStore
+from collector.contract.answers import Refused, json_answer, json_body
 
 LOOK_SECONDS = 1.0
 SETTLED_SECONDS = 60.0
 """So long after a drill's end what is known of it may still change."""
 SHOWN = 50
 BY = "schedule"
-
-Handler = Callable[[web.Request], Awaitable[web.Response]]
 
 
 class Begin(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -78,38 +77,33 @@ class FireDrills(Collector):
 
     # --- what people ask ------------------------------------------------------------------------------------------------
 
-    def add_routes(self, router: web.UrlDispatcher, guarded: Callable[[Handler], Handler]) -> None:
-        """``guarded`` lets operators alone begin one."""
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Adds both routes."""
         router.add_get("/v1/fire-drills", self.answer)
-        router.add_post("/v1/fire-drills", guarded(self.begin))
+        router.add_post("/v1/fire-drills", self.begin)
 
     async def answer(self, _: web.Request) -> web.Response:
         """``GET /v1/fire-drills``: the schedule, and the drills, newest first."""
         now = self._clock()
         drills = await self._store.run(self._store.fire_drills, SHOWN)
         shown = [view(self._config, drill, told, now) for drill, told in drills]
-        return _json({**self.view(), "drills": shown})
+        return json_answer({**self.view(), "drills": shown})
 
     async def begin(self, request: web.Request) -> web.Response:
         """``POST /v1/fire-drills`` ``{"by"}``: one now, unless a real page is open or a drill is on."""
-        try:
-            by = msgspec.json.decode(await request.read(), type=Begin).by.strip()
-        except msgspec.MsgspecError as error:
-            return _json({"error": "bad_value", "detail": str(error)}, 422)
+        by = (await json_body(request, Begin)).by.strip()
         if not by or len(by) > 100 or not by.isprintable():
-            return _json({"error": "bad_value", "detail": "say who does it: by, at most 100 characters"}, 422)
+            raise Refused(422, "bad_value", "say who does it: by, at most 100 characters")
         now, real = self._clock(), await self._real_pages()
         if real:
-            return _json(
-                {"error": "real_page", "detail": f"{real[0].id} is open; a drill must not stand beside it"}, 409
-            )
+            raise Refused(409, "real_page", f"{real[0].id} is open; a drill must not stand beside it")
         found = await self._store.run(self._store.fire_drills)
         last = found[0][0] if found else None
         if last is not None and last.state == "open":
-            return _json({"error": "exists", "detail": f"{last.id} is on; it ends by itself, or acknowledge it"}, 409)
+            raise Refused(409, "exists", f"{last.id} is on; it ends by itself, or acknowledge it")
         events = page_of_test(next_scope(self._config, self._region, last), by, now)
         await self._own.commit(events)
-        return _json(events[-1].incident.to_json(), 201)
+        return json_answer(events[-1].incident.to_json(), 201)
 
     def view(self) -> dict[str, Any]:
         """``fire_drill`` in the ``delivery`` part of the status."""
@@ -128,7 +122,3 @@ class FireDrills(Collector):
         )
         yield gauge("cfa_fire_drill_seconds", "Its time to page; absent if it has not come", seconds, "destination")
         yield gauge("cfa_fire_drill_in_time", "1 if that was within the objective", good, "destination")
-
-
-def _json(value: object, status: int = 200) -> web.Response:
-    return web.Response(body=msgspec.json.encode(value), status=status, content_type="application/json")

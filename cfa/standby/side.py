@@ -6,10 +6,9 @@ from its cursor, the same incidents under the same ids, and every delivery that 
 
 import asyncio
 import contextlib
-import hmac
 import logging
 import ssl
-from collections.abc import AsyncIterator, Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Iterator
 from typing import Any
 
 import msgspec
@@ -20,7 +19,6 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 from prometheus_client.registry import Collector
 
 from cfa.config import CfaConfig
-from cfa.delivery.destinations.http import secret
 from cfa.delivery.heartbeat import Heartbeat
 from cfa.delivery.metrics import ACTIVE
 from cfa.engine.background import BackgroundTasks
@@ -28,6 +26,8 @@ from cfa.measuring.metric_families import counter, gauge
 from cfa.standby.follower import Follower
 from cfa.standby.lease import Lease
 from cfa.store.state import StateStore
+from collector.contract.access import Access, Token
+from collector.contract.listener import listening
 
 logger = logging.getLogger("cfa.pair.side")
 
@@ -39,24 +39,12 @@ LAG_SECONDS_MOST = 10.0
 """A follower that is further behind gives no sign of life."""
 
 
-@contextlib.asynccontextmanager
-async def listening(app: web.Application, host: str, port: int) -> AsyncIterator[None]:
-    """The application at its address; raises ``OSError`` when it is taken."""
-    runner = web.AppRunner(app, access_log=None, shutdown_timeout=1.0, keepalive_timeout=30.0)
-    await runner.setup()
-    try:
-        await web.TCPSite(runner, host, port, backlog=128).start()
-        yield
-    finally:
-        await runner.cleanup()
-
-
 class SideBySide(Collector):
     """Which of the two this is, and what it does about it."""
 
-    def __init__(self, config: CfaConfig, store: StateStore, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, config: CfaConfig, store: StateStore, tls: ssl.SSLContext | None, access: Access) -> None:
         assert config.pair is not None
-        self._config = config
+        self._config, self._access = config, access
         self._pair = config.pair
         self._store = store
         self._lease = Lease(
@@ -65,6 +53,7 @@ class SideBySide(Collector):
             config.pair.name,
             seconds=config.pair.lease_seconds,
             token_file=config.collector_token_file,
+            pair_token_file=config.pair.token_file,
             tls=tls,
         )
         self._follower: Follower | None = None
@@ -156,9 +145,7 @@ class SideBySide(Collector):
 
     async def changes(self, request: web.Request) -> web.Response:
         """``GET /v1/changes?after=SEQ&wait=SECONDS``: for the other alone."""
-        shown = request.headers.get("Authorization", "").encode()
-        if not hmac.compare_digest(shown, b"Bearer " + secret(self._pair.token_file).encode()):
-            return web.json_response({"error": "the pair's token is needed"}, status=401)
+        Access(read=Token("cfa.pair.token_file", self._pair.token_file)).check(request)
         try:
             after, wait = int(request.query["after"]), float(request.query.get("wait", "0"))
         except (KeyError, ValueError):
@@ -197,7 +184,7 @@ class SideBySide(Collector):
         registry = CollectorRegistry()
         registry.register(self)
         registry.register(self._background)
-        app = web.Application(client_max_size=1024)
+        app = web.Application(client_max_size=1024, middlewares=[self._access.guard])
         self.add_routes(app.router)
 
         async def ready(_: web.Request) -> web.Response:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from aiohttp import web
+from aiohttp.typedefs import Handler
 
 from collector.contract.answers import Refused
 from collector.contract.secret_file import secret_in
@@ -56,6 +57,12 @@ class Access:
                 raise self._write_refused()
         elif request.path not in self.public and not self.may_read(request):
             raise _unauthorized(self.read)
+
+    @web.middleware
+    async def guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        """:meth:`check` as a middleware; the listener turns a refusal into the answer."""
+        self.check(request)
+        return await handler(request)
 
     def may_read(self, request: web.Request) -> bool:
         """A reader shows a bearer token, or the token as the password of a browser's login."""

@@ -1,7 +1,11 @@
 """JSON answers and refusals of every HTTP API (shell; a contract module)."""
 
+from typing import TypeVar
+
 import msgspec
 from aiohttp import web
+
+T = TypeVar("T")
 
 
 def json_answer(value: object, status: int = 200) -> web.Response:
@@ -25,3 +29,13 @@ class Refused(Exception):
         if self.status == 401:
             response.headers["WWW-Authenticate"] = 'Bearer realm="fivenines"'
         return response
+
+
+async def json_body(request: web.Request, kind: type[T]) -> T:
+    """The body as a ``kind``; raises :class:`Refused`. RFC 8259 §8.1: JSON is UTF-8, and a byte order mark may be ignored."""
+    try:
+        return msgspec.json.decode((await request.read()).decode("utf-8-sig"), type=kind)
+    except UnicodeDecodeError as error:
+        raise Refused(422, "bad_value", f"the body is not UTF-8 (byte {error.start}): send JSON as UTF-8") from error
+    except (msgspec.DecodeError, RecursionError) as error:
+        raise Refused(422, "bad_value", str(error)) from error

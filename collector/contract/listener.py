@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import errno
 import logging
+import os
 import resource
 import socket
 import ssl
@@ -78,7 +79,8 @@ async def _bind(host: str, port: int, stack: contextlib.AsyncExitStack) -> list[
             sockets[-1].setblocking(False)
         except OSError as error:
             if error.errno not in (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT):
-                raise
+                reason = os.strerror(error.errno or 0).lower()
+                raise OSError(error.errno, f"cannot listen on {host}:{port}: {reason}") from error
     if not sockets:
         raise OSError(errno.EADDRNOTAVAIL, f"cannot listen on {host}: it is not an address of this machine")
     return sockets

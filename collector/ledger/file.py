@@ -1,6 +1,5 @@
 """The ledger's folder and file: who may have it, and whether it is ours to write (shell)."""
 
-import fcntl
 import sqlite3
 from collections.abc import Iterator
 from pathlib import Path
@@ -8,14 +7,14 @@ from typing import IO
 
 import msgspec
 
-from collector.contract.durable_files import make_folder
+from collector.contract import data_folder
 from collector.contract.series import Series
 from collector.ledger import schema
 
 FILE_NAME = "ledger.db"
 
 
-class LedgerError(Exception):
+class LedgerError(OSError):
     """The ledger cannot be opened; the text says why and what to do."""
 
 
@@ -27,16 +26,9 @@ def database_of(folder: Path) -> Path:
 def lock(folder: Path) -> IO[str]:
     """Hold ``folder`` until the returned file is closed; raises :class:`LedgerError` when someone else does."""
     try:
-        make_folder(folder)
-        held = (folder / "lock").open("w")
+        return data_folder.lock(folder, "collector")
     except OSError as error:
-        raise LedgerError(f"{folder} cannot be written ({error.strerror}): choose another data_dir") from error
-    try:
-        fcntl.flock(held, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError as error:
-        held.close()
-        raise LedgerError(f"{folder} is in use by another collector; stop it or choose another data_dir") from error
-    return held
+        raise LedgerError(str(error)) from error
 
 
 def open_for_writing(path: Path) -> sqlite3.Connection:

@@ -11,6 +11,7 @@ import aiohttp
 import msgspec
 from aiohttp import web
 from aiohttp.typedefs import Handler
+from prometheus_client import CollectorRegistry
 
 from collector.contract.access import Access, Token
 from collector.contract.answers import Refused
@@ -161,12 +162,12 @@ def _reason(answer: Answer) -> str:
     return str(said) if said else f"The alarm engine answered {answer.status}"
 
 
-async def run(config: ConsoleConfig, ready: asyncio.Event | None = None) -> None:
+async def run(
+    config: ConsoleConfig, ready: asyncio.Event | None = None, registry: CollectorRegistry | None = None
+) -> None:
     """Serve the console until cancelled; sets ``ready`` once it listens. Raises OSError when the port is taken."""
-    access, metrics = (
-        Access(read=Token("console.read_token_file", config.read_token_file), public=PUBLIC),
-        ConsoleMetrics(),
-    )
+    metrics = ConsoleMetrics(registry)
+    access = Access(read=Token("console.read_token_file", config.read_token_file), public=PUBLIC)
     access.load()
     options = Options(
         connections_max=CONNECTIONS_MAX,

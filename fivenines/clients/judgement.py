@@ -1,11 +1,14 @@
 """A client of the alarm engine's API: what commands ask, and what operators do (shell)."""
 
+import contextlib
 import json
 import urllib.error
 import urllib.parse
 import urllib.request
-from typing import Any
+from typing import Any, Self
 
+from cfa.config import CfaConfig
+from collector.contract.secret_file import secret_in
 from dashboards.console.banner import JUST_CLOSED_SECONDS
 
 MAX_ANSWER_BYTES = 64 * 1024 * 1024
@@ -27,6 +30,15 @@ class JudgementClient:
         self._token = token
         self._timeout_seconds = timeout_seconds
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+    @classmethod
+    def of(cls, settings: CfaConfig, url: str | None = None, token: str | None = None) -> Self:
+        """A client of the configured alarm engine. Without ``token`` it shows the weakest one that this user can read."""
+        for file in (settings.read_token_file, settings.operator_token_file):
+            if token is None and file is not None:
+                with contextlib.suppress(OSError, ValueError):
+                    token = secret_in(file).strip()
+        return cls(url or f"http://{settings.host}:{settings.port}", token=token)
 
     def status(self) -> dict[str, Any]:
         """``GET /v1/status``."""
@@ -100,7 +112,7 @@ class JudgementClient:
         return self._ask("GET", path)
 
     def _ask(self, method: str, path: str, value: dict[str, Any] | None = None) -> dict[str, Any]:
-        headers = {"Authorization": f"Bearer {self._token}"} if self._token and method != "GET" else {}
+        headers = {"Authorization": f"Bearer {self._token}"} if self._token else {}
         if value is not None:
             headers["Content-Type"] = "application/json"
         body = None if value is None else json.dumps(value).encode()
@@ -110,6 +122,10 @@ class JudgementClient:
                 found: dict[str, Any] = json.loads(answer.read(MAX_ANSWER_BYTES))
                 return found
         except urllib.error.HTTPError as error:
+            if error.code == 401 and method == "GET":
+                raise Unreachable(
+                    f"The alarm engine at {self._base_url} needs its read token. Set cfa.read_token_file to a file that you can read."
+                ) from error
             raise NotDone(_reason(error)) from error
         except (urllib.error.URLError, OSError, ValueError) as error:
             reason = getattr(error, "reason", error)

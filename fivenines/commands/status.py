@@ -1,7 +1,7 @@
 """``fivenines status`` and ``fivenines endpoints`` (shell)."""
 
 import time
-from typing import Annotated, Any
+from typing import Annotated
 
 import typer
 from rich.console import Console
@@ -24,7 +24,7 @@ def status(
 
     Example: fivenines status --json
     """
-    client = JudgementClient(cfa or _cfa_url(resolved(config)))
+    client = JudgementClient.of(resolved(config).cfa, cfa)
     console = Console()
     try:
         if as_json:
@@ -47,10 +47,6 @@ def _live(client: JudgementClient, console: Console) -> None:
         while True:
             live.update(render(*client.now()), refresh=True)
             time.sleep(1.0)
-
-
-def _cfa_url(config: Any) -> str:
-    return f"http://{config.cfa.host}:{config.cfa.port}"
 
 
 def endpoints(

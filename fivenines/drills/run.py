@@ -55,7 +55,7 @@ def _ground(config: Config, control: ControlClient, judgement_url: str) -> Groun
 
     return Ground(
         control=control,
-        judgement=JudgementClient(judgement_url),
+        judgement=JudgementClient.of(config.cfa, judgement_url),
         zones=ZoneStates(topology, admin_headers(config)),
         topology=topology,
         first_endpoint=config.cluster.endpoints[0],

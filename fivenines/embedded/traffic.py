@@ -15,7 +15,6 @@ from typing import Any
 
 import aiohttp
 from aiohttp import web
-from aiohttp.typedefs import Handler
 
 from canary.client.signature import CONTENT_TYPE, Signer
 from collector.contract.access import Access, Token
@@ -164,7 +163,7 @@ class _Admin:
         self._loads: dict[str, asyncio.Task[None]] = {}
 
     def application(self) -> web.Application:
-        application = web.Application(client_max_size=64 * 1024, middlewares=[self._guard])
+        application = web.Application(client_max_size=64 * 1024, middlewares=[self._access.guard])
         application.add_routes(
             [
                 web.get("/ready", self._ready),
@@ -173,11 +172,6 @@ class _Admin:
             ]
         )
         return application
-
-    @web.middleware
-    async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        self._access.check(request)
-        return await handler(request)
 
     async def _ready(self, _request: web.Request) -> web.StreamResponse:
         return web.json_response({"ready": True, "calls": {one.table: one.calls for one in self._applications}})

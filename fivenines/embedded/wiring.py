@@ -73,7 +73,7 @@ def joined(config: Config, state_dir: Path) -> Config:
             "destinations": (Destination(kind="log"),),
         },
     )
-    console = _fill(config.console, {"cfa": f"http://{cfa.host}:{cfa.port}"})
+    console = _fill(config.console, {"cfa": f"http://{cfa.host}:{cfa.port}", "cfa_token_file": cfa.read_token_file})
     rooms = {"collector": collector, "canary": canary, "cfa": cfa, "console": console}
     return config.model_copy(update={"state_dir": state_dir, **rooms})
 

@@ -10,7 +10,8 @@ import aiohttp
 import pytest
 
 from cfa import process as server
-from cfa.api.operators import ACTIONS_A_MINUTE_MOST, _is_loopback
+from cfa.api.operators import ACTIONS_A_MINUTE_MOST
+from collector.contract.access import is_loopback
 from tests.cfa.shell_world import FakeCollector, running, serving
 from tests.cfa.test_cfa_server import config_for
 
@@ -125,4 +126,4 @@ async def test_there_is_a_limit_on_actions(tmp_path: Path) -> None:
 )
 def test_without_a_token_only_this_machine_may_act(remote: str | None, is_local: bool) -> None:
     """Loopback addresses, nothing else."""
-    assert _is_loopback(remote) is is_local
+    assert is_loopback(remote) is is_local
