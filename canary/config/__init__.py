@@ -130,6 +130,7 @@ class CanaryConfig(Frozen):
         description="zone → HOST or HOST:PORT where the other zones reach its canary; of a zone that is not named: admin_host",
     )
     admin_token_file: Path | None = None
+    read_token_file: Path | None = Field(None, description="token for /metrics; none: everyone may read")
 
     def cadence_of(self, operation: str) -> float:
         """How often a cell of this operation is asked."""

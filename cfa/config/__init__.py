@@ -130,6 +130,7 @@ class CfaConfig(Frozen):
     heartbeat: Heartbeat | None = None
     pair: Pair | None = Field(None, description="the second alarm engine beside this one; none: this is the only one")
     mitigation: MitigationConfig = MitigationConfig()
+    read_token_file: Path | None = Field(None, description="token for reading; none: everyone may read")
     operator_token_file: Path | None = Field(
         None, description="who shows this token may acknowledge, resolve, silence; none: programs on this machine only"
     )

@@ -1,9 +1,10 @@
 """Leases: one holder at a time, higher epochs, and nothing granted while an old one may still be held."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from collector.api.lease import SECONDS_MOST, Leases
+from collector.api.lease import NAMES_MOST, SECONDS_MOST, WRITER, Claim, Leases
 
 
 def asked(leases: Leases, holder: str, at: float, *, epoch: int = 0, seconds: float = 5.0) -> tuple[bool, int]:
@@ -54,3 +55,31 @@ def test_two_never_hold_it_at_once(steps: list[tuple[str, float]]) -> None:
             assert held[0] == holder or held[1] <= now
             assert epoch >= last
             held, last = (holder, now + 5.0), epoch
+
+
+@pytest.mark.parametrize("pair", [WRITER, Claim(may_write=False, key="ours")])
+@pytest.mark.parametrize("reader", [Claim(may_write=False), Claim(may_write=False, key="guessed")])
+def test_a_reader_cannot_touch_the_lease_of_a_pair(pair: Claim, reader: Claim) -> None:
+    """Asking first does not block the pair, and giving back in the holder's name does not free its lease."""
+    leases, asked = Leases(0.0), {"seconds": 6, "epoch": 0, "at": 100.0, "wall": 1.0}
+    leases.ask("j", "reader", **asked, claim=reader)
+    assert leases.ask("j", "a", **asked, claim=pair).granted
+    leases.release("j", "a", 100.0, reader)
+    assert leases.ask("j", "b", **asked, claim=pair).holder == "a"
+
+
+@pytest.mark.parametrize("pair", [WRITER, Claim(may_write=False, key="ours")])
+def test_readers_cannot_take_all_names(pair: Claim) -> None:
+    """A pair gets its lease however many names readers hold."""
+    leases, asked = Leases(0.0), {"seconds": 6, "epoch": 0, "at": 100.0, "wall": 1.0}
+    for number in range(NAMES_MOST + 1):
+        leases.ask(str(number), "reader", **asked, claim=Claim(may_write=False))
+    assert leases.ask("j", "a", **asked, claim=pair).granted
+
+
+def test_an_older_alarm_engine_leads_until_an_upgraded_one_asks() -> None:
+    """Without a key, the read token gets the lease, and loses it to an asker with a key."""
+    leases, asked = Leases(0.0), {"seconds": 6, "epoch": 0, "at": 100.0, "wall": 1.0}
+    old, new = Claim(may_write=False), Claim(may_write=False, key="ours")
+    turns = [("a", old), ("b", old), ("b", new), ("a", old)]
+    assert [leases.ask("j", who, **asked, claim=claim).holder for who, claim in turns] == ["a", "a", "b", "b"]
