@@ -172,6 +172,8 @@ canary:
   # Zone → HOST or HOST:PORT where the other zones reach its canary; of a zone that is not named: admin_host.
   peers: {}
   admin_token_file: null
+  # File with the token for /metrics; null: everyone who can connect may read.
+  read_token_file: null
 
 # Where observations arrive, what servers are scraped, where the ledger lives.
 collector:
@@ -181,7 +183,7 @@ collector:
   port: 8081
   # Folder of the ledger.
   data_dir: .fivenines/collector
-  # File with the bearer token for writing and reading. null: anyone who can connect may write.
+  # File with the bearer token for writing and reading. null: only programs on this machine may write.
   token_file: null
   # File with a second token, for reading only; needs token_file.
   read_token_file: null
@@ -254,7 +256,7 @@ collector:
     streams_max: 20000
   # How often canaries of other zones are asked to probe an endpoint that has failed for one; 0: never.
   confirm_asks_per_minute: 12
-  # Connections at a time; one more gets 503.
+  # Connections at a time; then an idle one gives way.
   connections_max: 256
   # Patience with a request's headers and with its body.
   request_seconds: 10.0
@@ -322,6 +324,8 @@ cfa:
   pair: null
   # File with the token for acknowledging, resolving and silencing; null: only programs on this machine may.
   operator_token_file: null
+  # File with the token for reading; null: everyone who can connect may read.
+  read_token_file: null
   # Links in pages start with it.
   console_url: "http://127.0.0.1:8080"
   # Operations that canaries probe seldom, and how often in seconds; `fivenines up` copies canary.operation_cadence_seconds.
@@ -334,6 +338,10 @@ console:
   host: 127.0.0.1
   port: 8080
   cfa: "http://127.0.0.1:8082"
+  # File with the alarm engine's read token, if it has one.
+  cfa_token_file: null
+  # File with the password that browsers are asked for; null: no login.
+  read_token_file: null
 
 # Where ``fivenines dashboards push`` sends the dashboards.
 grafana:

@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 from canary.client.connection import HttpConnection, MalformedHttp, Response, open_http, open_tcp
 from canary.reporting.backlog import Bound
 from canary.reporting.port import Answer
+from collector.contract.mistakes import without_secrets
 
 logger = logging.getLogger("canary")
 
@@ -27,7 +28,7 @@ class HttpTransport:
         self, url: str, token: Callable[[], str | None], tls: Callable[[], ssl.SSLContext] | None = None
     ) -> None:
         parts = urlsplit(url)
-        self.name = url
+        self.name = without_secrets(url)
         self._host = parts.hostname or "127.0.0.1"
         self._port = parts.port or (443 if parts.scheme == "https" else 80)
         self._tls = tls if parts.scheme == "https" else None

@@ -11,6 +11,7 @@ from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.views import as_tables
 from cfa.measuring.metric_families import counter, gauge, quantiles
+from collector.contract.mistakes import without_secrets
 
 SCOPE_KINDS = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table")
 """Partitions are left out: their number has no bound. The API has them."""
@@ -50,7 +51,7 @@ class CfaMetrics(Collector):
     def _feed(self) -> Iterator[Metric]:
         engine = self._engine
         yield gauge("cfa_feed_lag_seconds", "Seconds since the last entry was judged", engine.seconds_since_fed)
-        feeds = {one.url: one.ok for one in engine.feeds}
+        feeds = {without_secrets(one.url): one.ok for one in engine.feeds}
         yield gauge("cfa_feed_of_collector_up", "1 while this collector feeds us", feeds, "collector")
         yield gauge("cfa_feed_up", "1 while the collector feeds us", float(engine.feed_error is None))
         yield gauge("cfa_feed_cursor", "The last judged entry", engine.cursor)

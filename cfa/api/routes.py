@@ -28,6 +28,7 @@ from cfa.report.period import Period
 from cfa.store.state import ALL, StateStore
 from collector.contract.access import READING, Access, Token
 from collector.contract.answers import Refused, json_answer
+from collector.contract.mistakes import without_secrets
 
 logger = logging.getLogger("cfa.api")
 
@@ -136,7 +137,7 @@ class Api:
             "cells_expected": engine.config.matrix_cells,
             "incidents_open": judged["incidents_open"] + len(engine.beside()),
             "feed_error": engine.feed_error,
-            "feeds": [dataclasses.asdict(one) for one in engine.feeds],
+            "feeds": [dataclasses.asdict(one) | {"url": without_secrets(one.url)} for one in engine.feeds],
             **self._machinery(),
         }
 

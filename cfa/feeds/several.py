@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 
 from cfa.feeds.merging import Merge, Run
 from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
+from collector.contract.mistakes import without_secrets
 from collector.contract.series import FeedEntry
 
 logger = logging.getLogger("cfa.feeds")
@@ -109,7 +110,7 @@ class MergedFeed:
                     logger.warning("%s does not feed us: %s", name, error)
                 failures += 1
                 self._note(name, str(error))
-                self._problem = f"{name}: {error}"
+                self._problem = f"{without_secrets(name)}: {error}"
                 self._merge.down(name)
                 self._news.set()
                 await asyncio.sleep(BACKOFF_SECONDS[min(failures, len(BACKOFF_SECONDS)) - 1])

@@ -23,13 +23,13 @@ class ReportUnavailable(OSError):
     """The alarm engine did not give a report; the text says why and what to do."""
 
 
-async def fetch_report(cfa_url: str, week: str) -> Report:
+async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None = None) -> Report:
     """``GET /v1/report``; raises ``ValueError`` for an unknown week and :class:`ReportUnavailable`."""
     period = Period.parse(week)
     timeout = aiohttp.ClientTimeout(total=REPORT_SECONDS, connect=3.0)
     try:
         async with (
-            aiohttp.ClientSession(timeout=timeout) as session,
+            aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
             session.get(f"{cfa_url.rstrip('/')}/v1/report", params={"week": period.name}) as answer,
         ):
             body = await answer.read()

@@ -39,7 +39,7 @@ class CollectorConfig(BaseModel):
     data_dir: Path = Field(Path(".fivenines/collector"), description="folder of the ledger")
     token_file: Path | None = Field(
         None,
-        description="file with the bearer token that writers and readers must show; none: anyone who can connect may write",
+        description="file with the bearer token that writers and readers must show; none: only programs on this machine may write",
     )
     read_token_file: Path | None = Field(
         None, description="file with a second token that may only read; needs token_file"
@@ -88,7 +88,7 @@ class CollectorConfig(BaseModel):
         1024**3, ge=0, description="how much of the log of counters by columns is kept for readers of its feed"
     )
     customers: CustomersConfig = CustomersConfig()
-    connections_max: int = Field(256, ge=1, description="connections at a time; one more gets 503")
+    connections_max: int = Field(256, ge=1, description="connections at a time; then an idle one gives way")
     request_seconds: float = Field(10.0, gt=0, description="patience with a request's headers and with its body")
     confirm_asks_per_minute: int = Field(
         12,
@@ -126,7 +126,7 @@ class CollectorConfig(BaseModel):
         if self.client_ca_file is not None and self.tls_certificate_file is None:
             raise ValueError("client_ca_file needs tls_certificate_file and tls_key_file")
         if self.read_token_file is not None and self.token_file is None:
-            raise ValueError("read_token_file needs token_file: without it everybody may write")
+            raise ValueError("read_token_file needs token_file: without it every program on this machine may write")
         names = [receiver.name for receiver in self.remote_write]
         if len(set(names)) != len(names):
             raise ValueError("remote_write: two receivers have the same name")

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import aiohttp
-from yarl import URL
 
+from collector.contract.mistakes import without_secrets
 from collector.contract.secret_file import secret_in
 
 logger = logging.getLogger("dashboards")
@@ -86,4 +86,4 @@ class Judgement:
             return Answer(0, b"", f"The alarm engine did not answer within {PATIENCE_SECONDS:.0f} s")
         except (aiohttp.ClientError, OSError) as error:
             logger.info("judgement unreachable: %s", error)
-            return Answer(0, b"", f"Cannot reach the alarm engine at {URL(self._url).with_user(None)}")
+            return Answer(0, b"", f"Cannot reach the alarm engine at {without_secrets(self._url)}")

@@ -27,7 +27,7 @@ class JudgementClient:
 
     def __init__(self, base_url: str, timeout_seconds: float = 3.0, token: str | None = None) -> None:
         self._base_url = base_url.rstrip("/")
-        self._token = token
+        self.headers = {"Authorization": f"Bearer {token}"} if token else {}
         self._timeout_seconds = timeout_seconds
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
@@ -112,7 +112,7 @@ class JudgementClient:
         return self._ask("GET", path)
 
     def _ask(self, method: str, path: str, value: dict[str, Any] | None = None) -> dict[str, Any]:
-        headers = {"Authorization": f"Bearer {self._token}"} if self._token else {}
+        headers = dict(self.headers)
         if value is not None:
             headers["Content-Type"] = "application/json"
         body = None if value is None else json.dumps(value).encode()

@@ -91,7 +91,7 @@ def _recorded(settings: Config, since: float, until: float, *, offline: bool) ->
 
     if offline:
         return recorded_offline(settings.cfa.data_dir, since, until)
-    client = JudgementClient(f"http://{settings.cfa.host}:{settings.cfa.port}")
+    client = JudgementClient.of(settings.cfa)
     return [Incident.from_json(one) for one in client.incidents(since=since)]
 
 

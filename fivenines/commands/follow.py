@@ -58,7 +58,7 @@ async def follow(
 
     def client() -> JudgementClient:
         config = reloader.config
-        return JudgementClient(f"http://{config.cfa.host}:{config.cfa.port}")
+        return JudgementClient.of(config.cfa)
 
     with contextlib.suppress(asyncio.CancelledError):
         async with running as what:

@@ -16,7 +16,7 @@ def mitigation(config: ConfigOption = None, as_json: JsonOption = False) -> None
     """
     cfa = resolved(config).cfa
     try:
-        view = JudgementClient(f"http://{cfa.host}:{cfa.port}").mitigation()
+        view = JudgementClient.of(cfa).mitigation()
     except Unreachable as error:
         fail(f"fivenines mitigation: {error}")
     if as_json:

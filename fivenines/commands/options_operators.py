@@ -37,7 +37,7 @@ def judgement(config: Path | None, url: str | None) -> JudgementClient:
         fail(
             f"Cannot read cfa.operator_token_file {token_file}: {error.strerror}. Run this as the user that runs the alarm engine."
         )
-    return JudgementClient(url or f"http://{settings.host}:{settings.port}", token=token)
+    return JudgementClient.of(settings, url, token)
 
 
 def who(by: str | None) -> str:

@@ -9,6 +9,7 @@ import typer
 
 from cfa.report.figures import Report
 from cfa.report.period import Period
+from fivenines.clients.judgement import JudgementClient
 from fivenines.commands.options import ConfigOption, fail, resolved
 from fivenines.config import Config
 
@@ -49,7 +50,8 @@ def report(
         if history is not None:
             found = _from_history(settings, history, period.name)
         else:
-            found = asyncio.run(fetch_report(f"http://{settings.cfa.host}:{settings.cfa.port}", period.name))
+            headers = JudgementClient.of(settings.cfa).headers
+            found = asyncio.run(fetch_report(f"http://{settings.cfa.host}:{settings.cfa.port}", period.name, headers))
         if week is None and not found.figures:
             fail(_nothing_yet(period, Period.week_of(time.time())))
     except (ValueError, OSError) as error:

@@ -33,7 +33,7 @@ def tables(
     Example: fivenines tables --order 1h --limit 10
     """
     settings = resolved(config).cfa
-    client = JudgementClient(cfa or f"http://{settings.host}:{settings.port}")
+    client = JudgementClient.of(settings, cfa)
     try:
         found = client.tables(_order(order), limit) if name is None else client.table(name)
     except NotDone as error:

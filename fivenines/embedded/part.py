@@ -18,6 +18,7 @@ from typing import Any
 
 from prometheus_client import disable_created_metrics
 
+from collector.contract.mistakes import without_secrets
 from fivenines.config import Config, ConfigError, load
 from fivenines.embedded.reloading import last_reload
 
@@ -108,15 +109,21 @@ def run(work: Coroutine[Any, Any, None]) -> None:
         uvloop.run(work)
 
 
+class _WithoutSecrets(logging.Formatter):
+    """Addresses lose their login and query, also in tracebacks and in the lines of libraries."""
+
+    def format(self, record: logging.LogRecord) -> str:
+        return without_secrets(super().format(record))
+
+
 def configure_logging(handler: logging.Handler | None = None) -> None:
     """One line an event, UTC, on standard error unless ``handler`` writes elsewhere."""
     logging.Formatter.converter = time.gmtime
-    logging.basicConfig(
-        level=os.environ.get("FIVENINES_LOG", "INFO"),
-        format="%(asctime)s.%(msecs)03dZ %(levelname)s %(name)s %(message)s",
-        datefmt="%Y-%m-%dT%H:%M:%S",
-        handlers=[handler] if handler else None,
+    handler = handler or logging.StreamHandler()
+    handler.setFormatter(
+        _WithoutSecrets("%(asctime)s.%(msecs)03dZ %(levelname)s %(name)s %(message)s", "%Y-%m-%dT%H:%M:%S")
     )
+    logging.basicConfig(level=os.environ.get("FIVENINES_LOG", "INFO"), handlers=[handler])
 
 
 def main() -> int:

@@ -37,7 +37,7 @@ async def alarm_engine(folder: Path, login: str = "", **settings: Any) -> AsyncI
 async def ask(port: int, path: str, method: str = "GET", **more: Any) -> tuple[int, Any, str]:
     """Status, headers and text of the answer."""
     async with aiohttp.request(method, f"http://127.0.0.1:{port}{path}", **more) as answer:
-        return answer.status, answer.headers, await answer.text()
+        return answer.status, answer.headers, await answer.text(errors="replace")
 
 
 async def test_closed_reading_works_for_commands_and_browsers(tmp_path: Path) -> None:
