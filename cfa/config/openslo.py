@@ -1,4 +1,4 @@
-"""Objectives from OpenSLO v1 files: ``kind: SLO`` with one target, for availability or for answers within a limit (pure).
+"""Objectives from OpenSLO v1 and v1alpha files: ``kind: SLO`` with one target, for availability or for answers within a limit (pure).
 
 The label ``fivenines/table`` says which table an SLO is for; without it the SLO is the default of all tables. Whatever
 cannot be kept as it is written is refused with file, line and remedy: an objective that is silently something else is
@@ -15,12 +15,16 @@ from collector.contract.quantities import share_of
 from collector.contract.yaml_tree import Node, documents
 
 TABLE_LABEL = "fivenines/table"
-PERIODS = ("30d", "4w2d", "720h", "1M")
+MEASURES_LABEL = "fivenines/measures"
+PERIODS = ("30d", "4w2d", "720h", "43200m", "1M", "30 Day", "1 Month")
 """Budgets are for 30 days; a calendar month is taken for the same."""
 _BUCKET = re.compile(r"""\ble\s*=~?\s*["']([^"']+)""")
 """Prometheus counts the answers up to a limit in a bucket of this label."""
 _UNITS = {"_seconds": 1000, "_ms": 1, "milliseconds": 1}
 _UNIT = re.compile(rf"({'|'.join(_UNITS)})(?![a-z0-9])")
+_SPEED = re.compile(
+    r"(?i)(latency|duration|response.?time)(?![\w.]*(count|total|bucket))|(?<![a-z])(slow|fast|fresh)(er|ness)?(?![a-z])"
+)
 _STATISTIC = re.compile(r"quantile|percentile|average|(?<![a-z])(avg|p\d\d)(?![a-z])|_sum(?![a-z])")
 
 
@@ -50,14 +54,17 @@ def targets(files: Iterable[tuple[str, str]]) -> Targets:
             raise slo.refuse("a limit for all tables", f"label it {TABLE_LABEL}: each table has a limit of its own")
         else:
             slow[table] = SlowObjective(limit_ms=limit, objective=share)
+    if objects and not shares and not slow:
+        raise objects[0][1].refuse("no kind: SLO in these files", "name the file that has the objectives as well")
     tables = {table: share for table, share in shares.items() if table is not None}
     return Targets(default=shares.get(None), tables=tables, slow=slow)
 
 
 def _kind(place: Node) -> str:
     version, kind = place.get("apiVersion"), place.get("kind")
-    if version is None or version.text() != "openslo/v1":
-        raise (version or place).refuse("not an OpenSLO v1 document", "write apiVersion: openslo/v1")
+    if version is None or version.text() not in ("openslo/v1", "openslo/v1alpha"):
+        problem = f"fivenines does not read {version.text()}" if version else "not an OpenSLO document"
+        raise (version or place).refuse(problem, "write apiVersion: openslo/v1")
     if kind is None:
         raise place.refuse("no kind", "write kind: SLO")
     return kind.text()
@@ -70,8 +77,8 @@ def _table(slo: Node) -> str | None:
     return label.several()[0].text() if label else None
 
 
-def _words(node: Node) -> str:
-    return " ".join(leaf.text() for _, leaf in node.leaves())
+def _words(*nodes: Node | None) -> str:
+    return " ".join(leaf.text() for node in nodes if node for _, leaf in node.leaves())
 
 
 def _objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, float | None]:
@@ -79,32 +86,45 @@ def _objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, float 
     spec = slo.get("spec")
     if spec is None:
         raise slo.refuse("no spec", "write spec with objectives")
-    indicator = _indicator(spec, indicators)
-    method, windows = spec.get("budgetingMethod"), spec.get("timeWindow")
-    if method is not None and method.text() != "Occurrences":
-        raise method.refuse(
-            f"budgetingMethod {method.text()}", "write Occurrences: here requests are counted, not slices"
-        )
-    for window in windows.items() if windows is not None else ():
-        duration = window.get("duration")
-        if duration is not None and duration.text() not in PERIODS:
-            raise duration.refuse(f"a budget for {duration.text()}", "write 30d: budgets are for 30 days here")
     objectives = spec.get("objectives")
-    if objectives is None or len(found := objectives.items()) != 1:
-        raise (objectives or spec).refuse("not exactly one objective", "write one entry below objectives")
-    return _ratio(found[0]), _limit(found[0], indicator)
+    if objectives is None or len(objectives.items()) != 1:
+        raise (objectives or spec).refuse(
+            "not exactly one objective", "write one: there are no tiers or composites here"
+        )
+    (objective,) = objectives.items()
+    _check_budget(spec)
+    indicator = _indicator(objective, indicators) or _indicator(spec, indicators)
+    ratio = objective.get("ratioMetrics") or (indicator and indicator.get("ratioMetric"))
+    share, limit = _ratio(objective), _limit(objective, indicator, ratio)
+    name, label = slo.get("metadata", "name"), slo.get("metadata", "labels", MEASURES_LABEL)
+    speed = _SPEED.search(_words(name, spec.get("indicatorRef"), ratio))
+    if limit is None and speed and "availability" not in _words(name, label):
+        raise slo.refuse(
+            f"'{speed[0]}' suggests an objective of speed", f"if not, label it {MEASURES_LABEL}: availability"
+        )
+    return share, limit
 
 
-def _indicator(spec: Node, indicators: Mapping[str, Node]) -> Node | None:
-    reference = spec.get("indicatorRef")
+def _check_budget(spec: Node) -> None:
+    method, windows = spec.get("budgetingMethod"), spec.get("timeWindow") or spec.get("timeWindows")
+    if method is not None and method.text() != "Occurrences":
+        raise method.refuse(f"budgetingMethod {method.text()}", "write Occurrences: requests are counted, not slices")
+    for window in windows.several() if windows else ():
+        period = _words(window.get("duration"), window.get("count"), window.get("unit"))
+        if period and period not in PERIODS:
+            raise window.refuse(f"a budget for {period}", "write 30d: budgets are for 30 days here")
+
+
+def _indicator(owner: Node, indicators: Mapping[str, Node]) -> Node | None:
+    reference = owner.get("indicatorRef")
     if reference is None:
-        return spec.get("indicator", "spec")
+        return owner.get("indicator") if owner.get("indicator", "thresholdMetric") else owner.get("indicator", "spec")
     if reference.text() not in indicators:
         raise reference.refuse(f"no SLI {reference.text()} in these files", "name its file in openslo as well")
     return indicators[reference.text()].get("spec")
 
 
-def _limit(objective: Node, indicator: Node | None) -> float | None:
+def _limit(objective: Node, indicator: Node | None, ratio: Node | None) -> float | None:
     """An objective of latency must not become one of availability."""
     threshold = indicator and indicator.get("thresholdMetric")
     op, value = objective.get("op"), objective.get("value")
@@ -112,9 +132,8 @@ def _limit(objective: Node, indicator: Node | None) -> float | None:
         if op is None or value is None or op.text() not in ("lte", "lt"):
             raise (op or objective).refuse("a thresholdMetric without an upper limit", "write op: lte and a value")
         return _milliseconds(value, value.text(), _words(threshold))
-    if given := op or value:
+    if (given := op or value) and not objective.get("ratioMetrics"):  # v1alpha has a value beside each ratio
         raise given.refuse("an objective with a threshold", "write a target alone, or a thresholdMetric")
-    ratio = indicator and indicator.get("ratioMetric")
     if indicator and not ratio:
         raise indicator.refuse("an indicator without metric", "write a ratioMetric or a thresholdMetric")
     if ratio and (bounds := set(_BUCKET.findall(_words(ratio))) - {"+Inf"}):
@@ -131,7 +150,8 @@ def _milliseconds(place: Node, limit: str, metric: str) -> float:
     units = {_UNITS[name] for name in _UNIT.findall(metric)}
     if len(units) != 1:
         raise place.refuse(
-            f"{limit} of what?", "name a metric that ends in _seconds or _ms, or set cfa.objectives.slow in its place"
+            f"the limit {limit} has no unit",
+            "name a metric that ends in _seconds or _ms, or set cfa.objectives.slow in its place",
         )
     try:
         return counted(round(float(limit) * units.pop(), 6))

@@ -49,13 +49,16 @@ def test_tables_and_the_default() -> None:
 @pytest.mark.parametrize(
     ("old", "new", "line", "word"),
     [
-        ("openslo/v1", "openslo/v1alpha", 1, "apiVersion"),
+        ("openslo/v1", "openslo.com/v2alpha", 1, "apiVersion"),
         ("kind: SLO\n", "", 1, "kind"),
         ("target: 0.99999", "target: 99.999", 21, "ratio above 0"),
         ("target: 0.99999", "target: often", 21, "no number"),
         ("target: 0.99999", "value: 0.9", 20, "without target"),
         ("target: 0.99999", "target: 0.95\n      op: lte\n      value: 200", 22, "threshold"),
         ("Occurrences", "Timeslices", 18, "Occurrences"),
+        ("duration: 30d", "count: 7\n      unit: Day", 17, "7 Day"),
+        ("kind: SLO", "kind: slo", 1, "no kind: SLO"),
+        ("displayName: answered", "indicator: {spec: {thresholdMetric: {}}}", 21, "op: lte"),
         ("30d", "7d", 16, "30 days"),
         ("ratioMetric", "thresholdMetric", 20, "op: lte"),
         ("ratioMetric", "logMetric", 11, "ratioMetric"),
@@ -128,8 +131,8 @@ def test_a_limit_for_answers_is_an_objective_of_its_own(text: str, limit_ms: flo
 @pytest.mark.parametrize(
     ("text", "line", "words"),
     [
-        (of_metric("latency"), 15, "0.5 of what?; name a metric that ends in _seconds or _ms"),
-        (of_metric("latency_ms or latency_seconds"), 15, "0.5 of what?"),
+        (of_metric("latency"), 15, "0.5 has no unit; name a metric that ends in _seconds or _ms"),
+        (of_metric("latency_ms or latency_seconds"), 15, "0.5 has no unit"),
         (of_metric(TIMES).replace("0.5", "0.3"), 15, "not counted by 300 ms; take 200 ms or 500 ms"),
         (of_metric(TIMES).replace("0.5", "fast"), 15, "write one number"),
         (of_metric(TIMES).replace("lte", "gte"), 15, "write op: lte and a value"),
@@ -137,7 +140,7 @@ def test_a_limit_for_answers_is_an_objective_of_its_own(text: str, limit_ms: flo
         (of_metric("latency_p99_ms"), 15, "a limit for a statistic"),
         (of_metric(f"histogram_quantile(0.95, {TIMES}_bucket)"), 15, "a limit for a statistic; count answers"),
         (of_metric(TIMES).replace("    fivenines/table: orders\n", "    team: shop\n"), 1, "each table has a limit of its own"),
-        (of_bucket('answers_bucket{le="0.5"}'), 13, "0.5 of what?"),
+        (of_bucket('answers_bucket{le="0.5"}'), 13, "0.5 has no unit"),
         (of_bucket(f'{TIMES}_bucket{{le=~"0.5|1"}}'), 13, "write one number"),
         (of_bucket(f'{TIMES}_bucket{{le="1"}} - {TIMES}_bucket{{le="0.5"}}'), 13, "write one number"),
     ],
@@ -148,6 +151,32 @@ def test_a_limit_that_cannot_be_kept_is_refused(text: str, line: int, words: str
         targets([("slo.yaml", text)])
     assert refused.value.line == line
     assert words in str(refused.value)
+
+
+def test_a_list_of_objects_and_the_older_version_are_read() -> None:
+    """In v1alpha the metrics stand in the objective."""
+    text = """- {apiVersion: openslo/v1alpha, kind: Service}
+- apiVersion: openslo/v1alpha
+  kind: SLO
+  metadata: {labels: {fivenines/table: 00123}}
+  spec:
+    timeWindows: [{count: 30, unit: Day}]
+    objectives: [{target: 99.5 %, value: 1, ratioMetrics: {good: {query: 'a_duration_seconds_count'}}}]
+"""
+    assert targets([("a.yaml", text)]).tables == {"00123": 0.995}
+    found = targets([("a.yaml", text.replace("_count", '_bucket{le="1"}'))])
+    assert (found.tables, found.slow) == ({}, {"00123": SlowObjective(limit_ms=1000, objective=0.995)})
+
+
+@pytest.mark.parametrize(
+    "text",
+    [SLO.replace("-availability", "-latency"), of_bucket("count(*) where duration < 2").replace("-availability", "")],
+)
+def test_a_ratio_that_may_count_fast_answers_needs_a_label(text: str) -> None:
+    with pytest.raises(FileError, match="label it fivenines/measures: availability"):
+        targets([("a.yaml", text)])
+    labelled = text.replace("labels:\n", "labels:\n    fivenines/measures: availability\n")
+    assert targets([("a.yaml", labelled)]).tables == {"orders": 0.99999}
 
 
 def test_all_requests_of_a_histogram_are_no_limit() -> None:
