@@ -253,7 +253,7 @@ class ZoneProcess:
 
 
 def _secret(path: Path | None) -> str:
-    return path.read_text().strip() if path else ""
+    return path.read_text(encoding="utf-8-sig").strip() if path else ""
 
 
 def build(config: ClusterConfig, zone: str, ports: Ports | None = None) -> ZoneProcess:

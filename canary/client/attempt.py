@@ -20,6 +20,7 @@ from canary.client.pooled_attempt import PooledAttempt, Ways, address_of, explai
 from canary.client.resolver import Places, Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
+from collector.contract.certificates import verifying
 from collector.contract.observation import Connection, Phase
 from collector.contract.renewal import Renewed
 
@@ -190,7 +191,7 @@ def tls_context(ca_file: str | None) -> Renewed[ssl.SSLContext]:
 
 def _verifying(ca_file: str | None) -> ssl.SSLContext:
     """No session is ever resumed, so that a fresh handshake is a whole one."""
-    context = ssl.create_default_context(cafile=ca_file)
+    context = verifying(Path(ca_file) if ca_file else None)
     # The same verdict with every Python: 3.13 refuses what customers' programs take ("What's New In Python 3.13", ssl).
     context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
     context.options |= ssl.OP_NO_TICKET

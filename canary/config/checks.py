@@ -117,6 +117,10 @@ class HttpCheck(AddressedCheck):
     url: Line = Field(description="http:// or https://, with path and query")
     method: Literal["GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] = "GET"
     headers: dict[Line, Line] = Field({}, max_length=50)
+    header_files: dict[Line, Path] = Field({}, max_length=50, description="header → file with its secret value")
+    token_file: Path | None = Field(None, description="file with a bearer token")
+    username: Line | None = Field(None, description="for basic authentication, with password_file")
+    password_file: Path | None = None
     body: str | None = Field(None, max_length=65536)
     pooled: bool = Field(False, description="keep the connection for the next time")
     ca_file: Path | None = Field(None, description="certificate authority; none: the machine's own")
@@ -145,8 +149,20 @@ class HttpCheck(AddressedCheck):
         if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0:
             raise ValueError(f"url must be http://HOST… or https://HOST…, not {self.url}")
         if parts.username or parts.password:
-            raise ValueError("no user name in the url: use headers")
+            raise ValueError("no user name in the url: use username and password_file")
         a_labels(parts.hostname)
+        return self
+
+    @model_validator(mode="after")
+    def _check_login(self) -> Self:
+        if (self.username is None) != (self.password_file is None):
+            raise ValueError("username and password_file belong together")
+        names = [*{name.lower() for name in self.headers}, *map(str.lower, self.header_files)]
+        names += ["authorization" for file in (self.token_file, self.password_file) if file]
+        if twice := next((name for name in names if names.count(name) > 1), None):
+            raise ValueError(
+                f"the header {twice} is set twice; keep one of headers, header_files, token_file, username"
+            )
         return self
 
 

@@ -28,6 +28,7 @@ from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck, TcpCheck, TlsCheck, target
 from canary.probes.expectations import dns_problem, http_problem, least_days
+from canary.probes.logins import secret_headers
 from canary.probes.python import GROUP, Probe, ProbeContext, ProbeFailed
 from canary.schedule.plan import Host
 from collector.contract.observation import Connection, Phase
@@ -37,7 +38,7 @@ DAY_SECONDS = 86400.0
 
 
 class Checks:
-    """One host's generic checks. Raises ValueError when a Python check names no installed function."""
+    """One host's generic checks. Raises ValueError when a Python check names no installed function, or a login cannot be read."""
 
     def __init__(self, checks: tuple[AnyCheck, ...], host: Host, network: Network, resolver: Resolver) -> None:
         self._host = host
@@ -48,6 +49,9 @@ class Checks:
         self._resolvers: dict[str, Resolver] = {}
         self._pooled = [check for check in checks if isinstance(check, HttpCheck) and check.pooled]
         self._probes = {check.probe: load_probe(check.probe) for check in checks if isinstance(check, PythonCheck)}
+        for check in checks:
+            if isinstance(check, HttpCheck):
+                secret_headers(check)  # our own missing file must not count as a failure of the service
 
     async def run(
         self, check: AnyCheck, number: int, deadline: float, address: str | None = None
@@ -227,7 +231,7 @@ def _request(method: str, url: str, headers: tuple[tuple[str, str], ...], body: 
 
 def http_request(check: HttpCheck, host: str) -> bytes:
     """The HTTP/1.1 request; ``host``: the Host header unless the check sets its own. Built once."""
-    return _request(check.method, check.url, tuple(check.headers.items()), check.body, host)
+    return _request(check.method, check.url, (*check.headers.items(), *secret_headers(check).items()), check.body, host)
 
 
 def _machines_name_server() -> str:

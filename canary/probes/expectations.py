@@ -1,7 +1,9 @@
 """What the answers to HTTP and DNS checks must hold (pure). DNS messages are read by dnspython."""
 
+import codecs
 import re
 from collections.abc import Mapping
+from contextlib import suppress
 
 import dns.exception
 import dns.message
@@ -37,23 +39,41 @@ def http_problem(check: HttpCheck, status: int, headers: Mapping[str, str], body
         return "body_mismatch", str(error)
     if len(content) > check.max_body_bytes:
         return "body_too_large", f"more than {check.max_body_bytes} bytes once unpacked"
-    return _body_problem(check, content)
+    return _body_problem(check, _text(content, headers.get("content-type", "")), len(content))
 
 
-def _body_problem(check: HttpCheck, body: bytes) -> tuple[str, str] | None:
-    text = body.decode("utf-8", "replace") if check.expect_body or check.expect_body_pattern else ""
+def _text(body: bytes, content_type: str) -> str:
+    """By its byte-order mark, its header, or the page's own first 1024 bytes: HTML, "Determining the character encoding".
+
+    Valid UTF-8 is taken as that first, because many servers name ISO-8859-1 whatever they send.
+    """
+    if body.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        return body.decode("utf-16", "replace")
+    named = re.search(
+        r"""(?i)(?:charset|encoding)\s*=\s*["']?([\w-]+)""", f"{content_type} {body[:1024].decode('latin-1')}"
+    )
+    charset = named[1].lower() if named else "utf-8"
+    if not charset.startswith(("utf-16", "iso-2022")):
+        with suppress(UnicodeDecodeError):
+            return body.decode("utf-8-sig")
+    with suppress(LookupError, ValueError):
+        return body.decode("cp1252" if charset in ("iso-8859-1", "latin1") else charset, "replace")
+    return body.decode("utf-8", "replace")
+
+
+def _body_problem(check: HttpCheck, text: str, size: int) -> tuple[str, str] | None:
     for part in check.expect_body:
         if part not in text:
-            return "body_mismatch", f"no {_short(part)} in {len(body)} bytes"
+            return "body_mismatch", f"no {_short(part)} in {size} bytes"
     if check.expect_body_pattern and not re.search(check.expect_body_pattern, text):
-        return "body_mismatch", f"nothing like /{check.expect_body_pattern}/ in {len(body)} bytes"
-    return _json_problem(check, body) if check.expect_json else None
+        return "body_mismatch", f"nothing like /{check.expect_body_pattern}/ in {size} bytes"
+    return _json_problem(check, text) if check.expect_json else None
 
 
-def _json_problem(check: HttpCheck, body: bytes) -> tuple[str, str] | None:
+def _json_problem(check: HttpCheck, text: str) -> tuple[str, str] | None:
     try:
-        document = msgspec.json.decode(body)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
+        document = msgspec.json.decode(text)
+    except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
         return "json_mismatch", f"not JSON: {error}"
     for path, wanted in check.expect_json.items():
         found = find(document, path)

@@ -12,6 +12,7 @@ from canary.config import CanaryConfig
 from canary.config.tables import Table
 from canary.probes.keys import KeyBook
 from collector.contract.renewal import Renewed
+from collector.contract.secret_file import token_in
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,6 +52,8 @@ def renewed_secret(path: Path | None, setting: str) -> Renewed[str | None]:
 
 def _read(path: Path | None, setting: str) -> str | None:
     try:
-        return path.read_text(encoding="utf-8").strip() if path else None
+        return token_in(path) if path else None
     except FileNotFoundError as error:
         raise FileNotFoundError(f"canary.{setting}: {path} not found") from error
+    except (OSError, ValueError) as error:
+        raise OSError(f"canary.{setting}: {error}") from error

@@ -5,6 +5,7 @@ is refused, because addresses are shown in logs and in the console.
 """
 
 import ipaddress
+import re
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Literal, Self
@@ -81,6 +82,11 @@ class SmtpConfig(Frozen):
     sender: str = Field(description="the From address")
     recipients: tuple[str, ...] = Field(min_length=1, max_length=50)
 
+    @field_validator("recipients")
+    @classmethod
+    def _one_by_one(cls, given: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(dict.fromkeys(one.strip() for some in given for one in re.split("[,;]", some.strip(",; "))))
+
     @model_validator(mode="after")
     def _is_safe(self) -> Self:
         if self.security == "plain" and not is_loopback(self.host):
@@ -88,8 +94,8 @@ class SmtpConfig(Frozen):
         if (self.username is None) != (self.password_file is None):
             raise ValueError("username and password_file belong together")
         for address in (self.sender, *self.recipients):
-            if "@" not in address or any(character.isspace() or ord(character) < 32 for character in address):
-                raise ValueError(f"{address!r} is not a mail address")
+            if not re.fullmatch(r"[^@ ,;:]+@[^@ ,;]+", address) or not address.isprintable():
+                raise ValueError(f"{address!r} is not a mail address; write it like ops@example.org")
         return self
 
 

@@ -12,7 +12,7 @@ import aiohttp
 import msgspec
 
 from cfa.feeds.port import FeedGap, FeedUnavailable
-from collector.contract.secret_file import secret_in
+from collector.contract.secret_file import token_in
 from collector.contract.series import FeedEntry
 from collector.contract.totals import Totals
 from collector.contract.wire import UnobservedRow, WireError, decode_feed
@@ -32,7 +32,7 @@ def bearer(token_file: Path | None) -> dict[str, str]:
     """
     if token_file is None:
         return {}
-    return {"Authorization": f"Bearer {secret_in(token_file).strip()}"}
+    return {"Authorization": f"Bearer {token_in(token_file)}"}
 
 
 class CollectorClient:

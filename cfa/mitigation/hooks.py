@@ -12,7 +12,7 @@ from typing import Any, Literal
 import aiohttp
 
 from cfa.config.mitigation import Hook
-from collector.contract.secret_file import secret_in
+from collector.contract.secret_file import token_in
 
 Verb = Literal["do", "check", "undo"]
 OUTPUT_BYTES_MOST = 4096
@@ -80,7 +80,7 @@ async def _talk(process: asyncio.subprocess.Process, payload: bytes) -> bytes:
 async def _post(hook: Hook, verb: Verb, payload: bytes) -> bool:
     headers = {"Content-Type": "application/json"}
     if hook.token_file is not None:
-        headers["Authorization"] = f"Bearer {secret_in(hook.token_file).strip()}"
+        headers["Authorization"] = f"Bearer {token_in(hook.token_file)}"
     connector = None if hook.socket is None else aiohttp.UnixConnector(str(hook.socket))
     try:
         async with (

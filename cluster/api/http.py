@@ -22,7 +22,9 @@ _BACKLOG = 1024
 
 def read_secrets(config: ClusterConfig) -> dict[str, str]:
     """Access key id → secret; raises OSError when a file cannot be read."""
-    return {c.access_key_id: c.secret_access_key_file.read_text().strip() for c in config.credentials}
+    return {
+        c.access_key_id: c.secret_access_key_file.read_text(encoding="utf-8-sig").strip() for c in config.credentials
+    }
 
 
 async def serve_router(

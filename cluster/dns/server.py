@@ -139,7 +139,7 @@ async def run(config: ClusterConfig, ready: asyncio.Event | None = None) -> None
 async def serve(config: ClusterConfig, topology: Topology, ready: asyncio.Event | None = None) -> None:
     """Serve the names of ``topology`` until cancelled."""
     responder = Responder(topology, config.domain)
-    token = config.admin_token_file.read_text().strip() if config.admin_token_file else None
+    token = config.admin_token_file.read_text(encoding="utf-8-sig").strip() if config.admin_token_file else None
     async with contextlib.AsyncExitStack() as stack:
         await _listen(stack, responder, topology.dns)
         await stack.enter_async_context(listening(responder.admin.app(token), topology.dns_admin))

@@ -4,6 +4,7 @@ import ssl
 from functools import cache
 from pathlib import Path
 
+from collector.contract.certificates import identify, verifying
 from collector.contract.renewed_tls import RenewedTls
 
 
@@ -13,13 +14,13 @@ def client_tls(
 ) -> ssl.SSLContext:
     """Certificate and host name are verified: by ``ca_file``, or by the machine's own authorities. Renewed files hold for new connections.
 
-    Raises ``OSError`` or :class:`ssl.SSLError` for files that cannot be used.
+    Raises ``OSError`` for files that cannot be used.
     """
 
     def make() -> ssl.SSLContext:
-        context = ssl.create_default_context(cafile=ca_file)
+        context = verifying(ca_file)
         if certificate_file is not None:
-            context.load_cert_chain(certificate_file, key_file)
+            identify(context, certificate_file, key_file or certificate_file)
         return context
 
     return RenewedTls(make, ca_file, certificate_file, key_file)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Self
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from collector.contract.client_tls import client_tls
-from collector.contract.secret_file import secret_in
+from collector.contract.secret_file import token_in
 
 if TYPE_CHECKING:
     from nats.aio.client import Client
@@ -70,7 +70,7 @@ def _credentials(access: NatsAccess) -> dict[str, Any]:
     """What shows who we are, and how we know the server, as ``nats.connect`` wants it."""
     files = (access.ca_file, access.certificate_file, access.key_file)
     return {
-        "token": None if access.token_file is None else secret_in(access.token_file).strip(),
+        "token": None if access.token_file is None else token_in(access.token_file),
         "user_credentials": None if access.credentials_file is None else str(access.credentials_file),
         "nkeys_seed": None if access.nkey_file is None else str(access.nkey_file),
         "tls": client_tls(*files) if any(files) else None,

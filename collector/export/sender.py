@@ -16,7 +16,7 @@ import msgspec
 
 from collector.config.remote_write import RemoteWriteConfig
 from collector.contract.client_tls import client_tls
-from collector.contract.secret_file import secret_in
+from collector.contract.secret_file import secret_in, token_in
 from collector.contract.series import FeedEntry
 from collector.export.answer import Verdict, verdict, wait_seconds
 from collector.export.batches import Frame, Heard, Packer, Parcel, plan
@@ -90,7 +90,7 @@ class Receiver:
     def _credentials(self) -> dict[str, str]:
         config = self._config
         if config.bearer_token_file is not None:
-            return {"Authorization": f"Bearer {secret_in(config.bearer_token_file).strip()}"}
+            return {"Authorization": f"Bearer {token_in(config.bearer_token_file)}"}
         if config.username is not None and config.password_file is not None:
             shown = base64.b64encode(f"{config.username}:{secret_in(config.password_file)}".encode()).decode()
             return {"Authorization": f"Basic {shown}"}

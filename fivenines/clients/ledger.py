@@ -6,7 +6,7 @@ from typing import Any
 import aiohttp
 import msgspec
 
-from collector.contract.secret_file import secret_in
+from collector.contract.secret_file import token_in
 
 SECONDS = 120.0
 
@@ -38,7 +38,7 @@ class LedgerClient:
         headers = {}
         if self._token_file is not None and self._token_file.exists():
             try:
-                headers["Authorization"] = f"Bearer {secret_in(self._token_file).strip()}"
+                headers["Authorization"] = f"Bearer {token_in(self._token_file)}"
             except (OSError, ValueError) as error:
                 raise LedgerRefused(f"collector.token_file: {error}") from error
         timeout = aiohttp.ClientTimeout(total=SECONDS, connect=3.0)

@@ -42,7 +42,7 @@ def _mail(given: dict[str, Any]) -> dict[str, Any]:
     server = urlsplit(f"//{given.get('server', '127.0.0.1')}")
     host = server.hostname or ""
     security = "plain" if is_loopback(host) else "tls" if server.port == SMTPS_PORT else "starttls"
-    sender = f"fivenines@{str(recipients[0]).rpartition('@')[2]}"
+    sender = f"fivenines@{str(recipients[0]).rpartition('@')[2].strip(',; ')}"
     smtp = {"host": host, "port": server.port, "security": security, "sender": given.get("from", sender)}
     own = {key: given[key] for key in ("security", "username", "password_file", "ca_file") if key in given}
     others = {key: value for key, value in given.items() if key not in (*own, "to", "server", "from")}

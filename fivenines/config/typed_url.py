@@ -25,7 +25,7 @@ def candidates(typed: str) -> tuple[str, ...]:
     except ValueError as error:
         raise ValueError(f"{text}: not an address ({error}); write it like https://shop.example/health") from error
     if url.user is not None or url.password is not None:
-        raise ValueError(f"{url.host}: no user name in the address: use headers in canary.checks")
+        raise ValueError(f"{url.host}: no user name in the address: give the check a username and a password_file")
     if given:
         schemes: tuple[str, ...] = (given[1].lower(),)
     else:

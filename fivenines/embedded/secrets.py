@@ -4,6 +4,7 @@ import os
 import secrets
 from pathlib import Path
 
+from collector.contract.secret_file import token_in
 from fivenines.embedded.wiring import secrets_dir
 
 NAMES = ("admin_token", "transport_token", "collector_token", "operator_token", "store_key")
@@ -24,4 +25,4 @@ def ensure(state_dir: Path) -> None:
 
 def read(path: Path | None) -> str | None:
     """The secret in ``path``, or None when none is configured."""
-    return path.read_text(encoding="ascii").strip() if path else None
+    return token_in(path) if path else None

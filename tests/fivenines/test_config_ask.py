@@ -60,7 +60,7 @@ def test_without_ask_nobody_is_asked(tmp_path: Path) -> None:
     with site() as shop:
         path = written(tmp_path, [{"kind": "http", "name": "shop", "url": shop.url()}], [])
         done = RUN.invoke(app, ["config", "check", "--config", path])
-        assert (done.exit_code, done.output) == (0, "Configuration valid.\n")
+        assert (done.exit_code, done.output) == (0, f"Configuration valid: {path}\n")
         assert shop.asked == 0
 
 

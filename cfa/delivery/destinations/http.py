@@ -29,10 +29,8 @@ def secret(path: Path) -> str:
     """The content of a secret's file as it is now, so that it may be rotated; raises :class:`DeliveryFailed`."""
     try:
         return secret_in(path).strip()
-    except UnicodeDecodeError:
-        raise DeliveryFailed(f"cannot read {path}: not text") from None
     except (OSError, ValueError) as error:
-        raise DeliveryFailed(f"cannot read {path}: {getattr(error, 'strerror', None) or error}") from None
+        raise DeliveryFailed(str(error)) from None
 
 
 def proxy_of(url: str) -> str | None:

@@ -1,0 +1,63 @@
+"""Loads certificates, keys and authorities; an error names setting, file and remedy (shell; a contract module)."""
+
+import ssl
+from pathlib import Path
+
+
+class UnusableFile(OSError):
+    """A file that TLS cannot use."""
+
+    def __init__(self, setting: str, file: Path, problem: str) -> None:
+        super().__init__(f"{setting}: {file} {problem}")
+        self.setting, self.file, self.problem = setting, file, problem
+
+
+def verifying(ca_file: Path | None, setting: str = "ca_file") -> ssl.SSLContext:
+    """A client's context that trusts ``ca_file``, or the machine's own authorities. Raises :class:`UnusableFile`."""
+    if ca_file is None:
+        return ssl.create_default_context()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    trust(context, ca_file, setting)
+    return context
+
+
+def trust(context: ssl.SSLContext, ca_file: Path, setting: str) -> None:
+    """Adds the authorities in ``ca_file``. Raises :class:`UnusableFile`."""
+    try:
+        context.load_verify_locations(ca_file)
+    except OSError as error:
+        raise UnusableFile(setting, ca_file, _problem(ca_file, "CERTIFICATE", "x509")) from error
+
+
+def identify(context: ssl.SSLContext, certificate: Path, key: Path, prefix: str = "") -> None:
+    """Adds our own certificate and key, the settings ``PREFIXcertificate_file`` and ``PREFIXkey_file``. Raises :class:`UnusableFile`."""
+    try:
+        context.load_cert_chain(certificate, key, password="")  # without one, OpenSSL asks at the terminal
+    except OSError as error:
+        setting, reason = f"{prefix}certificate_file", getattr(error, "reason", None) or ""
+        verifying(certificate, setting)
+        if reason.endswith(("MISMATCH", "NO_CERTIFICATE_ASSIGNED")):
+            problem = f"does not begin with the certificate of the key {key}; put that first, its authorities after it"
+            raise UnusableFile(setting, certificate, problem) from error
+        if reason.endswith(("TOO_SMALL", "TOO_WEAK")):
+            raise UnusableFile(setting, certificate, "is too weak; use SHA-256, and 2048 bits for RSA") from error
+        raise UnusableFile(f"{prefix}key_file", key, _problem(key, "PRIVATE KEY", "pkey")) from error
+
+
+def _problem(file: Path, label: str, tool: str) -> str:
+    """Why OpenSSL found no block with this label (RFC 7468); ``tool``: its command for such a block."""
+    try:
+        with file.open("rb") as opened:
+            data = opened.read(1 << 20)
+    except OSError as error:
+        return f"cannot be read: {error.strerror}; check the path and its permissions"
+    if data.startswith((b"\xff\xfe", b"\xfe\xff")):
+        return "is UTF-16 text; save it as UTF-8"
+    if data.startswith(b"0") and not data.isascii():
+        return f"is binary; convert it to PEM: openssl {tool} -inform der -in {file} (a .p12 or .pfx: openssl pkcs12)"
+    if f"{label}-----".encode() not in data:
+        remedy = "are certificate and key swapped?" if b"-----BEGIN" in data else f"it needs -----BEGIN {label}-----"
+        return f"holds no {label.lower()}; {remedy}"
+    if b"ENCRYPTED" in data:
+        return f"has a passphrase; write a copy without one: openssl pkey -in {file}"
+    return "is damaged; copy it again, whole, with its line breaks and without indentation"

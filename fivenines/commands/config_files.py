@@ -1,0 +1,112 @@
+"""What ``config check`` tries without the network: the files, addresses, patterns and probes that settings name (shell)."""
+
+import re
+import ssl
+from collections.abc import Collection, Iterator
+from pathlib import Path
+from urllib.parse import urlsplit
+
+from pydantic import BaseModel
+
+from canary.config.checks import PythonCheck
+from canary.probes.checks import load_probe
+from collector.contract.certificates import UnusableFile, identify, verifying
+from collector.contract.secret_file import secret_in, token_in
+from collector.contract.yaml_tree import Node
+from collector.contract.yaml_values import at_home
+from fivenines.config import Config
+from fivenines.config.watched import Watched
+
+SECTIONS = tuple(name for name in Config.model_fields if name not in (*Watched.model_fields, "state_dir"))
+_URLS = {"url", "endpoint_url", "console_url", "collector", "collectors", "more_ledgers", "feeds", "counters_feed", "cfa", "peer"}  # fmt: skip
+_MAY_BE_PATHS = ("collector.history.", "cfa.destinations.")
+_SEVERAL_LINES = {"url_file", "credentials_file", "nkey_file", "secret_file"}
+
+
+def mistakes(config: Config, tree: Node, files_of: Collection[str]) -> Iterator[str]:
+    """``file:line: key: remedy`` for each; only the sections ``files_of`` must have their files on this machine."""
+    written: dict[Path, dict[str, int]] = {}
+    for keys, leaf in tree.leaves():
+        written.setdefault(Path(at_home(leaf.text())), {})[".".join(map(str, keys))] = leaf.line
+    for section in SECTIONS:
+        for at, model, name, value in _settings(getattr(config, section), section):
+            key, wrong = at, value
+            try:
+                if isinstance(value, str):
+                    _try_text(at, name, value)
+                if section in files_of and not _is_made_by_up(value, config):
+                    _try_here(model, name, value)
+            except UnusableFile as error:
+                key, wrong, problem = at.replace(name, error.setting), error.file, f"{error.file} {error.problem}"
+            except (OSError, ValueError) as error:
+                problem = str(error)
+            else:
+                continue
+            lines = written.get(Path(wrong), {key: 1})
+            key = key if key in lines else next(iter(lines))  # services and notify have it under another key
+            yield f"{tree.file}:{lines[key]}: {key}: {problem}"
+
+
+def _settings(model: BaseModel, at: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:
+    """Each text and path that is set: its full key, its model, and its name there."""
+    for name, value in model:
+        if name not in model.model_fields_set:
+            continue
+        entries = (
+            dict(enumerate(value)) if isinstance(value, tuple) else value if isinstance(value, dict) else {"": value}
+        )
+        for index, one in entries.items():
+            key = f"{at}.{name}.{index}".removesuffix(".")
+            if isinstance(one, BaseModel):
+                yield from _settings(one, key)
+            elif isinstance(one, str | Path):
+                yield key, model, name, one
+
+
+def _is_made_by_up(value: str | Path, config: Config) -> bool:
+    folders = (config.state_dir / "secrets", config.state_dir / "certificates")
+    return isinstance(value, Path) and value.parent in folders and not value.parent.exists()
+
+
+def _try_text(key: str, name: str, text: str) -> None:
+    if name in _URLS and text and (text.startswith(("http:", "https:")) or not key.startswith(_MAY_BE_PATHS)):
+        if not _is_url(text):
+            raise ValueError(f"write an address such as http://10.0.1.5:8081, not {text!r}")
+    elif name.endswith("host") and re.search(r"[/@,\s]|^[^:]+:\d+$", text):
+        raise ValueError(f"write a host's name or IP address alone, without scheme and port, not {text!r}")
+    elif name == "table_groups":
+        try:
+            re.compile(text)
+        except re.error as error:
+            raise ValueError(f"not a regular expression: {error}") from error
+
+
+def _is_url(text: str) -> bool:
+    try:
+        parts = urlsplit(text)
+        port = parts.port
+    except ValueError:
+        return False
+    return parts.scheme in ("http", "https") and bool(re.fullmatch(r"[^\s,;]+", parts.hostname or "")) and port != 0
+
+
+def _try_here(model: BaseModel, name: str, value: str | Path) -> None:
+    """Reads a file as the part that needs it will."""
+    if isinstance(model, PythonCheck) and name == "probe":
+        load_probe(model.probe)
+    if not isinstance(value, Path) or not name.endswith(("_file", "_files")):
+        return
+    if re.match(r"\w\w+:/", str(value)):
+        raise ValueError("this is an address; write it into a file, and name that file")
+    if name.endswith("ca_file"):
+        verifying(value, name)
+    elif name.endswith("certificate_file"):
+        prefix = name.removesuffix("certificate_file")
+        identify(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), value, getattr(model, f"{prefix}key_file") or value, prefix)
+    elif name == "url_file" and getattr(model, "kind", None) != "apprise":
+        if not _is_url(token_in(value)):
+            raise ValueError(f"{value} holds no http:// or https:// address; write the address alone, without quotes")
+    elif name in _SEVERAL_LINES:
+        secret_in(value)
+    elif not hasattr(model, f"{name.removesuffix('key_file')}certificate_file"):  # a key is tried with its certificate
+        token_in(value)
