@@ -13,7 +13,7 @@ from collector.customers.counting import Meaning
 from collector.customers.streams import Point, Values
 from collector.customers.vocabulary import (
     bucket_of,
-    operation_of,
+    operation_of_label,
     outcome_of,
     outcome_of_code,
     outcome_of_error,
@@ -174,8 +174,8 @@ def _pairs(attributes: Attributes) -> tuple[tuple[str, str], ...]:
 def _text(attributes: Attributes, *names: str) -> str:
     for name in names:
         value = attributes.get(name)
-        if isinstance(value, str) and value:
-            return value
+        if isinstance(value, str) and value.strip():
+            return value.strip()
     return ""
 
 
@@ -203,9 +203,7 @@ def _table(attributes: Attributes) -> str:
 
 def _operation(attributes: Attributes) -> OperationClass:
     word = _text(attributes, "operation", "rpc.method", "db.operation.name").rpartition("/")[2]
-    if word in frozenset(OperationClass):
-        return OperationClass(word)
-    return operation_of(word) if word else OperationClass.CHECK
+    return operation_of_label(word)
 
 
 def _said_outcome(attributes: Attributes) -> Outcome | None:

@@ -3,6 +3,7 @@
 64-bit integers may be strings; enums are numbers, names are taken as well; unknown fields are ignored.
 """
 
+from codecs import BOM_UTF8
 from collections.abc import Iterator
 
 import msgspec
@@ -108,7 +109,7 @@ _WORDS = {
 def read(body: bytes) -> Iterator[Metric]:
     """The sums and histograms in a request; raises ``ValueError``."""
     try:
-        request = _DECODER.decode(body)
+        request = _DECODER.decode(body.removeprefix(BOM_UTF8))
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise ValueError(str(error)) from error
     for one in request.resource_metrics:

@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from math import isfinite
 
 from collector.config.customers import CounterRule, CustomersConfig
-from collector.contract.observation import Level, OperationClass, Outcome
+from collector.contract.observation import Level, Outcome
 from collector.customers.counting import Meaning
 from collector.customers.protobuf import ProtobufError, double, fields, message, signed, text
 from collector.customers.streams import Point
-from collector.customers.vocabulary import operation_of, outcome_of, outcome_of_code, status_of, table_of
+from collector.customers.vocabulary import operation_of_label, outcome_of, outcome_of_code, status_of, table_of
 
 SERIES_MAX = 50_000
 LABELS_MAX = 64
@@ -120,7 +120,7 @@ class Rules:
             customer=labels.get(rule.customer_label, ""),
             zone=labels.get(rule.zone_label, ""),
             table=table_of(labels.get(rule.table_label, "")),
-            operation=_operation(labels.get(rule.operation_label, "")),
+            operation=operation_of_label(labels.get(rule.operation_label, "")),
             level=Level(rule.level),
             outcome=_outcome(labels.get(rule.outcome_label, ""), rule),
         )
@@ -165,12 +165,6 @@ def _pairs(labels: Labels, without: frozenset[str]) -> Target:
 
 def _instance_of(labels: Labels) -> tuple[str, str]:
     return labels.get("job", ""), labels.get("instance", "")
-
-
-def _operation(word: str) -> OperationClass:
-    if word in frozenset(OperationClass):
-        return OperationClass(word)
-    return operation_of(word) if word else OperationClass.CHECK
 
 
 def _outcome(word: str, rule: CounterRule) -> Outcome | None:

@@ -27,6 +27,7 @@ OPERATIONS: dict[str, OperationClass] = {
     "ExecuteTransaction": OperationClass.TRANSACTION,
 }
 """What is not here is the control plane. A ``GetItem`` is an eventual read unless someone knows better: that is AWS's default."""
+_LABELS = {api.lower(): one for api, one in OPERATIONS.items()} | {one.replace("_", ""): one for one in OperationClass}
 
 THROTTLES = frozenset(
     {
@@ -103,6 +104,11 @@ def operation_of(api: str, *, strong: bool | None = None) -> OperationClass:
     """The class of an API's name; ``strong``: whether a read asked for consistency, as far as it is known."""
     known = OPERATIONS.get(api, OperationClass.CONTROL)
     return OperationClass.STRONG_READ if strong and known is OperationClass.EVENTUAL_READ else known
+
+
+def operation_of_label(word: str) -> OperationClass:
+    """The class that a metric's label names: ours or an API's, in any case (``Write``, ``putItem``, ``put_item``)."""
+    return _LABELS.get(re.sub(r"[\W_]", "", word).lower(), OperationClass.CONTROL) if word else OperationClass.CHECK
 
 
 def outcome_of(status: int | None, code: str | None, exception: str | None) -> tuple[Outcome, str]:
