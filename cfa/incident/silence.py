@@ -119,7 +119,7 @@ def problem_of(mute: Mute, at: float) -> str | None:
     if unknown := sorted(set(mute.scope) - set(SCOPE_KEYS)):
         return f"{', '.join(unknown)}: no scope has this key; there are {', '.join(SCOPE_KEYS)}"
     if "partition" in mute.scope and "table" not in mute.scope:
-        return "a partition is named together with its table: table=orders, partition=p3"
+        return "a partition is named together with its table: table=orders, partition=3"
     if mute.kind == "maintenance" and not set(mute.scope) & set(MAINTAINED_KEYS):
         return f"maintenance is of a {', '.join(MAINTAINED_KEYS[:-1])} or {MAINTAINED_KEYS[-1]}; for the rest use a silence"
     if unknown := sorted(set(mute.operations) - {"read", "write"}):

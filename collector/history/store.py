@@ -97,7 +97,7 @@ def open_store(address: str, *, endpoint_url: str | None = None, region: str | N
     if not address.startswith("s3://"):
         if "://" in address and not address.startswith("file://"):
             raise ValueError(f"{address}: a history is in s3://BUCKET/PREFIX, file:///PATH or a path")
-        root = str(Path(address.removeprefix("file://")).absolute())
+        root = str(Path(address.removeprefix("file://")).expanduser().absolute())
         return Store(fs.LocalFileSystem(), root, is_local=True, address=root)
     options: dict[str, Any] = {"region": region} if region else {}
     if endpoint_url:

@@ -16,6 +16,7 @@ from cluster.archive.opening import open_address, open_configured
 from cluster.archive.restore import NotArchived, Restored, read_table
 from cluster.archive.store import ArchiveUnavailable, ObjectStore
 from cluster.storage.worker import ThreadWorker
+from fivenines.commands.names import there_are
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
 from fivenines.commands.restoring import RestoreFailed, instant_of, write_table
 from fivenines.config import Config
@@ -144,7 +145,10 @@ def _ends_early(partition: str, at: float, *, asked: bool) -> str:
 async def _audits(store: ObjectStore, prefix: str | None, *, thorough: bool) -> list[GroupAudit]:
     worker = ThreadWorker("audit")
     try:
-        groups = [group for group in await archived_groups(store) if group.startswith(prefix or "")]
+        known = await archived_groups(store)
+        groups = [group for group in known if group.startswith(prefix or "")]
+        if prefix and not groups:
+            fail(f"fivenines cluster archive: no group begins with {prefix!r}. {there_are(prefix, known)}")
         found = []
         for number, group in enumerate(groups, start=1):
             _say(f"{group} ({number} of {len(groups)})")

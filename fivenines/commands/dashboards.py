@@ -18,7 +18,11 @@ def build(out: Annotated[Path, typer.Option("--out", help="Output folder.")] = P
     """
     from dashboards.build import build as build_boards  # noqa: PLC0415
 
-    for path in build_boards(out):
+    try:
+        paths = build_boards(out.expanduser())
+    except OSError as error:
+        fail(f"fivenines dashboards build: {out} cannot be written ({error.strerror}): name another folder with --out")
+    for path in paths:
         typer.echo(path)
 
 

@@ -15,7 +15,8 @@ import typer
 from cfa.incident.incident import both_spellings
 from cfa.incident.silence import SCOPE_KEYS
 from collector.contract.observation import OperationClass, Vantage
-from fivenines.clients.judgement import JudgementClient, NotDone
+from collector.contract.series import service_of
+from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
 from fivenines.clients.ledger import LedgerClient, NoCollector
 from fivenines.commands.options import fail
 from fivenines.config import Config
@@ -38,16 +39,24 @@ def there_are(value: str, names: Collection[str]) -> str:
 
 def check_scope(scope: Mapping[str, str], client: JudgementClient, settings: Config) -> None:
     """Exit 2 when a pattern of a silence or maintenance window fits nothing that the alarm engine knows."""
-    known = _measured(client, settings)
+    try:
+        _compare(scope, _measured(client, settings), client)
+    except Unreachable:  # a status that is slow in an outage must not prevent a silence
+        typer.echo("Warning: no answer about names, so the scope is not checked.", err=True)
+
+
+def _compare(scope: Mapping[str, str], known: Mapping[str, set[str]], client: JudgementClient) -> None:
     for key, pattern in scope.items():
         names = known.get(key, set())
         if key not in SCOPE_KEYS or _fits(pattern, names):  # the alarm engine itself refuses other keys
             continue
-        counted = table_names(client, pattern) if key in ("table", "service") else set()
+        tables = table_names(client, pattern) if key in ("table", "service") else set()
+        counted = {service for table in tables if (service := service_of(table, ""))}
+        counted |= tables if key == "table" else set()
         troubled = {one["scope"][key] for one in client.incidents() if key in one["scope"]}
         if not _fits(pattern, counted | troubled):
             is_address = key == "router" and any(sign in pattern for sign in ".:")
-            is_listed = key in known and not is_address and len(counted) < TABLES_MOST
+            is_listed = key in known and not is_address and len(tables) < TABLES_MOST
             _unknown(key, pattern, names | counted if is_listed else None)
 
 

@@ -5,7 +5,7 @@ from typing import Annotated
 
 import typer
 
-from fivenines.commands.options import FINDING
+from fivenines.commands.options import FINDING, fail
 
 app = typer.Typer(
     help="Recording and alert rules for Prometheus.\n\nExample: fivenines rules build --out rules", no_args_is_help=True
@@ -22,7 +22,11 @@ def build(out: OutOption = RULES) -> None:
     """
     from dashboards.rules.build import build as build_rules  # noqa: PLC0415
 
-    for path in build_rules(out):
+    try:
+        paths = build_rules(out.expanduser())
+    except OSError as error:
+        fail(f"fivenines rules build: {out} cannot be written ({error.strerror}): name another folder with --out")
+    for path in paths:
         typer.echo(path)
 
 
@@ -34,7 +38,7 @@ def check(out: OutOption = RULES) -> None:
     """
     from dashboards.rules.build import check as check_rules  # noqa: PLC0415
 
-    problems = check_rules(out)
+    problems = check_rules(out.expanduser())
     for problem in problems:
         typer.echo(problem)
     if problems:

@@ -41,7 +41,7 @@ def duration(option: str, text: str, unit: str = "") -> float:
     else:
         if not unit:
             fail(f"{option}: {text} needs a unit; write it like {text}m or {text}h")
-        spelled = f"{number:f}{unit}"
+        spelled = f"{number:f} {unit}"
     try:
         return seconds_of(spelled)
     except ValueError as error:

@@ -2,6 +2,7 @@
 
 import time
 from datetime import UTC, datetime
+from pathlib import Path
 
 import pytest
 from typer.testing import CliRunner
@@ -55,3 +56,11 @@ def test_repeated_options_add_up_or_are_refused(line: str, said: str) -> None:
     """In commands of any depth, under any spelling of the option."""
     result = CliRunner().invoke(app, line.split())
     assert (result.exit_code, said in result.output) == (2, True)
+
+
+@pytest.mark.parametrize("command", ["rules", "dashboards"])
+def test_a_folder_that_cannot_be_made_is_named(command: str, tmp_path: Path) -> None:
+    """With the option that names another."""
+    (tmp_path / "file").touch()
+    result = CliRunner().invoke(app, [command, "build", "--out", str(tmp_path / "file" / "below")])
+    assert (result.exit_code, "below cannot be written" in result.output) == (2, True)
