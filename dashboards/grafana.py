@@ -14,6 +14,7 @@ import requests
 from grafana_api.grafana_api import GrafanaClientError, GrafanaException, GrafanaServerError, GrafanaUnauthorizedError
 from grafana_api.grafana_face import GrafanaFace
 
+from collector.contract.secret_file import token_in
 from dashboards.boards.render import Json, to_json
 from dashboards.build import BOARDS
 from dashboards.config import GrafanaConfig
@@ -118,12 +119,9 @@ def _token(path: Path | None) -> str:
     if path is None:
         return ""
     try:
-        token = path.read_text(encoding="utf-8").strip()
-    except (OSError, UnicodeDecodeError) as error:
-        raise TokenMissing(f"grafana.token_file {path} cannot be read: {error}") from error
-    if not token:
-        raise TokenMissing(f"grafana.token_file {path} is empty; put a service account's token there")
-    return token
+        return token_in(path)
+    except (OSError, ValueError) as error:
+        raise TokenMissing(f"grafana.token_file {error}") from error
 
 
 def _folder_uid(face: Face, title: str) -> str:

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from cfa.config.slow import SlowObjective, counted
+from collector.contract.encodings import FileError
 from collector.contract.quantities import share_of
 from collector.contract.yaml_tree import Node, documents
 
@@ -41,7 +42,7 @@ def targets(files: Iterable[tuple[str, str]]) -> Targets:
     """The objectives of (name, text) files; raises ``FileError``."""
     shares: dict[str | None, float] = {}
     slow: dict[str, SlowObjective] = {}
-    objects = [(_kind(one), one) for name, text in files for some in documents(text, name) for one in some.several()]
+    objects = [(_kind(one), one) for name, text in files for one in _objects(text, name)]
     indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
     for slo in (place for kind, place in objects if kind == "SLO"):
         table, share, limit = _table(slo), *_objective(slo, indicators)
@@ -60,13 +61,19 @@ def targets(files: Iterable[tuple[str, str]]) -> Targets:
     return Targets(default=shares.get(None), tables=tables, slow=slow)
 
 
+def _objects(text: str, file: str) -> list[Node]:
+    if found := [one for some in documents(text, file) for one in some.several()]:
+        return found
+    raise FileError(file, 1, "the file is empty; write an SLO into it")
+
+
 def _kind(place: Node) -> str:
     version, kind = place.get("apiVersion"), place.get("kind")
     if version is None or version.text() not in ("openslo/v1", "openslo/v1alpha"):
         problem = f"fivenines does not read {version.text()}" if version else "not an OpenSLO document"
         raise (version or place).refuse(problem, "write apiVersion: openslo/v1")
-    if kind is None:
-        raise place.refuse("no kind", "write kind: SLO")
+    if kind is None or (kind.text() != "SLO" and place.get("spec", "objectives")):
+        raise (kind or place).refuse("the kind is missing or wrong", "write kind: SLO")
     return kind.text()
 
 

@@ -18,7 +18,7 @@ import aiohttp
 import msgspec
 
 from cfa.feeds.feed import bearer
-from collector.contract.secret_file import secret_in
+from collector.contract.secret_file import token_in
 
 logger = logging.getLogger("cfa.pair.lease")
 
@@ -100,7 +100,7 @@ class Lease:
             if self._pair_token_file is not None:  # keeps other readers of the collector from our lease
                 with contextlib.suppress(OSError, ValueError):  # an unreadable file must not stop the pages
                     headers["Lease-Key"] = hmac.digest(
-                        secret_in(self._pair_token_file).strip().encode(), b"lease", "sha256"
+                        token_in(self._pair_token_file).encode(), b"lease", "sha256"
                     ).hex()
             async with self._session.post(
                 f"{url.rstrip('/')}/v1/lease", json=body, headers=headers, timeout=timeout

@@ -16,6 +16,7 @@ from collector.api.parameters import QueryError
 from collector.config import CollectorConfig
 from collector.contract import listener
 from collector.contract.access import Access, Token
+from collector.contract.certificates import identify, trust
 from collector.contract.renewed_tls import RenewedTls
 from collector.ingest.batch import Refusal, RefusedError
 from collector.ingest.body import Bodies
@@ -34,7 +35,7 @@ SMALL_BYTES, SMALL_SECONDS = 16 * 1024, 10.0
 async def listening(config: CollectorConfig, application: web.Application, metrics: Metrics) -> AsyncIterator[None]:
     """Answer at the configured address inside the block; on leaving, requests in flight get a second to end.
 
-    Raises ``OSError`` when the address cannot be had, and that or :class:`ssl.SSLError` for certificates that cannot be used.
+    Raises ``OSError`` when the address cannot be had, and that for certificates that cannot be used.
     """
     options = listener.Options(
         connections_max=config.connections_max,
@@ -53,7 +54,7 @@ async def listening(config: CollectorConfig, application: web.Application, metri
 
 
 def tls_of(config: CollectorConfig) -> ssl.SSLContext | None:
-    """The listener's TLS, or None for plain HTTP; raises OSError or :class:`ssl.SSLError` for files that cannot be used.
+    """The listener's TLS, or None for plain HTTP; raises OSError for files that cannot be used.
 
     With ``client_ca_file`` nobody gets as far as HTTP without a certificate from it.
     """
@@ -64,10 +65,10 @@ def tls_of(config: CollectorConfig) -> ssl.SSLContext | None:
     def make() -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
-        context.load_cert_chain(certificate, key)
+        identify(context, certificate, key, "collector.tls_")
         context.set_alpn_protocols(["http/1.1"])
         if clients is not None:
-            context.load_verify_locations(clients)
+            trust(context, clients, "collector.client_ca_file")
             context.verify_mode = ssl.CERT_REQUIRED
         return context
 

@@ -10,7 +10,7 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from collector.contract.answers import Refused
-from collector.contract.secret_file import secret_in
+from collector.contract.secret_file import secret_in, token_in
 
 READING = ("GET", "HEAD")
 
@@ -25,7 +25,7 @@ class Token:
     def matches(self, shown: bytes) -> bool:
         """Compares in constant time; raises :class:`Refused` if the file has never been readable."""
         try:
-            return self.file is not None and hmac.compare_digest(shown, secret_in(self.file).strip().encode())
+            return self.file is not None and hmac.compare_digest(shown, token_in(self.file).encode())
         except (OSError, ValueError) as error:
             raise Refused(503, "token_unreadable", f"the file of {self.setting} cannot be read") from error
 

@@ -53,6 +53,7 @@ _QUERY = re.compile(r"\?[\w-]+=[^\s'\"]+")
 
 def without_secrets(message: str) -> str:
     """The message without the login and the query of any address in it."""
+    message = re.sub(r"\S{500,}", "…", message)  # nobody reads such a word, and _LOGIN is slow on it
     return _QUERY.sub("?…", _LOGIN.sub("…@", message))
 
 
@@ -97,6 +98,8 @@ def _words(error: Mapping[str, Any], shape: Shape) -> str:
     given = kinds.get(type(value)) or without_secrets(repr(value))[:80]
     if "Port could not be cast" in error["msg"]:  # urllib's text repeats what may be the start of a password
         return "the port of this address is no number; a login does not belong in an address"
+    if value is None and kind.endswith("_type"):
+        return "it has no value; write one, indent what belongs to it, or remove it"
     if kind == "string_pattern_mismatch":
         return f"{_pattern(facts['pattern'])}, not {given}"
     if shape.is_share and kind.startswith(("float", "less", "greater")):

@@ -122,7 +122,10 @@ def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileErro
     """Without the line itself, which may hold a password."""
     line = error.problem_mark.line + 1 if error.problem_mark else 1
     begun = error.context_mark.line + 1 if error.context_mark else line
-    if re.match(r"[ -]*\t", "".join(text.splitlines()[line - 1 : line])):
+    written = "".join(text.splitlines()[line - 1 : line])
+    if written.startswith("```"):
+        return FileError(file, line, "not YAML: a Markdown fence; remove the lines with ```")
+    if re.match(r"[ -]*\t", written):
         return FileError(file, line, "not YAML: a tab indents this line; use spaces")
     remedy = "check the syntax: indentation, brackets, and quotes around a value with : # * @ or %"
     if "escape" in str(error.problem) or "hex" in str(error.problem):

@@ -18,6 +18,7 @@ from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.feeds.rebuilding import Numbered
 from cfa.incident.incident import Incident
+from collector.contract.text_file import text_in
 from fivenines.clients.judgement import JudgementClient, Unreachable
 from fivenines.commands.backtest_policy import policy_of
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
@@ -81,9 +82,9 @@ def _moment(text: str, now: float) -> float:
 
 def _new(current: CfaConfig, path: Path) -> CfaConfig:
     try:
-        return policy_of(current, path.read_text(encoding="utf-8"))
-    except (OSError, ValueError) as error:
-        fail(f"fivenines backtest: {path}: {error}")
+        return policy_of(current, text_in(path), str(path))
+    except ValueError as error:
+        fail(f"fivenines backtest: {error}")
 
 
 def _recorded(settings: Config, since: float, until: float, *, offline: bool) -> list[Incident]:

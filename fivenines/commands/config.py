@@ -11,7 +11,7 @@ from collector.contract.mistakes import listed
 from collector.contract.yaml_tree import document
 from fivenines.commands.answers import FAILS
 from fivenines.commands.config_files import SECTIONS, mistakes
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json
+from fivenines.commands.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json
 from fivenines.commands.options_operators import who
 from fivenines.commands.trying import Tried, try_once
 from fivenines.config import USUAL_FILES, Config, ConfigError, default_file, json_schema, parse, text_of
@@ -67,12 +67,14 @@ def check(
     elif loaded:
         if not problems:
             typer.echo(f"Configuration valid: {path}" if path else "No fivenines.yaml here: the defaults apply.")
+        if path and loaded == Config():
+            typer.echo("It changes none of the defaults.")
         if asks:
             typer.echo("\n".join(_aligned(tried.rows())) or "It names nothing to ask and no destinations.")
     if any(row[0] == FAILS for row in tried.rows()):
         raise typer.Exit(FINDING)
     if problems:
-        raise typer.Exit(2)
+        raise typer.Exit(USAGE)
 
 
 def _checked(path: Path, files_of: list[str]) -> tuple[Config | None, str]:

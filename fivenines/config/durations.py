@@ -7,8 +7,8 @@ __all__ = ["seconds_of", "span_of"]
 
 def span_of(text: str | float | list[float] | tuple[float, float]) -> tuple[float, float]:
     """``5s..25s`` in seconds, the shorter first; one duration alone is a span of no width. Raises ValueError with an example."""
-    if isinstance(text, list | tuple):
-        shortest, longest = text
+    if isinstance(text, list | tuple) and len(text) == 2:
+        shortest, longest = map(seconds_of, text)
     else:
         first, _, last = str(text).partition("..")
         shortest, longest = seconds_of(first), seconds_of(last or first)

@@ -34,6 +34,7 @@ def checked(text: str, *options: str) -> tuple[int, str]:
 def test_it_says_which_file_it_checked() -> None:
     assert "No fivenines.yaml" in CliRunner().invoke(app, ["config", "check"]).output
     assert checked("cfa: {port: 1}") == (0, "Configuration valid: fivenines.yml\n")
+    assert "changes none of the defaults" in checked("")[1]
     said = json.loads(checked("cfa: {port: 0}", "--json")[1])
     assert (said["valid"], said["file"]) == (False, "fivenines.yml")
     assert said["problems"] == ["fivenines.yml:1: cfa.port: write at least 1, not 0"]

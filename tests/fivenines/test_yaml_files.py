@@ -13,6 +13,7 @@ from collector.contract.quantities import seconds_of
 from fivenines.commands.backtest_policy import policy_of
 from fivenines.config import ConfigError, json_schema, load, parse
 from fivenines.drills import scenario
+from fivenines.drills.power_off import RandomPowerOffs
 from tests.fivenines.test_config import problem
 
 CLEAN = "cfa:\n  region: Zürich\n  zones: [süd, nord]\n  port: 9999\n"
@@ -85,6 +86,10 @@ def test_a_duration_with_two_readings_is_refused(text: str) -> None:
         seconds_of(text)
 
 
+def test_a_span_may_be_a_list_of_two_durations() -> None:
+    assert RandomPowerOffs.model_validate({"for": ["5 s", "1 min"]}).lasts == (5, 60)
+
+
 def test_a_tilde_is_the_home_folder() -> None:
     found = parse("collector: {data_dir: ~/a}\nnotify: [slack: ~/b, pagerduty: {routing_key_file: ~/c}]", "a")
     slack, pagerduty = found.cfa.destinations
@@ -113,6 +118,8 @@ def test_a_key_may_replace_a_merged_one() -> None:
 
 BOMB = "a0: &a0 [x]\n" + "".join(f"a{n + 1}: &a{n + 1} [{f'*a{n}, ' * 9}]\n" for n in range(12))
 REFUSED = {
+    "1: not YAML: a Markdown fence": "```yaml\ncfa: {}\n```",
+    "1: cfa: it has no value": "cfa:\n",
     "2: not YAML: a tab indents this line": "cfa:\n\tport: 1",
     "3: a second document": "cfa: {}\n---\ncanary: {}",
     "2: typographic quotes": "cfa:\n  region: “eu”",
