@@ -140,7 +140,7 @@ WORDS: MappingProxyType[Finding, Words] = MappingProxyType(
         "monitoring_blind": Words(
             "Monitoring down",
             "no canary is heard, or the service refuses them: nobody knows what customers get",
-            "mend what is named above, or start the collector and the canaries again; until then the servers' own metrics are all there is",
+            "mend what is named above, or check the collector's disk and start the collector and the canaries again; until then the servers' own metrics are all there is",
             begun="a canary was last heard",
         ),
         "canaries_in_trouble": Words(

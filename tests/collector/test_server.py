@@ -242,6 +242,8 @@ async def test_a_full_disk_is_told_and_recovered_from(
             assert (status, answer["error"]) == (503, "storage_unavailable")
             await client.post(big)
             assert (await client.get("/ready"))[0] == 503
+            status, answer = await client.get("/v1/feed")
+            assert (status, "disk is full" in answer["detail"]) == (503, True)
             full.setattr(schema, "PRAGMAS", schema.PRAGMAS[:-1])
             for _ in range(100):
                 if (await client.get("/ready"))[0] == 200:
