@@ -29,7 +29,7 @@ services:
   console:
     <<: *part
     command: [console, run, --config, /etc/fivenines/fivenines.yaml]
-    volumes: [./fivenines.yaml:/etc/fivenines/fivenines.yaml:ro]
+    volumes: [./fivenines.yaml:/etc/fivenines/fivenines.yaml:ro, ./secrets:/etc/fivenines/secrets:ro]
     ports: ["127.0.0.1:8080:8080"]
     depends_on: [cfa]
   canary-az1: &canary

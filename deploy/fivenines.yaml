@@ -1,5 +1,5 @@
 # One file for every part, as the examples of this folder use it: /etc/fivenines/fivenines.yaml.
-# Change every line that is marked `change`. `fivenines config check --config deploy/fivenines.yaml` names mistakes in the file.
+# Change every line that is marked `change`. `fivenines config check --config deploy/fivenines.yaml --files-of none` names mistakes.
 # docs/deploy.md says how to make the files in /etc/fivenines/secrets.
 state_dir: /var/lib/fivenines
 
@@ -19,6 +19,7 @@ canary:
   admin_ports: {az1: 8091, az2: 8091, az3: 8091}     # each zone's canary is on a machine of its own
   peers: {az1: canary-az1, az2: canary-az2, az3: canary-az3}   # change: the names or addresses of these machines
   admin_token_file: /etc/fivenines/secrets/admin_token
+  read_token_file: /etc/fivenines/secrets/read_token
   spool: {dir: /var/lib/fivenines/canary}
 
 collector:
@@ -41,6 +42,8 @@ cfa:
   port: 8082
   collector: http://collector:8081                   # change: where the collector is
   collector_token_file: /etc/fivenines/secrets/read_token
+  read_token_file: /etc/fivenines/secrets/read_token
+  operator_token_file: /etc/fivenines/secrets/operator_token
   data_dir: /var/lib/fivenines/cfa
   console_url: http://console.example.org:8080       # change: what links in pages begin with
   destinations:                                      # change: add where pages go (docs/delivery.md); log wakes nobody
@@ -51,3 +54,5 @@ console:
   host: 0.0.0.0
   port: 8080
   cfa: http://cfa:8082                               # change: where the alarm engine is
+  cfa_token_file: /etc/fivenines/secrets/read_token
+  read_token_file: /etc/fivenines/secrets/read_token

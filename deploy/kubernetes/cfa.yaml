@@ -26,7 +26,7 @@ spec:
           args: [cfa, run, --config, /etc/fivenines/fivenines.yaml]
           ports: [{name: http, containerPort: 8082}]
           # Not /ready, which waits for all canaries: the console must be able to show who is missing.
-          readinessProbe: {httpGet: {path: /metrics, port: http}, periodSeconds: 2}
+          readinessProbe: {tcpSocket: {port: http}, periodSeconds: 2}
           resources: {requests: {cpu: 500m, memory: 512Mi}, limits: {memory: 2Gi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:

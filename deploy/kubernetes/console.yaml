@@ -16,7 +16,7 @@ spec:
     metadata:
       labels: {app: console}
     spec:
-      securityContext: {runAsUser: 10001, runAsNonRoot: true, seccompProfile: {type: RuntimeDefault}}
+      securityContext: {runAsUser: 10001, runAsNonRoot: true, fsGroup: 10001, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: console
           image: fivenines   # change: the image in your registry, with its tag
@@ -27,7 +27,11 @@ spec:
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: config, mountPath: /etc/fivenines}
+            - {name: secrets, mountPath: /etc/fivenines/secrets}
+            - {name: state, mountPath: /var/lib/fivenines}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: config, configMap: {name: fivenines}}
+        - {name: secrets, secret: {secretName: fivenines, defaultMode: 0440, items: [{key: read_token, path: read_token}]}}
+        - {name: state, emptyDir: {}}
         - {name: tmp, emptyDir: {}}

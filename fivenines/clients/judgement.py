@@ -42,7 +42,13 @@ class JudgementClient:
 
     def status(self) -> dict[str, Any]:
         """``GET /v1/status``."""
-        return self._get("/v1/status")
+        status = self._get("/v1/status")
+        if "at" not in status and (pair := status.get("delivery", {}).get("pair")):
+            raise Unreachable(
+                f"The alarm engine {pair['name']} is the standby; the active one is {pair['holder'] or 'not chosen yet'}. "
+                "Run this on its machine, or pass its URL with --cfa."
+            )
+        return status
 
     def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
         """``GET /v1/incidents``, newest first."""

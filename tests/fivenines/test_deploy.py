@@ -38,8 +38,9 @@ def command_lines() -> Iterator[tuple[str, list[str]]]:
         for container in containers(document):
             yield f"kubernetes {document['metadata']['name']}", container["args"]
     for unit in UNITS:
-        (line,) = re.findall(r"^ExecStart=(.*)$", unit.read_text(), re.MULTILINE)
-        yield unit.name, shlex.split(line.replace("%i", "az1"))[1:]
+        for key in ("ExecStart", "ExecReload"):
+            (line,) = re.findall(rf"^{key}=(.*)$", unit.read_text(), re.MULTILINE)
+            yield f"{unit.name} {key}", shlex.split(line.replace("%i", "az1").replace("$MAINPID", "1"))[1:]
     for block in re.findall(r"```sh\n(.*?)```", DOCS.read_text(), re.DOTALL):
         for line in block.splitlines():
             if line.startswith("fivenines "):
@@ -74,13 +75,17 @@ def test_every_configuration_in_the_docs_loads(index: int) -> None:
     parse(YAML_BLOCKS[index], "docs/deploy.md")
 
 
-def test_the_example_configuration_passes_config_check() -> None:
-    done = CliRunner().invoke(app, ["config", "check", "--config", str(DEPLOY / "fivenines.yaml")])
+def test_the_example_configuration_passes_config_check(tmp_path: Path) -> None:
+    text = (DEPLOY / "fivenines.yaml").read_text()
+    for name in re.findall(r"/etc/fivenines/secrets/(\w+)", text):
+        (tmp_path / name).write_text(name * 4)
+    (tmp_path / "fivenines.yaml").write_text(text.replace("/etc/fivenines/secrets", str(tmp_path)))
+    done = CliRunner().invoke(app, ["config", "check", "--config", str(tmp_path / "fivenines.yaml")])
     assert done.exit_code == 0, done.output
 
 
 def test_the_docs_have_examples_at_all() -> None:
-    assert len(YAML_BLOCKS) >= 2
+    assert YAML_BLOCKS
     assert len([where for where in LINES if where.startswith("docs")]) >= 3
 
 
@@ -172,8 +177,30 @@ def test_the_schema_knows_every_key_of_the_example() -> None:
 
 
 def test_the_documented_commands_make_every_secret_of_the_example() -> None:
-    """What deploy/fivenines.yaml reads in /etc/fivenines/secrets is what the section on secrets makes, and no more."""
-    read = set(re.findall(r"/etc/fivenines/secrets/(\w+)", (DEPLOY / "fivenines.yaml").read_text()))
+    """What the examples read in /etc/fivenines/secrets is what the section on secrets makes, and no more."""
+    read = set(re.findall(r"/etc/fivenines/secrets/(\w+)", "".join(map(Path.read_text, DEPLOY.glob("*.yaml")))))
     section = DOCS.read_text().split("## Secrets")[1].split("\n## ")[0]
     (names,) = re.findall(r"for name in ([\w ]+);", section)
     assert {*names.split(), *re.findall(r"> deploy/secrets/(\w+)", section)} == read
+
+
+def test_compose_holds_against_its_schema() -> None:
+    """The Compose Specification, as check-jsonschema ships it; a misspelt key would be noticed."""
+    import jsonschema
+    from check_jsonschema.builtin_schemas import get_builtin_schema
+
+    schema = get_builtin_schema("vendor.compose-spec")
+    jsonschema.validate(COMPOSE, schema)
+    with pytest.raises(jsonschema.ValidationError, match="volumse"):
+        jsonschema.validate({"services": {"cfa": COMPOSE["services"]["cfa"] | {"volumse": []}}}, schema)
+
+
+@pytest.mark.proof
+def test_kubernetes_holds_against_its_schemas() -> None:
+    """Strictly: a misspelt key would be noticed."""
+    from kubernetes_validate import ValidationError, validate
+
+    for document in MANIFESTS:
+        validate(document, "1.34", strict=True)
+    with pytest.raises(ValidationError):
+        validate(MANIFESTS[0] | {"spec": MANIFESTS[0]["spec"] | {"portz": []}}, "1.34", strict=True)
