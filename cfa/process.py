@@ -44,6 +44,7 @@ from cfa.tables.source import CountersSource
 from collector.contract.client_tls import client_tls
 from collector.contract.data_folder import data_folder
 from collector.contract.listener import listening
+from collector.contract.process_metrics import PROCESS
 
 logger = logging.getLogger("cfa")
 
@@ -150,6 +151,7 @@ async def build(
         own = Committer(store, machinery_plan(routes, config.region), outbox.wake)
         drills = FireDrills(config.fire_drill, config.region, store, own, clock=ports.clock)
         registry, metrics = CollectorRegistry(), CfaMetrics(engine, outbox)
+        registry.register(PROCESS)
         for one in (metrics, DeliveryMetrics(outbox, dispatch, heartbeat, alone=side is None), background, drills):
             registry.register(one)
 

@@ -140,7 +140,9 @@ class CfaConfig(Frozen):
         ge=0,
         description="how many (zone, endpoint, operation, connection) cells must have answered before /ready; 0: any",
     )
-
+    removed: dict[str, float] = Field(
+        {}, description="service=NAME or endpoint=NAME → when it left the configuration; fivenines fills this in"
+    )
     seldom_asked_seconds: dict[str, float] = Field(
         {},
         description="operations that canaries ask seldom, and how often: their cells are not missed before their turn",

@@ -294,13 +294,13 @@ class CanaryDetector:
             region_well=not elsewhere["bad"].any() and len(elsewhere) > 0,
         )
 
-    def resolve(self, identity: str, scene: Scene) -> list[IncidentEvent]:
+    def resolve(self, identity: str, scene: Scene, reason: str) -> list[IncidentEvent]:
         """An operator says that it is over: closed, until something fails that was asked after now."""
         for case in self.open:
             if case.incident is not None and case.incident.id == identity:
                 case.answered_until = scene.at
                 self.forget_candidates()
-                return self._apply(case, Signal.CLEAR, "resolved_by_hand", scene)
+                return self._apply(case, Signal.CLEAR, reason, scene)
         return []
 
     def _fold(self, explanations: tuple[Explanation, ...], scene: Scene) -> list[IncidentEvent]:

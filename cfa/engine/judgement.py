@@ -36,6 +36,7 @@ from cfa.incident.actions import RESOLVED, Action, Recorded, Refusal, refusal
 from cfa.incident.incident import Incident, IncidentEvent
 from cfa.incident.lifecycle import Detection, Signal
 from cfa.incident.open_incidents import OpenIncidents
+from cfa.incident.removal import NO_LONGER_WATCHED, is_removed
 from cfa.incident.silence import widened
 from cfa.incident.triage import Triage
 from cfa.measuring.burn_rate import severities
@@ -113,7 +114,13 @@ class Judgement:
         if entry.host not in self.witnesses.recused:
             self.intake.exclude(entry.excluded)
         found = [*self._miss(self.at), *self._look(self.at), *self._evaluate(), *self._detect()]
-        return self.triage.tell([*lost, *found], self.at)
+        return self.triage.tell([*lost, *found, *self._end_removed()], self.at)
+
+    def _end_removed(self) -> list[IncidentEvent]:
+        removed = self.config.removed
+        known = [one.incident for one in self.triage.incidents.values() if removed and one.incident.state == "open"]
+        gone = [one.id for one in known if is_removed(one, self._place(one.scope), removed, self.at)]
+        return [event for identity in gone for event in self._resolve(identity, NO_LONGER_WATCHED)]
 
     def _set_back(self, seconds: int) -> None:
         """The collector's clock was set back: all that is remembered moves with it, but for the mutes that are planned."""
@@ -142,17 +149,17 @@ class Judgement:
             closed = self._resolve(action.subject)
         return [*self.triage.take(action, self.at), *self.triage.tell(closed, self.at)]
 
-    def _resolve(self, identity: str) -> list[IncidentEvent]:
-        """Closes an incident because an operator says so."""
-        events = self.canaries.resolve(identity, self._scene())
+    def _resolve(self, identity: str, reason: str = RESOLVED) -> list[IncidentEvent]:
+        """Closes an incident because an operator or the configuration says so."""
+        events = self.canaries.resolve(identity, self._scene(), reason)
         if events:
             self._settle()
         for key in [key for key, one in self.others.open.items() if one.id == identity]:
-            events += self.others.take(Detection(Signal.CLEAR, RESOLVED, self.at, key=key))
+            events += self.others.take(Detection(Signal.CLEAR, reason, self.at, key=key))
             for detector in self.detectors:
                 if detector.key == key:
                     detector.resolved()
-        return events + [e for one in self.counted for e in one.incidents.resolve(identity, one.fleet)]
+        return events + [e for one in self.counted for e in one.incidents.resolve(identity, one.fleet, reason)]
 
     def _gates(self, scope: Mapping[str, str]) -> Gates:
         return SPENT if self.triage.redundancy_spent(scope, self.at) else CALM
@@ -190,6 +197,7 @@ class Judgement:
 
     def status(self, at: float) -> dict[str, object]:
         """The body of ``GET /v1/status`` (``docs/api.md``)."""
+        cells = self.intake.matrix.view(max(at, self.at), self.intake.objective.allowed())
         answered, expected = self.intake.matrix.answered, self.config.matrix_cells
         return {
             "at": at,
@@ -199,7 +207,7 @@ class Judgement:
             "cells_answered": answered,
             "cells_expected": expected or len(self.intake.matrix.cells),
             **self.overview(at),
-            "matrix": self.intake.matrix.view(max(at, self.at), self.intake.objective.allowed()),
+            "matrix": [cell for cell in cells if f"endpoint={cell['endpoint']}" not in self.config.removed],
             "availability": self.availability(at),
             "seen_late": seen_late(self.counters.fleet),
             "recused": self.witnesses.view(),

@@ -28,6 +28,7 @@ from cfa.standby.lease import Lease
 from cfa.store.state import StateStore
 from collector.contract.access import Access, Token
 from collector.contract.listener import listening
+from collector.contract.process_metrics import PROCESS
 
 logger = logging.getLogger("cfa.pair.side")
 
@@ -182,6 +183,7 @@ class SideBySide(Collector):
     def _application(self) -> web.Application:
         """What a follower answers: who it is, and what it has copied. It is never ready: the active one is."""
         registry = CollectorRegistry()
+        registry.register(PROCESS)
         registry.register(self)
         registry.register(self._background)
         app = web.Application(client_max_size=1024, middlewares=[self._access.guard])

@@ -222,10 +222,10 @@ class TableIncidents:
         needed = QUIET_SECONDS[min(case.returns, len(QUIET_SECONDS) - 1)]
         return is_over(at - case.calm_since, needed, case.calm_bad, case.calm_good + case.calm_bad, case.share)
 
-    def resolve(self, identity: str, fleet: Fleet) -> list[IncidentEvent]:
+    def resolve(self, identity: str, fleet: Fleet, reason: str = RESOLVED) -> list[IncidentEvent]:
         """An operator says that it is over: the evidence is spent, and what fails after the last tick is weighed anew."""
         case = next((one for one in self.open if one.incident is not None and one.incident.id == identity), None)
-        return [] if case is None or fleet.at is None else self._end(case, RESOLVED, fleet.at, fleet)
+        return [] if case is None or fleet.at is None else self._end(case, reason, fleet.at, fleet)
 
     def _end(self, case: Case, reason: str, at: int, fleet: Fleet, into: str = "") -> list[IncidentEvent]:
         self.open.remove(case)

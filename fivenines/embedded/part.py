@@ -16,11 +16,13 @@ from collections.abc import Awaitable, Callable, Coroutine
 from pathlib import Path
 from typing import Any
 
-from prometheus_client import disable_created_metrics
+from prometheus_client import CollectorRegistry, disable_created_metrics
 
 from collector.contract.mistakes import without_secrets
+from collector.contract.process_metrics import PROCESS
 from fivenines.config import Config, ConfigError, load
 from fivenines.embedded.reloading import last_reload
+from fivenines.embedded.removed import with_removed
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
 REFUSED = "reload.refused"
@@ -50,11 +52,13 @@ def coroutine_of(kind: str, config: Config, zone: str | None, ready: asyncio.Eve
         case "cfa":
             from cfa.process import run as run_cfa  # noqa: PLC0415
 
-            return run_cfa(config.cfa, ready)
+            return run_cfa(with_removed(config), ready)
         case "console":
             from dashboards.console.app import run as run_console  # noqa: PLC0415
 
-            return run_console(config.console, ready)
+            registry = CollectorRegistry()
+            registry.register(PROCESS)
+            return run_console(config.console, ready, registry)
         case "traffic":
             from fivenines.embedded.traffic import run as run_traffic  # noqa: PLC0415
 

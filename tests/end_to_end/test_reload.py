@@ -98,7 +98,7 @@ def test_what_cannot_run_is_refused_by_name_and_the_old_settings_go_on(tmp_path:
             assert setup.successful()
             for reason, changes in wrong.items():
                 assert reason in "\n".join(setup.reload(1, services=both, **changes)["problems"])
-                assert not setup.successful()
+                assert not any(map(setup.successful, ("collector", "cfa", "console")))
             asked = shop.asked
             until(lambda: shop.asked > asked and setup.get("console", "/api/health"))
             assert (blog.asked, shop.posts) == (0, [])
@@ -138,3 +138,36 @@ def test_a_closed_terminal_stops_it_except_under_nohup(tmp_path: Path, nohup: li
         else:
             process.wait(60)
             assert list(setup.state.glob("reload/*")) == []
+
+
+@pytest.mark.proof
+def test_an_open_page_stays_one_page_until_its_service_is_removed(tmp_path: Path) -> None:
+    """Meanwhile every part restarts, and a new destination gets the page of a new service."""
+    with site() as shop, site() as blog, site() as wiki, site() as hook, site() as new_hook:
+        first = {"shop": shop.url(), "wiki": wiki.url()}
+        setup = Setup(tmp_path, services=first, notify=[{"webhook": hook.url()}])
+        with setup.running(FIVENINES, "up"):
+            shop.status = 500
+            until(lambda: told(hook, "trigger"))
+            setup.settings["notify"].append({"webhook": new_hook.url()})
+            more = first | {"blog": {"checks": blog.url(), "objective": "99.9 %", "slow": "2000 ms"}}
+            taken = setup.reload(0, services=more, collector={"connections_max": 99})
+            assert taken["restarted"] == ["collector", "cfa", "canary-local"]
+            until(lambda: blog.asked >= 4)
+            (page,) = told(hook, "trigger")
+            assert told(hook, "resolve") == []
+
+            setup.reload(0, services={"wiki": wiki.url(), "blog": blog.url()})
+            until(lambda: told(hook, "resolve"))
+            assert [(one["id"], one["closed_reason"]) for one in told(hook, "resolve")] == [
+                (page["id"], "no_longer_watched")
+            ]
+            status = json.loads(setup.get("cfa", "/v1/status"))
+            assert {cell["endpoint"] for cell in status["matrix"]} == {"wiki", "blog"}
+            (month,) = (row["month"] for row in status["availability"] if row["scope"] == {"service": "shop"})
+            print(f"\n{shop.asked} requests, counted: {month}")
+            assert month["bad"] >= sum(page["reasons"].values())
+
+            blog.status = 500
+            until(lambda: all(any("blog" in one["summary"] for one in told(it, "trigger")) for it in (hook, new_hook)))
+            assert len(told(hook, "trigger")) == 2

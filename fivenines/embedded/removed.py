@@ -1,0 +1,26 @@
+"""Remembers which services and checks the configuration has named, so that the alarm engine learns of their removal (shell)."""
+
+import contextlib
+import time
+
+import msgspec
+
+from cfa.config import CfaConfig
+from fivenines.config import Config
+from fivenines.config.changes import watched
+
+
+def with_removed(config: Config) -> CfaConfig:
+    """The alarm engine's settings, with ``removed`` filled in from ``watched.json`` in its folder."""
+    path = config.cfa.data_dir / "watched.json"
+    names = watched(config)
+    known: dict[str, float | None] = {}
+    with contextlib.suppress(OSError, msgspec.DecodeError):
+        known = msgspec.json.decode(path.read_bytes(), type=dict[str, float | None])
+    removed = {name: at or time.time() for name, at in known.items() if name not in names}
+    with contextlib.suppress(OSError):  # the alarm engine reports a folder that cannot be written
+        path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+        draft = path.with_suffix(".new")
+        draft.write_bytes(msgspec.json.encode(dict.fromkeys(sorted(names)) | removed))
+        draft.replace(path)
+    return config.cfa.model_copy(update={"removed": removed | config.cfa.removed})
