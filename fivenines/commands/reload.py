@@ -9,7 +9,7 @@ import msgspec
 import typer
 
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, StateDirOption, configured, fail, print_json
-from fivenines.config import Config, ConfigError, load, parse
+from fivenines.config import Config, ConfigError, default_file, load, parse, text_of
 from fivenines.embedded.reload_socket import Outcome, Request, ask, sockets
 
 
@@ -60,7 +60,7 @@ def _state_dir(path: Path | None) -> Path:
     """Also of a file that is wrong elsewhere: the processes must hear of it, for their metric."""
     with contextlib.suppress(ConfigError):
         return load(path).state_dir
-    with contextlib.suppress(ConfigError, OSError):
-        text = (path or Path("fivenines.yaml")).read_text(encoding="utf-8-sig", errors="replace")
+    with contextlib.suppress(ConfigError):
+        text = text_of(path or default_file() or Path("fivenines.yaml"))
         return parse("\n".join(re.findall(r"^state_dir:.*", text, re.MULTILINE)), "").state_dir
     return Config().state_dir

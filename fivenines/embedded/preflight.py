@@ -6,13 +6,11 @@ import json
 import os
 import socket
 import time
-from collections.abc import Collection, Iterator
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
 
 from cluster.config.topology import Address
 from cluster.storage.format import OtherFormat, check
-from fivenines.config import Config
 from fivenines.embedded.parts import Part
 
 
@@ -64,27 +62,6 @@ def check_ports(parts: tuple[Part, ...]) -> None:
     lines = [f"  {address}  needed by {name}, {_holder(address)}" for name, address in taken]
     advice = "Stop what listens there (another fivenines?), or choose other ports in fivenines.yaml: 'fivenines config schema'."
     raise InTheWay("\n".join(["these addresses are taken:", *lines, advice]))
-
-
-def check_files(config: Config, sections: Collection[str]) -> None:
-    """Raise :class:`InTheWay` naming each file of these sections that cannot be read."""
-    problems = []
-    for key, path in _files(config.model_dump(include=set(sections))):
-        try:
-            if not path.read_bytes().strip():
-                problems.append(f"{key}: {path} is empty")
-        except OSError as error:
-            problems.append(f"{key}: {path}: {error.strerror}")
-    if problems:
-        raise InTheWay("\n".join(problems))
-
-
-def _files(value: Any, key: str = "") -> Iterator[tuple[str, Path]]:
-    if isinstance(value, Path) and key.endswith("_file"):
-        yield key[1:], value
-    elif isinstance(value, dict | tuple):
-        for name, below in value.items() if isinstance(value, dict) else enumerate(value):
-            yield from _files(below, f"{key}.{name}")
 
 
 def check_new_ports(old: tuple[Part, ...], new: tuple[Part, ...]) -> None:

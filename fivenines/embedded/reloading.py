@@ -16,7 +16,8 @@ from pathlib import Path
 from prometheus_client import Gauge
 
 from collector.contract.process_metrics import PROCESS
-from fivenines.config import Config, ConfigError, load
+from collector.contract.yaml_tree import document
+from fivenines.config import Config, ConfigError, default_file, parse, text_of
 from fivenines.config.changes import FIXED, changed, renumbered, settings, watched, within
 from fivenines.embedded import preflight
 from fivenines.embedded.hangup import hangups
@@ -78,7 +79,7 @@ class Reloader:
         say: Callable[[str], None] | None = None,
     ) -> None:
         self.config, self._settings = config, settings(config)
-        self._path = path or Path("fivenines.yaml")
+        self._path = path or default_file() or Path("fivenines.yaml")
         self._amend, self._say = amend, say
         self._hangup = asyncio.Event()
         self._turn = asyncio.Lock()
@@ -146,8 +147,11 @@ class Reloader:
 
     def _checked(self, running: Running) -> tuple[Config, list[str], set[str]]:
         """The file, its changed keys that matter here, and the sections whose parts must restart."""
-        given = self._amend(load(self._path))
-        if not self._path.stat().st_size:
+        from fivenines.embedded.config_files import mistakes  # noqa: PLC0415 -- it loads the canary
+
+        text, name = text_of(self._path), str(self._path)
+        given = self._amend(parse(text, name))
+        if not text.strip():
             raise ConfigError(f"{self._path} is empty; is it still being written?")
         old, new = running.resolve(self.config), running.resolve(given)
         ours = {part.section for part in (*running.parts(old), *running.parts(new))}
@@ -159,7 +163,8 @@ class Reloader:
         sections = {key.partition(".")[0] for key in (*keys, *changed(old.model_dump(), new.model_dump()))} & ours
         if "cfa" in ours and watched(old) != watched(new):  # it ends the incidents of what is removed
             keys, sections = keys or ["canary"], sections | {"cfa"}
-        preflight.check_files(new, sections)
+        if problems := list(mistakes(given, document(text, name), sections)):
+            raise Refused("\n".join(problems))
         preflight.check_new_ports(running.parts(old), running.parts(new))
         return given, keys if sections else [], sections
 

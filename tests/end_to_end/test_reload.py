@@ -76,6 +76,11 @@ class Setup:
         return self.get(part, "/metrics").split("\nfivenines_config_last_reload_successful ")[1][0] == "1"
 
 
+def failures(setup: Setup, service: str) -> int:
+    rows = json.loads(setup.get("cfa", "/v1/status"))["availability"]
+    return sum(row["month"]["bad"] for row in rows if row["scope"] == {"service": service})
+
+
 def told(hook: Site, notify: str) -> list[dict[str, Any]]:
     return [body["incident"] for _, body in hook.posts if body["notify"] == notify]
 
@@ -149,11 +154,14 @@ def test_an_open_page_stays_one_page_until_its_service_is_removed(tmp_path: Path
         with setup.running(FIVENINES, "up"):
             shop.status = 500
             until(lambda: told(hook, "trigger"))
+            before = failures(setup, "shop")
             setup.settings["notify"].append({"webhook": new_hook.url()})
             more = first | {"blog": {"checks": blog.url(), "objective": "99.9 %", "slow": "2000 ms"}}
             taken = setup.reload(0, services=more, collector={"connections_max": 99})
             assert taken["restarted"] == ["collector", "cfa", "canary-local"]
-            until(lambda: blog.asked >= 4)
+            assert failures(setup, "shop") >= before
+            until(lambda: blog.asked >= 4 and failures(setup, "shop") > before)
+            between = failures(setup, "shop")
             (page,) = told(hook, "trigger")
             assert told(hook, "resolve") == []
 
@@ -164,9 +172,7 @@ def test_an_open_page_stays_one_page_until_its_service_is_removed(tmp_path: Path
             ]
             status = json.loads(setup.get("cfa", "/v1/status"))
             assert {cell["endpoint"] for cell in status["matrix"]} == {"wiki", "blog"}
-            (month,) = (row["month"] for row in status["availability"] if row["scope"] == {"service": "shop"})
-            print(f"\n{shop.asked} requests, counted: {month}")
-            assert month["bad"] >= sum(page["reasons"].values())
+            assert failures(setup, "shop") >= between > before > 0
 
             blog.status = 500
             until(lambda: all(any("blog" in one["summary"] for one in told(it, "trigger")) for it in (hook, new_hook)))
