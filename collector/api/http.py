@@ -35,7 +35,7 @@ SMALL_BYTES, SMALL_SECONDS = 16 * 1024, 10.0
 async def listening(config: CollectorConfig, application: web.Application, metrics: Metrics) -> AsyncIterator[None]:
     """Answer at the configured address inside the block; on leaving, requests in flight get a second to end.
 
-    Raises ``OSError`` when the address cannot be had, and that for certificates that cannot be used.
+    Raises ``OSError`` when the address cannot be had, and for certificates that cannot be used.
     """
     options = listener.Options(
         connections_max=config.connections_max,

@@ -10,7 +10,7 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 
 from collector.contract.answers import Refused
-from collector.contract.secret_file import secret_in, token_in
+from collector.contract.secret_file import token_in
 
 READING = ("GET", "HEAD")
 
@@ -46,7 +46,7 @@ class Access:
         for token in (self.write, self.read):
             try:
                 if token.file is not None:
-                    secret_in(token.file)
+                    token_in(token.file)
             except (OSError, ValueError) as error:
                 raise OSError(f"{token.setting}: {error}") from error
 
@@ -105,7 +105,12 @@ def _unauthorized(token: Token) -> Refused:
 def _credentials(request: web.Request, scheme: str) -> bytes:
     """RFC 9110 §11.1: the scheme's name is case-insensitive."""
     named, _, value = request.headers.get("Authorization", "").partition(" ")
-    return value.strip().encode("utf-8", "surrogateescape") if named.lower() == scheme else b""
+    shown = value.strip().encode("utf-8", "surrogateescape") if named.lower() == scheme else b""
+    try:
+        shown.decode()
+    except UnicodeDecodeError:  # Python's http.client sends headers in ISO-8859-1
+        return shown.decode("latin-1").encode()
+    return shown
 
 
 def _password(request: web.Request) -> bytes:

@@ -26,7 +26,7 @@ RUN = CliRunner()
 def config(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     """The configuration of a judgement that listens, with a token, and hears of no collector; one runs beside it for its ledger."""
     folder = tmp_path_factory.mktemp("operators")
-    (folder / "token").write_text("sesame")
+    (folder / "token").write_text("Sesam-öffne-dich\r\n", encoding="utf-8-sig")
     cfa = {"host": "127.77.7.1", "port": free_port(), "data_dir": str(folder / "cfa"), "collector": "http://127.77.7.1:9", "operator_token_file": str(folder / "token")}  # fmt: skip
     path = folder / "fivenines.yaml"
     ledger = {"host": "127.77.7.1", "port": free_port(), "data_dir": str(folder / "collector")}
