@@ -26,7 +26,7 @@ class JudgementClient:
     """``base_url`` is the alarm engine's, e.g. ``http://127.0.0.1:8082``; ``token`` is the operators'."""
 
     def __init__(self, base_url: str, timeout_seconds: float = 3.0, token: str | None = None) -> None:
-        self._base_url = base_url.rstrip("/")
+        self._base_url = (base_url if "://" in base_url else f"http://{base_url}").rstrip("/")
         self.headers = {"Authorization": f"Bearer {token}"} if token else {}
         self._timeout_seconds = timeout_seconds
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -118,7 +118,8 @@ class JudgementClient:
         return self._ask("GET", path)
 
     def _ask(self, method: str, path: str, value: dict[str, Any] | None = None) -> dict[str, Any]:
-        headers = dict(self.headers)
+        # urllib writes headers as Latin-1; every other part sends and compares a token as UTF-8.
+        headers = {name: text.encode().decode("latin-1") for name, text in self.headers.items()}
         if value is not None:
             headers["Content-Type"] = "application/json"
         body = None if value is None else json.dumps(value).encode()

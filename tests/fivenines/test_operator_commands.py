@@ -156,6 +156,12 @@ def test_incidents_are_listed_as_before(config: Path) -> None:
     assert run(config, "incidents", "list")[0] == 0
 
 
+def test_the_alarm_engines_address_needs_no_scheme(config: Path) -> None:
+    """``--cfa HOST:PORT`` means HTTP."""
+    cfa = yaml.safe_load(config.read_text())["cfa"]
+    assert run(config, "silence", "list", "--cfa", f"{cfa['host']}:{cfa['port']}")[0] == 0
+
+
 def test_nobody_there_is_told_with_the_remedy(config: Path) -> None:
     """A judgement that does not answer is no traceback."""
     status, text = run(config, "silence", "list", "--cfa", "http://127.77.7.1:1")
