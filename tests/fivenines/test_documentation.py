@@ -104,7 +104,9 @@ def test_every_metric_is_documented() -> None:
     """Whatever the code gives to the Prometheus library by name is on a page."""
     pages = "".join(page.read_text(encoding="utf-8") for page in PAGES)
     code = "".join(path.read_text(encoding="utf-8") for room in CODE[:6] for path in (ROOT / room).rglob("*.py"))
-    names = re.findall(r"(?:Counter|Gauge|Histogram|Summary|MetricFamily)\(\s*\"([a-z]+_[a-z_]+)\"", code)
+    names = re.findall(
+        r"(?:Counter|Gauge|Histogram|Summary|MetricFamily|gauge|counter|quantiles)\(\s*\"([a-z]+_[a-z_]+)\"", code
+    )
     assert len(names) > 80
     assert {name for name in names if name not in pages} == set()
 
