@@ -8,7 +8,7 @@ import urllib.request
 from typing import Any, Self
 
 from cfa.config import CfaConfig
-from collector.contract.secret_file import secret_in
+from collector.contract.secret_file import token_in
 from dashboards.console.banner import JUST_CLOSED_SECONDS
 
 MAX_ANSWER_BYTES = 64 * 1024 * 1024
@@ -37,7 +37,7 @@ class JudgementClient:
         for file in (settings.read_token_file, settings.operator_token_file):
             if token is None and file is not None:
                 with contextlib.suppress(OSError, ValueError):
-                    token = secret_in(file).strip()
+                    token = token_in(file)
         return cls(url or f"http://{settings.host}:{settings.port}", token=token)
 
     def status(self) -> dict[str, Any]:
