@@ -6,7 +6,7 @@ from math import log
 import msgspec
 import numpy as np
 
-from cfa.config.policy import KINDS
+from cfa.config.policy import KINDS, SCAN_WINDOW_SECONDS
 from cfa.detectors.canary_case import Case
 from cfa.detectors.materiality import OWN_BUDGET, Course, budget_burned, budget_foreseen, worst_stretch
 from cfa.detectors.recovery import share_at_most
@@ -113,7 +113,7 @@ def details_of(case: Case, scene: Scene) -> Details:
         connection=case.connection,
         operations=operations_of(case, scene),
         side=side_of(servers, tally.phases),
-        first_failure_at=_first_failure(case),
+        first_failure_at=_first_failure(case, scene),
         summary="; ".join(filter(None, (summary(case, scene, evidence, servers, seen_by), fates_text(fates)))),
         evidence=evidence,
         witnesses=seen_by,
@@ -171,11 +171,14 @@ def _failures_lately(case: Case, scene: Scene) -> int:
     return int(rows["bad"][mask_of(scene.cube, rows["place"], case.node, case.connection, case.side)].sum())
 
 
-def _first_failure(case: Case) -> float:
+def _first_failure(case: Case, scene: Scene) -> float:
+    first = case.tally.first_failure_at
+    if scene.at - first <= SCAN_WINDOW_SECONDS:  # later, the attempts before it are no longer remembered
+        first = scene.failing_since(case.node, first, scene.rows["at"])
     if case.incident is None:
-        return case.tally.first_failure_at
+        return first
     known = case.incident.first_failure_at
-    return min(known, case.tally.first_failure_at) if case.tally.failures else known
+    return min(known, first) if case.tally.failures else known
 
 
 def blast_radius(case: Case, scene: Scene) -> BlastRadius:
@@ -199,8 +202,10 @@ def summary(case: Case, scene: Scene, evidence: Evidence, servers: Servers, seen
     """What is hurt, for whom, how much, since when; then who does not see it, and what the servers say."""
     what = " and ".join(f"{s}s" for s in operations_of(case, scene))
     fresh = {None: "", "fresh": " on new connections", "pooled": " on pooled connections"}[case.connection]
-    since = time_of_day(case.tally.first_failure_at)
-    figures = f"{evidence.failures} of {evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
+    counted_from = case.tally.first_failure_at
+    first = counted_from if case.returns else _first_failure(case, scene)
+    since, last = (time_of_day(first), "the last ") if counted_from - first >= 10 else (time_of_day(counted_from), "")
+    figures = f"{evidence.failures} of {last}{evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
     paths = [scene.cube.paths[place] for place in case.tally.failed_places]
     zones = _list(_names(path.observer_zone for path in paths))
     if not KINDS[case.kind].pages:

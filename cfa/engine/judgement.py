@@ -280,6 +280,7 @@ class Judgement:
             failures=[f for f in intake.attempts.failures if self.witnesses.believes(f.host, f.received)],
             log_evidence=intake.evidence.log_evidence(),
             change=intake.evidence.change,
+            failing_since=intake.windows.failing_since,
             log_threshold=lent(self.intake.evidence.log_evidence(), self._threshold()),
             alone_log_threshold=self._threshold(),
             burning=self._burning(),

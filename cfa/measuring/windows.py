@@ -137,6 +137,21 @@ class Windows:
         )
         return self._last(i, -(-seconds // resolution.seconds))
 
+    def failing_since(self, node: int, at: float, timely: NDArray[np.float64]) -> float:
+        """When the failures began that lead up to ``at`` and came too late to be evidence; ``at`` if there are none.
+
+        ``timely``: the times of all attempts that came in time. A bucket without failures ends the run, and so does a silent minute.
+        """
+        width, slots, since = RESOLUTIONS[0].seconds, RESOLUTIONS[0].slots, at
+        heard = set(np.unique(timely // width).tolist())
+        for bucket in range(int(at // width) - 1, (self._now[0] or 0) - slots, -1):
+            counts = self._rings[0][bucket % slots, node].sum(axis=0)
+            if bucket in heard or (counts[GOOD] and not counts[BAD]) or since - (bucket + 1) * width > 60:
+                break
+            if counts[BAD]:
+                since = float(bucket * width)
+        return since
+
     def _last(self, i: int, slots: int) -> Counts:
         """Counts of the newest ``slots`` buckets of a ring, the present one among them."""
         now, kept = self._now[i], min(RESOLUTIONS[i].slots, slots)

@@ -43,6 +43,7 @@ class Scene:
     failures: list[Failure]
     log_evidence: NDArray[np.float64]
     change: Callable[[int, int], tuple[float, int, int]]
+    failing_since: Callable[[int, float, NDArray[np.float64]], float]
     log_threshold: float
     alone_log_threshold: float
     burning: NDArray[np.int8] | None = None

@@ -238,3 +238,14 @@ def test_a_step_is_quick() -> None:
         spent.append(time.process_time() - start)
     assert np.median(spent) < 0.002
     assert np.quantile(spent, 0.99) < 0.05
+
+
+def test_an_outage_that_began_while_the_collector_was_down_is_dated_by_late_results() -> None:
+    """The incident and its summary begin with the outage, not with the collector's return."""
+    world = World()
+    FAULTS["collector_down"](world, 10.0, 80.0)
+    FAULTS["dns_empty"](world, 30.0, 100.0, endpoint=ENDPOINTS[0])
+    judgement, _ = fed(world.run(100))
+    (incident,) = [one for one in judgement.incidents() if one.severity == "page"]
+    assert START + 20 < incident.first_failure_at <= START + 31
+    assert time.strftime("since %H:%M:%S", time.gmtime(incident.first_failure_at)) in incident.summary
