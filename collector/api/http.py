@@ -41,6 +41,7 @@ async def listening(config: CollectorConfig, application: web.Application, metri
         connections_max=config.connections_max,
         request_seconds=config.request_seconds,
         tls=tls_of(config),
+        decompress=False,
         cancel_on_hangup=True,  # a reader that has hung up stops waiting
         on_dropped=lambda reason: metrics.connections_refused.labels(reason).inc(),
         on_answer=lambda request, status: metrics.answers.labels(_route_of(request), str(status)).inc(),

@@ -47,6 +47,8 @@ class Options:
     tls: ssl.SSLContext | None = None
     headers: Mapping[str, str] = field(default_factory=dict)
     """Added to every answer."""
+    decompress: bool = True
+    """Off where handlers inflate bodies themselves."""
     cancel_on_hangup: bool = False
     on_dropped: Callable[[str], None] = lambda _reason: None
     """Counts a connection that was closed as ``idle`` or refused as ``too_many``."""
@@ -93,7 +95,7 @@ class _Connection(web.RequestHandler):
         super().__init__(
             cast("web.Server", listener.runner.server),
             loop=listener.loop,
-            auto_decompress=False,
+            auto_decompress=listener.options.decompress,
             keepalive_timeout=KEEPALIVE_SECONDS,
             lingering_time=1.0,
         )

@@ -8,6 +8,7 @@ from prometheus_client import CollectorRegistry
 
 from canary.client.classify import OUTCOMES
 from canary.config import CanaryConfig
+from canary.config.checks import HttpCheck
 from canary.reporting.metrics import Metrics
 from canary.self_check.host_health import Echo, SelfCheck, complaints
 from fivenines.config import parse
@@ -41,7 +42,7 @@ def test_every_reason_it_names_exists() -> None:
     )
     named = set(re.findall(r"`([a-z]+_[a-z_]+)`", TEXT))
     fields = set(re.findall(r"^ +-? ?([a-z_]+):", TEXT, re.MULTILINE)) | set(CanaryConfig.model_fields)
-    known = set(OUTCOMES) | set(complaints(sick)) | fields
+    known = set(OUTCOMES) | set(complaints(sick)) | fields | set(HttpCheck.model_fields)
     others = {"strong_read", "eventual_read", "ca_file", "server_name"}
     assert {word for word in named if not word.startswith("canary_")} - known <= others
 

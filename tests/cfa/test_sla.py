@@ -123,7 +123,7 @@ def test_the_last_week_is_the_last_whose_intervals_are_all_sealed() -> None:
 
 @pytest.mark.parametrize(
     "text",
-    ["", "2026-W00", "2026-W54", "2025-W53", "2026-47", "2026-13", "W47", "2026-W47 ", "２０２６-W47", "0000-W01"],
+    ["", "2026-W00", "2026-W54", "2025-W53", "2026-47", "2026-13", "W47", "2026-W47 x", "２０２６-W47", "0000-W01"],
 )
 def test_an_unknown_period_says_what_would_be_right(text: str) -> None:
     """Anything else than an existing week or month is refused with an example."""

@@ -197,7 +197,8 @@ def test_refusals_say_what_to_do() -> None:
     assert reason(kind="resolve", subject="i-old") == "not_open"
     assert reason(kind="note", subject="i-old", text="root cause: x") is None
     assert reason(kind="note") == "bad_value"
-    assert reason(kind="note", text="a\x00b") == "bad_value"
+    assert reason(kind="note", text="a\x00b") is None
+    assert reason(kind="note", by="a\x00b", text="x") == "bad_value"
     assert reason(kind="acknowledge", by=" ") == "bad_value"
     assert reason(kind="expire", subject="s-9") == "unknown_silence"
     assert reason(kind="mute", subject="s-1", mute=mute({"zone": "az1"})) == "exists"

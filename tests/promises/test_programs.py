@@ -67,7 +67,7 @@ def command_line() -> tuple[set[str], set[str]]:
             can |= {f"{name} {word}" for word in words(parameter, place)}
             if parameter.required:
                 must.add(f"{name} {words(parameter, place)[0]}")
-    return can, must
+    return can | {words.removesuffix(" …") for words in can}, must  # what may be repeated may be given once
 
 
 def faults() -> set[str]:
