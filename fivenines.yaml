@@ -9,6 +9,8 @@ state_dir: .fivenines
 services: {}
 # Who is told of pages and tickets, in a few words, e.g. {mail: ops@example.org}; cfa.destinations has every setting.
 notify: []
+# The weekly report (docs/report.md), e.g. {every: monday 08:00, time_zone: Europe/Berlin, to: [boss@example.org, ./reports]}.
+report: null
 
 # One region: zones, routers, storage nodes, names, tables.
 cluster:
@@ -320,6 +322,8 @@ cfa:
   mitigation: {mode: dry_run, hooks: [], after_seconds: 3.0, most_per_hour: 3, zones_out_at_most: 1, undo_after_seconds: 30.0}
   # A test page on a schedule, e.g. {at: "10:00", days: [tue]}; null: only on request.
   fire_drill: null
+  # The top-level report fills this in.
+  report: null
   # The second alarm engine beside this one; null: there is none.
   pair: null
   # File with the token for acknowledging, resolving and silencing; null: only programs on this machine may.

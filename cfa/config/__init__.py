@@ -11,6 +11,7 @@ from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, 
 from cfa.config.fire_drill import FireDrill
 from cfa.config.mitigation import MitigationConfig
 from cfa.config.openslo import targets
+from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
 from collector.contract.text_file import text_in
 
@@ -127,6 +128,7 @@ class CfaConfig(Frozen):
     routes: tuple[Route, ...] = Field((), description="which incidents go where; none: pages to all that want pages")
     escalations: tuple[Escalation, ...] = Field((), description="who is told of a page that nobody acknowledges")
     fire_drill: FireDrill | None = Field(None, description="a test page on a schedule; none: only when somebody asks")
+    report: ReportConfig | None = Field(None, description="the weekly report; the top-level report fills this in")
     heartbeat: Heartbeat | None = None
     pair: Pair | None = Field(None, description="the second alarm engine beside this one; none: this is the only one")
     mitigation: MitigationConfig = MitigationConfig()
@@ -168,6 +170,16 @@ class CfaConfig(Frozen):
     def burn_rates(self) -> tuple[Rule, ...]:
         """The burn-rate rules that are wanted beside the detector; none by default."""
         return rules_of(self.burn_rate_rules)
+
+    @property
+    def report_zone(self) -> str:
+        """The time zone of every report's weeks and days."""
+        return self.report.time_zone if self.report else "UTC"
+
+    @property
+    def reports_dir(self) -> Path:
+        """Where weekly reports are kept, each in a folder of its own."""
+        return self.data_dir / "reports"
 
     @property
     def feed_urls(self) -> tuple[str, ...]:

@@ -68,6 +68,11 @@ def is_loopback(host: str) -> bool:
         return host == "localhost"
 
 
+def is_mail_address(text: str) -> bool:
+    """Whether it is one address, without a name."""
+    return bool(re.fullmatch(r"[^@ ,;:]+@[^@ ,;]+", text)) and text.isprintable()
+
+
 class SmtpConfig(Frozen):
     """A mail server. The certificate is always verified; ``plain`` is for a server on this machine."""
 
@@ -94,7 +99,7 @@ class SmtpConfig(Frozen):
         if (self.username is None) != (self.password_file is None):
             raise ValueError("username and password_file belong together")
         for address in (self.sender, *self.recipients):
-            if not re.fullmatch(r"[^@ ,;:]+@[^@ ,;]+", address) or not address.isprintable():
+            if not is_mail_address(address):
                 raise ValueError(f"{address!r} is not a mail address; write it like ops@example.org")
         return self
 

@@ -25,6 +25,9 @@ _ALWAYS: tuple[str, ...] = (
         "every answer that a good request should not get, also a 4xx."
     ),
     "“Not enough evidence” means that this many requests cannot tell whether the objective was met; it is not a pass.",
+    "Error budget left: 1 − failed / (requests × (1 − promise)), over the 30 days up to the end of the period.",
+    "The slowest hour has the highest mean time of good answers. Times are the upper bounds of a histogram's buckets.",
+    "On a service's page an incident lasts from its first failure to its last. In this annex it lasts until it was closed.",
 )
 
 

@@ -4,6 +4,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 
+import numpy as np
+
 from cfa.config.slow import SlowObjective
 from cfa.report.accounting import accounting
 from cfa.report.figures import CoverageLine, Figure, Interruption, Provenance, Report, View
@@ -20,6 +22,7 @@ from cfa.report.sla import (
     uptime,
     verdict,
 )
+from cfa.report.summary import Sums, summaries, totals
 from collector.contract.interval import INTERVAL_SECONDS
 from collector.contract.totals import of_rows
 from collector.contract.wire import IntervalRow, UnobservedRow
@@ -27,7 +30,7 @@ from collector.contract.wire import IntervalRow, UnobservedRow
 CUSTOMERS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
 """Why customers' counts are missing: no canary was meant to watch there, so that no minutes are missing."""
 NAMES_MOST = 200
-"""So many services, and so many tables, have figures of their own: those with most failures."""
+"""So many services, and so many tables, have figures interval by interval: those with most failures."""
 SERVICE_KINDS = {"service": "service", "check": "endpoint", "part": "table"}
 """Kinds of scope that belong to services → what programs know them as."""
 
@@ -44,6 +47,8 @@ class Terms:
     tables: dict[str, float]
     sla: str | None = None
     slow: Mapping[str, SlowObjective] = field(default_factory=dict)
+    services: tuple[str, ...] = ()
+    """These are listed even when the ledger has nothing of them."""
 
     def objective_of(self, kind: str, scope: str) -> float:
         """The objective that holds for a scope; a service's parts have the service's unless they have their own."""
@@ -66,17 +71,19 @@ def build(
     period = week if isinstance(week, Period) else Period.parse(week)
     fold = Fold(period.starts_until(now), excluded)
     rows = tuple(intervals)
-    fold.add_totals(of_rows("cells", rows), of_rows("tables", rows))
-    fold.add_latency(of_rows("latency", rows))
+    sums = Sums(period, fold.starts.stop)
+    cells, tables, latency = (of_rows(kind, rows) for kind in ("cells", "tables", "latency"))
+    fold.add_totals(cells, tables)
+    fold.add_latency(latency.take(np.isin(latency.start, fold.starts)))
     fold.add_unobserved(unobserved)
-    return report_of(terms, period, fold, incidents, now=now)
+    sums.add(cells, tables, latency)
+    return report_of(terms, fold, sums, incidents, now=now)
 
 
-def report_of(
-    terms: Terms, period: Period, fold: Fold, incidents: Sequence[Interruption] | None, *, now: float
-) -> Report:
+def report_of(terms: Terms, fold: Fold, sums: Sums, incidents: Sequence[Interruption] | None, *, now: float) -> Report:
     """The report of what was folded."""
     fold.take_named(NAMES_MOST)
+    period = sums.period
     until = period.start + len(fold.starts) * INTERVAL_SECONDS
     lines = tuple(timeline(fold))
     return Report(
@@ -100,9 +107,12 @@ def report_of(
         provenance=_provenance(fold),
         accounting=accounting(terms.sla),
         sla=terms.sla,
-        days=tuple(days(fold)),
+        days=tuple(days(fold, period)),
         latency=tuple(latencies(fold.latency, terms.slow)),
         left_out={kind: count for kind, count in fold.left_out.items() if count},
+        time_zone=period.zone,
+        summaries=tuple(summaries(fold, sums, terms.objective_of)),
+        totals=totals(sums, terms.objective_of, terms.services),
     )
 
 
@@ -189,6 +199,8 @@ def _is_failing(counts: Counts, view: View) -> bool:
 
 
 def _resolvable_note(n: int, objective: float) -> str:
+    if objective == 1:
+        return "no number of requests proves 100 %"
     needed = requests_needed(objective)
     if n < needed:
         return f"not resolvable with {n:,} requests: {needed:,} without a failure would prove {objective * 100:.10g} %"

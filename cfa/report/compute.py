@@ -1,7 +1,8 @@
 """Reads a period out of the collector's ledger piece by piece and has its report computed (shell)."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from itertools import pairwise
 from typing import Protocol
 
 from cfa.config import CfaConfig
@@ -9,6 +10,7 @@ from cfa.report.build import Terms, report_of
 from cfa.report.figures import Interruption, Report
 from cfa.report.fold import Fold
 from cfa.report.period import Period
+from cfa.report.summary import Sums
 from collector.contract.totals import Totals, merged
 from collector.contract.wire import UnobservedRow
 
@@ -45,20 +47,50 @@ class Several:
 
 
 async def week_report(
-    config: CfaConfig, period: Period, ledger: ReportSource, incidents: Sequence[Interruption] | None, now: float
+    config: CfaConfig,
+    period: Period,
+    ledger: ReportSource,
+    incidents: Sequence[Interruption] | None,
+    now: float,
+    *,
+    counters: Totals | None = None,
+    progress: Callable[[str], object] = str,
 ) -> Report:
-    """The report of a period; raises ``FeedUnavailable`` when the ledger cannot be read. ``incidents``: None when they are not known."""
+    """The report of a period; raises ``FeedUnavailable`` when the ledger cannot be read. It blocks: never call it beside the judging.
+
+    ``incidents``: None when they are not known. ``counters``: the sums of tables that are counted in columns.
+    """
     fold, its = Fold(period.starts_until(now)), config.objectives
-    for start in range(period.start, fold.starts.stop, PIECE_SECONDS):
-        end = min(start + PIECE_SECONDS, fold.starts.stop)
-        await _fold_piece(fold, ledger, start, end)
-        if its.slow:
-            fold.add_latency(await ledger.totals("latency", start, end))
-    terms = Terms(region=config.region, objective=its.default, tables=its.tables, sla=config.sla, slow=its.slow)
-    return await asyncio.to_thread(report_of, terms, period, fold, incidents, now=now)
+    sums = Sums(period, fold.starts.stop)
+    for start, end in _pieces(period.start, fold.starts.stop):
+        progress(f"reading {period.local(start):%a %d %b}")
+        cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
+        fold.add_totals(cells, tables)
+        fold.add_unobserved(await ledger.unobserved(start, end))
+        sums.add(cells, tables)
+        if its.slow or sums.has_services:
+            latency = await ledger.totals("latency", start, end)
+            fold.add_latency(latency)
+            sums.add(latency)
+    for start, end in _pieces(sums.since, period.start) if fold.rows else ():
+        progress(f"reading {period.local(start):%a %d %b} for the error budget")
+        for kind in ("cells", "tables") if sums.has_services else ("cells",):
+            sums.add(await ledger.totals(kind, start, end))
+    if counters is not None:
+        sums.whole.add(counters)
+    progress("computing")
+    terms = Terms(
+        region=config.region,
+        objective=its.default,
+        tables=its.tables,
+        sla=config.sla,
+        slow=its.slow,
+        services=config.report.services if config.report else (),
+    )
+    return report_of(terms, fold, sums, incidents, now=now)
 
 
-async def _fold_piece(fold: Fold, ledger: ReportSource, start: int, end: int) -> None:
-    cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
-    await asyncio.to_thread(fold.add_totals, cells, tables)
-    fold.add_unobserved(await ledger.unobserved(start, end))
+def _pieces(start: int, end: int) -> list[tuple[int, int]]:
+    """Cut at midnight UTC, as the history's files are."""
+    midnights = range(start - start % PIECE_SECONDS + PIECE_SECONDS, end, PIECE_SECONDS)
+    return list(pairwise((start, *midnights, end))) if start < end else []

@@ -4,12 +4,21 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from cfa.incident.incident import Episode, Incident
+from cfa.report.period import Period
 from cfa.report.sla import Verdict
 
 View = Literal["sla", "requests", "customer"]
 """``sla``: the mean of five-minute intervals over processed requests, errors are 500 and 503.
 ``requests``: good over valid of what was processed, by count.
 ``customer``: good over valid of what was attempted: timeouts, refused connections and names that do not resolve count."""
+
+WITNESSES = ("canary", "customer", "server", "canary_call", "customer_call")
+"""The first of these sources that saw anything gives the headline."""
+
+
+def rank_of(source: str) -> int:
+    """Its place among :data:`WITNESSES`; any other source comes last."""
+    return (*WITNESSES, source).index(source)
 
 
 def source_of(vantage: str, level: str) -> str:
@@ -80,7 +89,7 @@ class IntervalLine(Seen):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DayLine(Seen):
-    """One day (UTC) of the region or of a service: what its customers had, and None when nobody looked."""
+    """One day of the region or of a service: what its customers had, and None when nobody looked."""
 
     scope_kind: str
     scope: str
@@ -140,6 +149,14 @@ class Interruption:
     summary: str
     episodes: tuple[tuple[float, float | None], ...] = ()
     """Begin and end of each; one that goes on has no end."""
+    failing_seconds: float | None = None
+    """From the first failure to the last; ``duration_seconds`` also has the wait for proof of the recovery."""
+    tables: tuple[str, ...] = ()
+    failures: int = 0
+    attempts: int = 0
+    category: str = "availability"
+    folded_into: str | None = None
+    notes: tuple[str, ...] = ()
 
     @classmethod
     def of(cls, incident: Incident) -> "Interruption":
@@ -147,6 +164,9 @@ class Interruption:
         episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
         paged = [one.paged_at for one in episodes if one.paged_at is not None]
         lasted = [one.closed_at - one.first_failure_at for one in episodes if one.closed_at is not None]
+        last_failure = incident.recovery and max(incident.recovery.last_failure_at, incident.first_failure_at)
+        proving = max(0.0, incident.closed_at - last_failure) if incident.closed_at and last_failure else 0.0
+        named = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
         return cls(
             id=incident.id,
             severity="page" if paged else incident.severity,
@@ -160,7 +180,68 @@ class Interruption:
             duration_seconds=None if incident.closed_at is None else sum(lasted),
             summary=incident.summary,
             episodes=tuple((one.first_failure_at, one.closed_at) for one in episodes),
+            failing_seconds=None if incident.closed_at is None else sum(lasted) - proving,
+            tables=tuple(dict.fromkeys((*named, *incident.blast_radius.tables))),
+            failures=incident.evidence.failures,
+            attempts=incident.evidence.attempts,
+            category=incident.category,
+            folded_into=incident.folded_into,
+            notes=tuple(f"{one.note} ({one.by})" for one in incident.timeline if one.by and one.note),
         )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TotalLine(Seen):
+    """The whole period of one service, part or table. Each has such a line, however many there are."""
+
+    scope_kind: str
+    scope: str
+    n: int
+    bad: int
+    ratio: float | None
+    low: float | None
+    high: float | None
+    objective: float
+    verdict: Verdict
+
+
+@dataclass(frozen=True, slots=True)
+class Run:
+    """Neighbouring intervals that look alike. ``shade``: see :data:`cfa.report.strip.SHADES`."""
+
+    start: int
+    end: int
+    shade: str
+    n: int
+    bad: int
+
+    @property
+    def seconds(self) -> int:
+        """Its length."""
+        return self.end - self.start
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Summary(Seen):
+    """What the page of a service, or of the region, shows beside its figure.
+
+    ``budget_left``: the share of the 30 days' error budget, negative when overspent. ``weeks``: name → availability.
+    Percentiles are upper bounds of histogram buckets; None: beyond the last bound, or (no ``slowest_hour``) not measured.
+    """
+
+    scope_kind: str
+    scope: str
+    budget_left: float | None
+    weeks: dict[str, float | None]
+    runs: tuple[Run, ...]
+    slowest_hour: int | None
+    slowest_p99_ms: float | None
+    p99_ms: float | None
+
+    @property
+    def gaps(self) -> list[Run]:
+        """When nobody watched."""
+        return [one for one in self.runs if one.shade == "none"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -184,7 +265,7 @@ class Report:
     """One period of one region. ``until`` is where the last judged interval ends; before ``end`` it is provisional.
 
     ``sla``: the agreement by whose letter the page shows the ``sla`` view and credits, too. ``left_out``: how many services
-    and tables beyond those with most failures have no figures of their own. ``incidents_known`` false: nobody was asked for incidents.
+    and tables beyond those with most failures are in ``totals`` only. ``incidents_known`` false: nobody was asked for incidents.
     """
 
     region: str
@@ -210,6 +291,14 @@ class Report:
     latency: tuple[LatencyLine, ...] = ()
     left_out: dict[str, int] = field(default_factory=dict)
     incidents_known: bool = True
+    time_zone: str = "UTC"
+    summaries: tuple[Summary, ...] = ()
+    totals: tuple[TotalLine, ...] = ()
+
+    @property
+    def span(self) -> Period:
+        """Its period, with the time zone."""
+        return Period(self.period, self.start, self.end, self.time_zone)
 
     def pick(self, *, vantage: str, view: View, scope_kind: str = "region", level: str = "attempt") -> list[Figure]:
         """The figures of one kind, in the order of their scopes."""

@@ -1,27 +1,43 @@
 """What stands on the report's page, and in which order (pure)."""
 
 from collections import defaultdict
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from cfa.report import wording
-from cfa.report.figures import DayLine, Figure, Report
+from cfa.report.figures import (
+    WITNESSES,
+    DayLine,
+    Figure,
+    Interruption,
+    LatencyLine,
+    Report,
+    Summary,
+    TotalLine,
+    rank_of,
+)
+from cfa.report.period import Period
+from cfa.report.summary import worst_first
 
 SOURCES = tuple(wording.SOURCES)
 """By :attr:`cfa.report.figures.Figure.source`, in the order of the page."""
-WITNESSES = ("canary", "customer", "server", "canary_call", "customer_call")
-"""Whose word a headline is: the first of these that saw anything."""
+WATCHED_ENOUGH = 0.9
+"""Below this share of the time, even the shortest summary says how little was watched."""
 OF_SERVICES = ("Checks", "Parts of services")
 TITLES = (*OF_SERVICES, "Tables", "Endpoints", "Asked from", "Zones of the servers", "Reads and writes")
 
 
 @dataclass(frozen=True, slots=True)
 class Headline:
-    """One service, or the region: its figure, its days, and what others saw of it."""
+    """One service, or the region: all that its page shows. An older alarm engine sends no ``summary``."""
 
     name: str
     figure: Figure
     days: tuple[DayLine, ...]
     others: tuple[Figure, ...]
+    summary: Summary | None
+    latency: LatencyLine | None
+    incidents: tuple[Interruption, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -46,9 +62,10 @@ def has_store(report: Report) -> bool:
 def subject(report: Report) -> str:
     """What the report is about, in its title."""
     services = {one.scope for one in report.figures if one.scope_kind == "service"}
+    services |= {one.scope for one in report.totals if one.scope_kind == "service"}
     if has_store(report) or not services:
         return report.region
-    return f"{len(services) + report.left_out.get('service', 0):,} services" if len(services) > 1 else services.pop()
+    return f"{len(services):,} services" if len(services) > 1 else services.pop()
 
 
 def sources(report: Report) -> list[str]:
@@ -58,7 +75,7 @@ def sources(report: Report) -> list[str]:
 
 
 def headlines(report: Report) -> list[Headline]:
-    """The services, worst first; then the region, if it is more than they are and not shown by an agreement's letter."""
+    """The services, worst first; then the region, if it is more than they are."""
     seen: dict[tuple[str, str], dict[str, Figure]] = defaultdict(dict)
     for one in report.figures:
         if one.scope_kind in ("service", "region") and _is_plain(one):
@@ -69,14 +86,64 @@ def headlines(report: Report) -> list[Headline]:
     everything = (
         f"{report.region}, everything together" if any(kind == "service" for kind, _ in seen) else report.region
     )
+    summaries = {(one.scope_kind, one.scope): one for one in report.summaries}
+    told = [one for one in report.incidents if one.severity != "watch" and not one.folded_into]
     found = []
     for (kind, scope), by_source in seen.items():
         first, *others = (by_source[name] for name in WITNESSES if name in by_source)
-        found.append(Headline(scope or everything, first, tuple(days[kind, scope, first.source]), tuple(others)))
+        found.append(
+            Headline(
+                name=scope or everything,
+                figure=first,
+                days=tuple(days[kind, scope, first.source]),
+                others=tuple(others),
+                summary=summaries.get((kind, scope)),
+                latency=next((one for one in report.latency if one.scope == scope and one.n), None),
+                incidents=tuple(one for one in told if not scope or scope in {t.partition("/")[0] for t in one.tables}),
+            )
+        )
     services = [one for one in found if one.figure.scope_kind == "service"]
-    services.sort(key=lambda one: 2.0 if one.figure.ratio is None else one.figure.ratio)
+    services.sort(key=lambda one: worst_first(one.figure))
     has_more = not services or has_store(report)
-    return services + [one for one in found if one.figure.scope_kind == "region" and has_more and not report.sla]
+    return services + [one for one in found if one.figure.scope_kind == "region" and has_more]
+
+
+def listed(report: Report, kind: str) -> list[TotalLine]:
+    """Every service or table once, worst first."""
+    lines = sorted((one for one in report.totals if one.scope_kind == kind), key=lambda one: -rank_of(one.source))
+    return sorted({one.scope: one for one in lines}.values(), key=worst_first)
+
+
+def outcome(report: Report) -> str:
+    """The report in one line: a mail's subject, and the entry in the list of reports."""
+    said = [wording.outcome(kind, found) for kind in ("service", "table") if (found := listed(report, kind))]
+    watched = max((one.figure.coverage for one in headlines(report)), default=1.0)
+    if watched < WATCHED_ENOUGH:
+        said.append(wording.coverage(watched))
+    return "; ".join(said) or "No service or table was observed"
+
+
+def story(page: Headline, now: float) -> str:
+    """The sentences below the figure: how many incidents, how long, and how many requests failed."""
+    spans = []
+    for one in page.incidents:
+        *earlier, (began, over) = one.episodes or ((one.began_at, one.closed_at),)
+        proving = 0.0 if one.failing_seconds is None else (one.duration_seconds or 0.0) - one.failing_seconds
+        spans += [*earlier, (began, over and over - proving)]
+    told = f"{wording.counted(len(page.incidents), 'incident')}, {wording.duration(_union(spans, now))} in all. "
+    caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < WATCHED_ENOUGH else ""
+    return (told if spans else "") + wording.failed(page.figure.bad, page.figure.n) + caveat
+
+
+def facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:
+    """The page's cards as lines of a mail."""
+    if (its := page.summary) is None:
+        return
+    yield "Error budget of 30 days", wording.budget(its.budget_left)
+    yield "Last four weeks", " → ".join(wording.against(ratio, page.figure.objective) for ratio in its.weeks.values())
+    if its.slowest_hour is not None:
+        yield "Slowest hour", f"{period.when(its.slowest_hour)} ({wording.within(its.slowest_p99_ms)})"
+    yield "Nobody watched", wording.duration(sum(one.seconds for one in its.gaps)) if its.gaps else "no gap"
 
 
 def by_letter(report: Report) -> list[tuple[str, list[Figure]]]:
@@ -93,6 +160,8 @@ def sections(report: Report) -> list[Section]:
         if title and (_is_plain(one) or (report.sla and not one.of_service)):
             rows[title][one.scope, one.source].append(one)
     is_store = has_store(report)
+    for title in ("Tables", *OF_SERVICES):
+        rows[title] = dict(sorted(rows[title].items(), key=lambda row: worst_first(row[1][-1])))
     return [
         Section(
             title=title,
@@ -124,9 +193,11 @@ def _title_of(figure: Figure) -> str:
 def paged_seconds(report: Report) -> float:
     """For how long at least one page burned: what several have in common passed once."""
     pages = (one for one in report.incidents if one.severity == "page")
-    spans = sorted(
-        (began, report.computed_at if over is None else over) for one in pages for began, over in one.episodes
-    )
+    return _union((episode for one in pages for episode in one.episodes), report.computed_at)
+
+
+def _union(episodes: Iterable[tuple[float, float | None]], now: float) -> float:
+    spans = sorted((began, now if over is None else over) for began, over in episodes)
     seconds, reached = 0.0, float("-inf")
     for began, over in spans:
         seconds += max(0.0, over - max(began, reached))

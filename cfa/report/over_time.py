@@ -1,26 +1,24 @@
 """The period interval by interval and day by day (pure)."""
 
-import datetime as dt
 from collections.abc import Iterable
 
 from cfa.report.figures import DayLine, IntervalLine
 from cfa.report.fold import Fold
-from collector.contract.interval import INTERVAL_SECONDS
+from cfa.report.period import Period
 
-DAY_SECONDS = 86400
 WORST_INTERVALS = 12
 
 
-def days(fold: Fold) -> Iterable[DayLine]:
+def days(fold: Fold, period: Period) -> Iterable[DayLine]:
     """Of the region and of each service: what its customers had, day by day."""
+    begun = [day for day in period.days() if day.start < fold.starts.stop]
     for key, by_start in sorted(fold.scopes.items()):
         vantage, kind, scope, level = key
         if kind not in ("region", "service"):
             continue
         excluded = fold.excluded_of(key)
-        for first in fold.starts[:: DAY_SECONDS // INTERVAL_SECONDS]:
-            day = range(first, min(first + DAY_SECONDS, fold.starts.stop), INTERVAL_SECONDS)
-            counted = [start for start in day if start not in excluded]
+        for day in begun:
+            counted = [start for start in day.starts_until(fold.starts.stop) if start not in excluded]
             rows = [by_start[start] for start in counted if start in by_start]
             good, bad = sum(one.good for one in rows), sum(one.bad for one in rows)
             yield DayLine(
@@ -28,7 +26,7 @@ def days(fold: Fold) -> Iterable[DayLine]:
                 level=level,
                 scope_kind=kind,
                 scope=scope,
-                day=dt.datetime.fromtimestamp(first, tz=dt.UTC).date().isoformat(),
+                day=day.name,
                 good=good,
                 bad=bad,
                 ratio=good / (good + bad) if good + bad else None,

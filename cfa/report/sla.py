@@ -147,6 +147,6 @@ def verdict(seen: RequestAvailability, objective: float) -> Verdict:
         return "unobserved"
     if seen.high < objective:
         return "breach"
-    if seen.good + seen.bad < requests_needed(objective) or seen.low < objective:
+    if seen.low < objective or seen.good + seen.bad < requests_needed(objective):
         return "not_enough_evidence"
     return "ok"

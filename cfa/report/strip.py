@@ -1,78 +1,69 @@
-"""A week of five-minute intervals as one picture: a row a day, drawn as inline SVG (pure)."""
+"""A period of five-minute intervals as one picture: a row a day, drawn as inline SVG (pure)."""
 
-import datetime as dt
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
-from html import escape
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import groupby
 
-from cfa.report.figures import DayLine, IntervalLine
-from collector.contract.interval import INTERVAL_SECONDS
+from cfa.report.figures import Run
+from cfa.report.period import Period
 
-DAY_SECONDS = 86400
-CELLS = DAY_SECONDS // INTERVAL_SECONDS
-_CELL_WIDTH, _ROW_HEIGHT, _BAR_HEIGHT, _LEFT, _TOP = 3, 22, 18, 82, 18
+SHADES = {
+    "good": ("#62b98a", "no failure"),
+    "faint": ("#d9c94a", "≤ 0.1 % failed"),
+    "light": ("#eda93b", "≤ 1 %"),
+    "strong": ("#dd6b30", "≤ 10 %"),
+    "dark": ("#b3202c", "> 10 %"),
+    "none": ("#cfd3d8", "not watched"),
+    "excluded": ("#8fa9d6", "excluded"),
+}
+"""Colour and meaning. Colours are attributes in the picture: the PDF's renderer applies no page styles to SVG."""
+_HOUR, _ROW, _BAR, _LEFT, _TOP, _RIGHT = 30, 20, 16, 84, 18, 76
 
 
-@dataclass(frozen=True, slots=True)
-class _Cell:
-    shade: str
-    title: str
-
-
-def shade(line: IntervalLine | DayLine) -> str:
-    """The class of one interval or day by its share of bad attempts: five steps, an order of magnitude or so each."""
-    valid = line.good + line.bad
-    if valid == 0:
+def shade(good: int, bad: int) -> str:
+    """The shade of an interval or day by its share of bad attempts: five steps, an order of magnitude or so each."""
+    if good + bad == 0:
         return "none"
-    share = line.bad / valid
     steps = ((0.0, "good"), (0.001, "faint"), (0.01, "light"), (0.1, "strong"))
-    return next((name for bound, name in steps if share <= bound), "dark")
+    return next((name for bound, name in steps if bad / (good + bad) <= bound), "dark")
 
 
-def strip(lines: Iterable[IntervalLine], start: int, until: int, end: int) -> str:
-    """An SVG of ``[start, end)``; what is not over at ``until`` is left blank, what nobody saw is grey."""
-    by_start = {line.start: line for line in lines}
-    days = range(start, end, DAY_SECONDS)
-    width, height = _LEFT + CELLS * _CELL_WIDTH + 2, _TOP + len(days) * _ROW_HEIGHT
-    body = "".join(_day(by_start, day, number, until) for number, day in enumerate(days))
+def runs(counts: Mapping[int, tuple[int, int]], starts: range, excluded: Collection[int] = ()) -> tuple[Run, ...]:
+    """Joins neighbours that look alike: a calm week is one run. ``counts``: start → good and bad."""
+    found = []
+    for name, group in groupby(starts, lambda at: "excluded" if at in excluded else shade(*counts.get(at, (0, 0)))):
+        its = list(group)
+        good, bad = map(sum, zip(*(counts.get(at, (0, 0)) for at in its), strict=True))
+        found.append(Run(its[0], its[-1] + starts.step, name, good + bad, bad))
+    return tuple(found)
+
+
+def strip(all_runs: Sequence[Run], period: Period, figures: Sequence[str] = ()) -> str:
+    """An SVG of the period, with ``figures`` at the end of the days. The future stays blank."""
+    days, width = period.days(), _LEFT + 24 * _HOUR + _RIGHT
+    parts = [_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
+    for number, day in enumerate(days):
+        y = _TOP + number * _ROW
+        parts += [_text(0, y + 12, f"{day.local(day.start):%a %d %b}"), *_bars(all_runs, day, y)]
+        parts += [_text(width, y + 12, figure, "end") for figure in figures[number : number + 1]]
     return (
-        f'<svg class="strip" viewBox="0 0 {width} {height}" role="img" aria-label="Availability by five-minute interval">'
-        f"{_hours()}{body}</svg>"
+        f'<svg class="strip" viewBox="0 0 {width} {_TOP + len(days) * _ROW}" role="img" font-family="sans-serif"'
+        f' aria-label="Availability by five-minute interval">{"".join(parts)}</svg>'
     )
 
 
-def _hours() -> str:
-    marks = (
-        f'<text x="{_LEFT + hour * 12 * _CELL_WIDTH}" y="12" class="tick">{hour:02d}:00</text>'
-        for hour in range(0, 24, 3)
-    )
-    return "".join(marks)
+def _text(x: int, y: int, text: str, anchor: str = "start") -> str:
+    return f'<text x="{x}" y="{y}" font-size="12" fill="#5c646d" text-anchor="{anchor}">{text}</text>'
 
 
-def _day(by_start: dict[int, IntervalLine], day: int, number: int, until: int) -> str:
-    y = _TOP + number * _ROW_HEIGHT
-    name = dt.datetime.fromtimestamp(day, tz=dt.UTC).strftime("%a %d %b")
-    cells = [_cell(by_start.get(start), start) for start in range(day, min(day + DAY_SECONDS, until), INTERVAL_SECONDS)]
-    label = f'<text x="0" y="{y + 13}" class="day">{name}</text>'
-    return label + "".join(_rectangles(cells, y))
-
-
-def _cell(line: IntervalLine | None, start: int) -> _Cell:
-    if line is None:
-        return _Cell("none", "")
-    kind = shade(line)
-    if kind in ("good", "none"):
-        return _Cell(kind, "")
-    at = dt.datetime.fromtimestamp(start, tz=dt.UTC).strftime("%a %H:%M")
-    return _Cell(kind, f"{at} UTC: {line.bad:,} of {line.good + line.bad:,} bad")
-
-
-def _rectangles(cells: list[_Cell], y: int) -> Iterator[str]:
-    """Neighbours that look alike become one rectangle: a calm week is a handful of them."""
-    x = _LEFT
-    for cell, run in groupby(cells):
-        width = len(list(run)) * _CELL_WIDTH
-        title = f"<title>{escape(cell.title)}</title>" if cell.title else ""
-        yield f'<rect x="{x}" y="{y}" width="{width}" height="{_BAR_HEIGHT}" class="c-{cell.shade}">{title}</rect>'
-        x += width
+def _bars(all_runs: Sequence[Run], day: Period, y: int) -> Iterator[str]:
+    """A day of 23 or 25 hours fills the same width."""
+    scale = 24 * _HOUR / (day.end - day.start)
+    for run in all_runs:
+        start, end = max(run.start, day.start), min(run.end, day.end)
+        if start < end:
+            what = f"{run.bad:,} of {run.n:,} failed" if run.bad else SHADES[run.shade][1]
+            yield (
+                f'<rect x="{_LEFT + (start - day.start) * scale:g}" y="{y}" width="{(end - start) * scale:g}" height="{_BAR}"'
+                f' fill="{SHADES[run.shade][0]}"><title>{day.local(run.start):%a %H:%M} to {day.local(run.end):%a %H:%M}:'
+                f" {what}</title></rect>"
+            )

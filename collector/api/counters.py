@@ -7,6 +7,7 @@
   410 when ``after`` is older than what is kept or was never reached.
 * ``GET /v1/counters/series?first=ID&limit=N`` → one ``Names`` frame of the collector's numbering (ids from 0 without holes).
 * ``GET /v1/counters/intervals?start&end&table`` → JSON rows as ``/v1/intervals`` has them; ``GET /v1/counters/senders`` → JSON.
+* ``GET /v1/counters/totals?start&end`` → every table's sum over the span, in the form of ``/v1/totals``.
 """
 
 import asyncio
@@ -58,6 +59,7 @@ class CountersApi:
         # The feed has a thread of its own: a long question must not hold up the judgement.
         self._feeding = ThreadPoolExecutor(1, thread_name_prefix="counters-feed")
         self._asking = ThreadPoolExecutor(1, thread_name_prefix="counters-query")
+        self._summing = ThreadPoolExecutor(1, thread_name_prefix="counters-totals")
         self._bodies = Bodies(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
 
     def add_routes(self, router: web.UrlDispatcher, *, may: Callable[[web.Request], bool]) -> None:
@@ -66,6 +68,7 @@ class CountersApi:
         router.add_get("/v1/counters/feed", self._get_feed)
         router.add_get("/v1/counters/series", self._get_series)
         router.add_get("/v1/counters/intervals", self._get_intervals)
+        router.add_get("/v1/counters/totals", self._get_totals)
         router.add_get("/v1/counters/senders", self._get_senders)
 
     # --- the writer -----------------------------------------------------------------------------------------------------------------
@@ -85,7 +88,7 @@ class CountersApi:
 
     async def close(self) -> None:
         """Take what waits, then let go."""
-        for threads in (self._feeding, self._asking):
+        for threads in (self._feeding, self._asking, self._summing):
             await asyncio.to_thread(threads.shutdown, wait=True, cancel_futures=True)
         if self._writer is not None:
             await self._writer.close()
@@ -203,6 +206,13 @@ class CountersApi:
         return json_answer(
             await self._on(self._asking, lambda: reading.intervals(writer.store, span.start, span.end, table))
         )
+
+    async def _get_totals(self, request: web.Request) -> web.StreamResponse:
+        from collector.queries import counters as reading  # noqa: PLC0415 (loaded with the writer)
+
+        span, writer = query.span(request.query), await self.writer()
+        body = await self._on(self._summing, lambda: reading.totals(writer.store, span.start, span.end).encode())
+        return web.Response(body=body, content_type="application/json")
 
     async def _get_senders(self, _request: web.Request) -> web.StreamResponse:
         from collector.queries import counters as reading  # noqa: PLC0415 (loaded with the writer)

@@ -109,6 +109,10 @@ class SealedIntervals:
         counts = {place: found[COLUMN_OF[place]].to_numpy()[is_asked] for place in places}
         return one.version, counts, series[is_asked]
 
+    def outcomes(self, start: int) -> Tally:
+        """The outcomes of every series in one interval, without latencies."""
+        return _tally_of(self.newest[start].path, OUTCOMES)
+
     def _metadata_of(self, path: Path) -> Any:
         if path not in self._metadata:
             self._metadata[path] = pq.read_metadata(path)
@@ -164,10 +168,10 @@ def _encoded(codes: NDArray[np.uint32], texts: list[str | None]) -> "pa.Dictiona
     return pa.DictionaryArray.from_arrays(pa.array(indices, mask=indices < 0), pa.array(list(distinct), pa.string()))
 
 
-def _tally_of(path: Path) -> Tally:
+def _tally_of(path: Path, wanted: tuple[str, ...] = PLACES) -> Tally:
     with pq.ParquetFile(path) as file:
-        places = _places(file)
-        read = file.read(columns=["series", *(COLUMN_OF[place] for place in places)])
+        places = [place for place in _places(file) if place in wanted]
+        read = file.read(columns=["series", *(COLUMN_OF[place] for place in places)], use_threads=False)
     series = read["series"].to_numpy()
     size = int(series[-1]) + 1 if len(series) else 0
     tally = Tally()

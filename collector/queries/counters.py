@@ -1,18 +1,20 @@
-"""Questions to the counters: a table's intervals, the dictionary in pages, who sends (shell).
+"""Questions to the counters: a table's intervals, every table's sum, the dictionary in pages, who sends (shell).
 
 They read the live arrays from a thread of their own. A count that is being added meanwhile is seen or not, never half.
 """
 
 import numpy as np
+from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from collector.bulk.dictionary import DIMENSIONS, split
+from collector.bulk.dictionary import DIMENSIONS, keys_of, series_of, split
 from collector.bulk.senders import missing
 from collector.bulk.store import CounterStore
 from collector.bulk.tally import Tally
 from collector.contract.column_batch import PLACES, encode_names
 from collector.contract.counts import OUTCOMES
 from collector.contract.interval import interval_of
+from collector.contract.totals import TotalKey, Totals, key_of
 from collector.contract.wire import IntervalRow
 
 PAGE_MAX = 65_536
@@ -34,6 +36,31 @@ def intervals(store: CounterStore, start: float, end: float, table: str) -> list
             version, counts, found = 0, _open(store, at, ids), ids
         rows += _rows(store, at, version, counts, found)
     return rows
+
+
+def totals(store: CounterStore, start: float, end: float) -> Totals:
+    """Every table's outcomes over all intervals that begin in ``[start, end)``: one row a key, at version 0 if any is open."""
+    first, whole, version = interval_of(start), Tally(), 1
+    for at in {*store.admission.tallies, *store.sealing, *store.sealed.newest}:
+        if not first <= at < end:
+            continue
+        unsealed = store.admission.tallies.get(at) or store.sealing.get(at)
+        if at in store.sealed.newest:
+            whole.merge(store.sealed.outcomes(at))
+        elif unsealed is not None:
+            whole.merge(Tally(dict(unsealed.columns)))
+            version = 0
+    used, dictionary = whole.used(), store.admission.dictionary
+    tables, shapes = split(dictionary.keys(0, len(dictionary))[used])
+    kinds: dict[TotalKey, int] = {}
+    kind_of = [kinds.setdefault(key_of("tables", series_of(one, "")), len(kinds)) for one in dictionary.shapes.values]
+    distinct, row = np.unique(keys_of(tables, np.array(kind_of)[shapes]), return_inverse=True)
+    counts, by_place, plain = np.zeros((len(OUTCOMES), len(distinct)), np.int64), whole.at(used), list(kinds)
+    for outcome, sums in zip(OUTCOMES, counts, strict=True):
+        np.add.at(sums, row, by_place.get(outcome, 0))
+    named = zip(*split(distinct), strict=True)
+    keys = tuple(replace(plain[kind], table=dictionary.tables.values[table]) for table, kind in named)
+    return Totals("tables", keys, np.arange(len(keys)), np.full(len(keys), first), np.full(len(keys), version), counts)
 
 
 def _open(store: CounterStore, start: int, ids: NDArray[np.uint32]) -> dict[str, NDArray[np.int64]]:

@@ -49,14 +49,15 @@ def _mail(given: dict[str, Any]) -> dict[str, Any]:
     return {"smtp": smtp | own | {"recipients": recipients}} | others
 
 
+Mail = Annotated[Destination, BeforeValidator(_mail), _of("smtp", "to")]
+
+
 class Notice(BaseModel):
     """One who is told: the kind, and its address or its settings (docs/delivery.md)."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    mail: Annotated[Destination, BeforeValidator(_mail), _of("smtp", "to")] | None = Field(
-        None, description="to, server; from, username, password_file, security"
-    )
+    mail: Mail | None = Field(None, description="to, server; from, username, password_file, security")
     slack: Annotated[Destination, _of("slack", "url_file")] | None = Field(None, description="url_file")
     webhook: Annotated[Destination, _of("webhook", "url")] | None = Field(None, description="a URL")
     pagerduty: Annotated[Destination, _of("pagerduty", "routing_key_file")] | None = Field(

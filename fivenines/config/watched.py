@@ -1,4 +1,4 @@
-"""What a file says in a few words, ``services`` and ``notify``, unfolded into the settings of the parts (pure)."""
+"""What a file says in a few words, ``services``, ``notify`` and ``report``, unfolded into the settings of the parts (pure)."""
 
 import json
 from collections.abc import Iterator
@@ -8,6 +8,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from cfa.config.destinations import Destination, named
 from fivenines.config.notify import Notices
+from fivenines.config.report import WeeklyReport
 from fivenines.config.services import Services, unfolded
 
 
@@ -18,6 +19,7 @@ class Watched(BaseModel):
 
     services: Services = Field({}, description="name → its URLs, or its checks and their objective")
     notify: Notices = Field((), description="who is told of pages and tickets")
+    report: WeeklyReport | None = Field(None, description="when the weekly report goes to whom; none: only on demand")
 
 
 def unfold(values: dict[str, Any]) -> dict[str, Any]:
@@ -29,6 +31,10 @@ def unfold(values: dict[str, Any]) -> dict[str, Any]:
         return values  # whoever reads these next tells it, with the file's other mistakes
     settings = unfolded(watched.services, _names(values.get("canary")))
     settings = merged({"cfa": _told(watched)}, settings)
+    if watched.report is not None:
+        settings = merged({"cfa": {"report": watched.report.settings(watched.services)}}, settings)
+        if isinstance(cfa := values.get("cfa"), dict) and not cfa.get("report"):  # null, as in the annotated file
+            values = values | {"cfa": cfa | {"report": {}}}
     unfolded_values: dict[str, Any] = merged(values, settings)
     return unfolded_values
 

@@ -221,7 +221,7 @@ def test_the_page_is_self_contained_and_escapes_what_it_is_told() -> None:
     for view in ("sla", "requests", "customer"):
         assert availability(figure(report, "canary", view).ratio) in page
     assert report.provenance.digest in page
-    assert page.count("<svg") == 2
+    assert page.count("<svg") == 3
     assert len(page) < 400_000
 
 
@@ -254,6 +254,7 @@ def test_every_figure_in_the_csv_is_in_the_json(tmp_path: Path) -> None:
             "-intervals.csv",
             "-latency.csv",
             "-provenance.json",
+            "-totals.csv",
             ".html",
             ".json",
         )
@@ -301,7 +302,7 @@ async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> No
             paths = write_report(await fetch_report(api, "2026-W46"), ("csv", "html", "json"), tmp_path / "out")
             with pytest.raises(ValueError, match="2026-W47"):
                 await fetch_report(api, "46")
-    assert len(paths) == 9
+    assert len(paths) == 10
     report = msgspec.json.decode((tmp_path / "out" / "fivenines-2026-W46.json").read_bytes(), type=Report)
     assert (figure(report, "canary", "sla").n, figure(report, "server", "sla").n) == (100, 5)
     assert report.coverage[0].unobserved == 3
@@ -313,7 +314,7 @@ async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> No
 def test_an_open_page_burns_until_now() -> None:
     """It has no end yet, and is not over."""
     page = render(build(TERMS, WEEK, [], (), [Interruption.of(incident(at=NOW - 58.5))], now=NOW))
-    assert "pages burned for 1 min 00 s in all" in page
+    assert "pages burned for 1 min in all" in page
 
 
 def test_pages_that_burn_at_the_same_time_burn_once() -> None:
@@ -323,7 +324,7 @@ def test_pages_that_burn_at_the_same_time_burn_once() -> None:
         Interruption.of(incident(str(n), NOW - 198.5 + began, state="closed", closed_at=NOW - 200 + over))
         for n, (began, over) in enumerate(spans)
     ]
-    assert "4 incidents; pages burned for 1 min 00 s in all" in render(build(TERMS, WEEK, [], (), pages, now=NOW))
+    assert "4 incidents; pages burned for 1 min in all" in render(build(TERMS, WEEK, [], (), pages, now=NOW))
 
 
 def test_unknown_formats_are_refused_with_those_there_are(tmp_path: Path) -> None:

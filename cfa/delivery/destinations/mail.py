@@ -64,7 +64,7 @@ class SmtpDestination:
         recipients = [name for name in self._config.recipients if name in only or not only]
         if not recipients:  # whoever was left is no recipient any more
             return None
-        refused = await self._transfer(message, recipients)
+        refused = await transfer(self._config, message, recipients)
         text = "; ".join(f"refused for {name}: {code} {said}" for name, (code, said) in refused.items())
         deferred = tuple(name for name, (code, _) in refused.items() if code < 500)
         if deferred or (len(refused) == len(recipients) and not only):
@@ -74,44 +74,44 @@ class SmtpDestination:
             logger.error("%s: %s; the others have it", self.name, text)
         return text or None
 
-    async def _transfer(self, message: EmailMessage, recipients: list[str]) -> dict[str, tuple[int, str]]:
-        """One mail to the server; whom it refused, and how."""
-        config = self._config
-        password = None if config.password_file is None else secret(config.password_file)
-        try:
-            client = aiosmtplib.SMTP(
-                hostname=config.host,
-                port=config.port or PORTS[config.security],
-                username=config.username,
-                password=password,
-                local_hostname=await asyncio.to_thread(own_name),
-                timeout=CONNECT_SECONDS,
-                use_tls=config.security == "tls",
-                start_tls=config.security == "starttls",
-                tls_context=None if config.security == "plain" else client_tls(config.ca_file),
-            )
-            try:
-                await client.connect()
-                refused, _ = await client.send_message(
-                    message, sender=config.sender, recipients=recipients, timeout=ANSWER_SECONDS
-                )
-                with contextlib.suppress(aiosmtplib.SMTPException, OSError):  # the server has the message by now
-                    await client.quit(timeout=QUIT_SECONDS)
-            finally:
-                client.close()
-        except aiosmtplib.SMTPRecipientsRefused as error:
-            return {one.recipient: (one.code, one.message) for one in error.recipients}
-        except aiosmtplib.SMTPAuthenticationError as error:
-            raise DeliveryFailed(f"the login was refused ({error.code})") from None  # its text may repeat what was sent
-        except aiosmtplib.SMTPResponseException as error:
-            text = f"SMTP {error.code} {error.message}"
-            raise DeliveryFailed(text, for_good=500 <= error.code < 600) from None
-        except (aiosmtplib.SMTPException, OSError) as error:
-            raise DeliveryFailed(str(error) or type(error).__name__) from None
-        return {name: (answer.code, answer.message) for name, answer in refused.items()}
-
     async def close(self) -> None:
         """Nothing is held between mails."""
+
+
+async def transfer(config: SmtpConfig, message: EmailMessage, recipients: list[str]) -> dict[str, tuple[int, str]]:
+    """One mail to the server; whom it refused, and how. Raises ``DeliveryFailed``."""
+    password = None if config.password_file is None else secret(config.password_file)
+    try:
+        client = aiosmtplib.SMTP(
+            hostname=config.host,
+            port=config.port or PORTS[config.security],
+            username=config.username,
+            password=password,
+            local_hostname=await asyncio.to_thread(own_name),
+            timeout=CONNECT_SECONDS,
+            use_tls=config.security == "tls",
+            start_tls=config.security == "starttls",
+            tls_context=None if config.security == "plain" else client_tls(config.ca_file),
+        )
+        try:
+            await client.connect()
+            refused, _ = await client.send_message(
+                message, sender=config.sender, recipients=recipients, timeout=ANSWER_SECONDS
+            )
+            with contextlib.suppress(aiosmtplib.SMTPException, OSError):  # the server has the message by now
+                await client.quit(timeout=QUIT_SECONDS)
+        finally:
+            client.close()
+    except aiosmtplib.SMTPRecipientsRefused as error:
+        return {one.recipient: (one.code, one.message) for one in error.recipients}
+    except aiosmtplib.SMTPAuthenticationError as error:
+        raise DeliveryFailed(f"the login was refused ({error.code})") from None  # its text may repeat what was sent
+    except aiosmtplib.SMTPResponseException as error:
+        text = f"SMTP {error.code} {error.message}"
+        raise DeliveryFailed(text, for_good=500 <= error.code < 600) from None
+    except (aiosmtplib.SMTPException, OSError) as error:
+        raise DeliveryFailed(str(error) or type(error).__name__) from None
+    return {name: (answer.code, answer.message) for name, answer in refused.items()}
 
 
 SUBJECT_MOST = 200
@@ -139,7 +139,7 @@ def mail(
 ) -> EmailMessage:
     """One notification. The subject says what a locked telephone should show: how urgent, where, and what fails; the text begins with what is new."""
     incident, labels = notification.incident, notification.labels
-    found = _headed(sender, recipients, now)
+    found = headed(sender, recipients, now)
     among = ",".join((labels["region"], *recipients))  # two regions may give an incident the same id
     found["Message-ID"] = message_id(sender, f"{notification.key}@{among}")
     first = [message_id(sender, f"{key}@{among}") for key in _beginnings(incident.id)]
@@ -148,7 +148,7 @@ def mail(
         found["In-Reply-To"] = before[-1]
         found["References"] = " ".join(before)
     subject = f"[{labels['region']}] {title_of(notification)}"
-    found["Subject"] = _line(subject if found["Message-ID"] in first else f"Re: {subject}")
+    found["Subject"] = one_line(subject if found["Message-ID"] in first else f"Re: {subject}")
     found["X-Fivenines-Notice"] = notification.key
     found["X-Fivenines-Alert"] = notification.labels["alertname"]
     if notification.notify == "trigger":
@@ -168,8 +168,8 @@ def digest(
     """Several notifications in one mail, pages first, each whole. It answers none: that would join their threads."""
     rows = ordered(notifications)
     region = rows[0].labels["region"]
-    found = _headed(sender, recipients, now)
-    found["Subject"] = _line(f"[{region}] {title_of(*rows)}")
+    found = headed(sender, recipients, now)
+    found["Subject"] = one_line(f"[{region}] {title_of(*rows)}")
     found["Message-ID"] = message_id(sender, "\n".join((*sorted(one.key for one in rows), region, *recipients)))
     if any(one.notify == "trigger" for one in rows):
         found["Importance"] = "high"
@@ -179,7 +179,8 @@ def digest(
     return found
 
 
-def _headed(sender: str, recipients: Sequence[str], now: float) -> EmailMessage:
+def headed(sender: str, recipients: Sequence[str], now: float) -> EmailMessage:
+    """An empty mail with the headers that all of ours have."""
     found = EmailMessage()
     found["From"] = sender
     found["To"] = ", ".join(recipients)
@@ -188,6 +189,6 @@ def _headed(sender: str, recipients: Sequence[str], now: float) -> EmailMessage:
     return found
 
 
-def _line(text: str) -> str:
+def one_line(text: str) -> str:
     """One line: a header must hold no line break."""
     return " ".join(text.split())[:SUBJECT_MOST]

@@ -1,0 +1,104 @@
+"""When the weekly report is made, and who gets it."""
+
+import datetime as dt
+import difflib
+import importlib.util
+import re
+import zoneinfo
+from pathlib import Path
+from typing import Annotated, Any, Literal, Self, get_args
+
+from pydantic import BeforeValidator, Field, field_validator, model_validator
+
+from cfa.config.destinations import Frozen, SmtpConfig, checked_url, is_mail_address
+
+Format = Literal["html", "csv", "json", "pdf", "xlsx", "parquet"]
+FORMATS: tuple[Format, ...] = get_args(Format)
+WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
+_EVERY = re.compile(r"([a-z]{3,}?)s?\.?,?(?:\s+(?:at\s+)?(\d\d?)(?:[:.]([0-5]\d))?\s*([ap]m)?)?")
+
+
+def weekday_and_time(text: str) -> tuple[int, dt.time]:
+    """``monday 08:00``, ``Fri at 5 pm``; Monday is 0. Raises ``ValueError``."""
+    if match := _EVERY.fullmatch(text.strip().lower()):
+        days, hour = [n for n, name in enumerate(WEEKDAYS) if name.startswith(match[1])], int(match[2] or 8)
+        if days and hour <= (12 if match[4] else 23):
+            return days[0], dt.time(hour % 12 + 12 * (match[4] == "pm") if match[4] else hour, int(match[3] or 0))
+    raise ValueError(f"write a weekday and a time, such as 'monday 08:00', not {text!r}")
+
+
+def _words(given: Any) -> Any:
+    texts = given if isinstance(given, list | tuple) else [given]
+    return [word for text in texts for word in re.split(r"[,;\s]+", str(text)) if word]
+
+
+def _formats(given: Any) -> Any:
+    return [word.lower() for word in _words(given)]
+
+
+class Receiver(Frozen):
+    """One place that the report goes to."""
+
+    addresses: Annotated[tuple[str, ...], BeforeValidator(_words)] = Field(
+        (), description="mail through the server of the first mail destination, else through this machine's"
+    )
+    smtp: SmtpConfig | None = Field(None, description="mail through a server of its own")
+    folder: Path | None = None
+    bucket: str | None = Field(None, pattern=r"^s3://[^/@?\s]+(/.*)?$", description="s3://BUCKET/PREFIX")
+    endpoint_url: str | None = Field(None, description="of a bucket that is not at AWS")
+    region: str | None = Field(None, description="of the bucket")
+
+    @model_validator(mode="after")
+    def _is_one_place(self) -> Self:
+        if sum(bool(value) for name, value in self if name not in ("endpoint_url", "region")) != 1:
+            raise ValueError("name one place in each entry: boss@example.org, ./reports or s3://BUCKET/PREFIX")
+        if (self.endpoint_url or self.region) and not self.bucket:
+            raise ValueError("endpoint_url and region belong to a bucket")
+        if self.endpoint_url:
+            checked_url(self.endpoint_url)
+        for address in self.addresses:
+            if not is_mail_address(address):
+                raise ValueError(f"{address!r} is not a mail address; write it like boss@example.org")
+        return self
+
+
+class Schedule(Frozen):
+    """When the report of the last week is made, and in which formats."""
+
+    every: str = Field("monday 08:00", description="a weekday and a time")
+    time_zone: str = Field("UTC", description="of that time, and of the report's weeks and days: Europe/Berlin")
+    formats: Annotated[tuple[Format, ...], BeforeValidator(_formats, json_schema_input_type=str | list[str])] = Field(
+        (), description="written beside html; none: xlsx, csv, json, and pdf where it is installed"
+    )
+
+    @field_validator("every")
+    @classmethod
+    def _is_weekly(cls, given: str) -> str:
+        weekday_and_time(given)
+        return given
+
+    @field_validator("time_zone")
+    @classmethod
+    def _is_a_zone(cls, given: str) -> str:
+        known = {name.lower(): name for name in sorted(zoneinfo.available_timezones())}
+        typed = given.strip().lower().replace(" ", "_")
+        if typed in known:
+            return known[typed]
+        near = [name for name in known if name.endswith(f"/{typed}")] or difflib.get_close_matches(typed, known, 1, 0.8)
+        raise ValueError(
+            f"{given!r} is no time zone; write a name such as {known[near[0]] if near else 'Europe/Berlin'}"
+        )
+
+    @field_validator("formats")
+    @classmethod
+    def _can_be_written(cls, given: tuple[Format, ...]) -> tuple[Format, ...]:
+        if "pdf" in given and importlib.util.find_spec("weasyprint") is None:
+            raise ValueError("pdf needs an extra: pip install 'fivenines[pdf]'")
+        return given
+
+
+class ReportConfig(Schedule):
+    """The weekly report. The console lists it whether or not it has receivers."""
+
+    to: tuple[Receiver, ...] = ()
+    services: tuple[str, ...] = Field((), description="listed even when nobody watched them; fivenines fills this in")

@@ -1,0 +1,57 @@
+"""``report``: when the weekly report goes where, in a few words, as ``cfa.report`` takes it (pure)."""
+
+from collections.abc import Iterable
+from typing import Annotated, Any
+
+from pydantic import BeforeValidator, Field
+
+from cfa.config.report import Receiver, Schedule
+from collector.contract.yaml_values import at_home
+from fivenines.config.notify import Mail
+
+
+class To(Receiver):
+    """A receiver; ``mail`` is written as under ``notify``."""
+
+    mail: Mail | None = Field(None, description="to, server; from, username, password_file, security")
+
+
+def _receiver(given: Any) -> Any:
+    match given:
+        case {"mail": {"to": to} as mail} if len(given) == len(mail) == 1:
+            return {"addresses": to}
+        case {"mail": str() | list() as to} if len(given) == 1:
+            return {"addresses": to}
+        case str() if given.startswith("s3://"):
+            return {"bucket": given}
+        case str() if "@" in given and "/" not in given:
+            return {"addresses": given.removeprefix("mailto:")}
+        case str():
+            folder = given.removeprefix("file://")
+            if not folder or "://" in folder or ("." in folder.strip(".") and "/" not in folder):
+                raise ValueError("write a mail address (boss@example.org), a folder (./reports) or s3://BUCKET/PREFIX")
+            return {"folder": at_home(folder)}
+    return given
+
+
+def _several(given: Any) -> Any:
+    return given if isinstance(given, list) else [] if given is None else [given]
+
+
+_To = Annotated[To, BeforeValidator(_receiver)]
+
+
+class WeeklyReport(Schedule):
+    """The weekly report: docs/report.md."""
+
+    to: Annotated[tuple[_To, ...], BeforeValidator(_several, json_schema_input_type=str | To | list[str | To])] = Field(
+        (), description="mail addresses, folders, s3://BUCKET/PREFIX; none: only the console lists it"
+    )
+
+    def settings(self, services: Iterable[str]) -> dict[str, Any]:
+        """As ``cfa.report`` has it."""
+        values = self.model_dump(mode="json")
+        for one in values["to"]:
+            if mail := one.pop("mail"):
+                one["smtp"] = mail["smtp"]
+        return values | {"services": list(services)}
