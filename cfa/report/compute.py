@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from itertools import pairwise
 from typing import Protocol
 
@@ -87,7 +88,8 @@ async def week_report(
         slow=its.slow,
         services=config.report.services if config.report else (),
     )
-    return report_of(terms, fold, sums, incidents, now=now)
+    report = report_of(terms, fold, sums, incidents, now=now)
+    return report if counters is None or counters.version.all() else replace(report, provisional=True)
 
 
 def _pieces(start: int, end: int) -> list[tuple[int, int]]:

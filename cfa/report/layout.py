@@ -123,16 +123,20 @@ def outcome(report: Report) -> str:
     return "; ".join(said) or "No service or table was observed"
 
 
-def story(page: Headline, now: float) -> str:
-    """The sentences below the figure: how many incidents, how long, and how many requests failed."""
+def story(page: Headline, report: Report) -> str:
+    """The sentences below the figure. A ticket without failures, as for a certificate that will expire, adds no time."""
     spans = []
-    for one in page.incidents:
+    for one in (one for one in page.incidents if one.failures or one.severity == "page"):
         *earlier, (began, over) = one.episodes or ((one.began_at, one.closed_at),)
         proving = 0.0 if one.failing_seconds is None else (one.duration_seconds or 0.0) - one.failing_seconds
         spans += [*earlier, (began, over and over - proving)]
-    told = f"{wording.counted(len(page.incidents), 'incident')}, {wording.duration(_union(spans, now))} in all. "
+    end = min(report.end, report.computed_at)
+    seconds = _union(((max(began, report.start), min(over or end, end)) for began, over in spans), end)
+    told = wording.counted(len(page.incidents), "incident") + (
+        f", {wording.duration(seconds)} in all. " if seconds else ". "
+    )
     caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < WATCHED_ENOUGH else ""
-    return (told if spans else "") + wording.failed(page.figure.bad, page.figure.n) + caveat
+    return (told if page.incidents else "") + wording.failed(page.figure.bad, page.figure.n) + caveat
 
 
 def facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:

@@ -53,7 +53,7 @@ def _filled(template: str, report: Report, **values: Any) -> str:
         "number": lambda value: f"{value:,}",
         "in_time": wording.in_time,
         "facts": lambda page: layout.facts(page, report.span),
-        "story": lambda page: layout.story(page, report.computed_at),
+        "story": lambda page: layout.story(page, report),
     }
     environment.globals |= {"wording": wording, "strip": strip, "shade": shade, "SHADES": SHADES}
     return environment.get_template(template).render(

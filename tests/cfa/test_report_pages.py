@@ -1,0 +1,118 @@
+"""What a service's page says, and the report's files as other programs read them."""
+
+import re
+import subprocess
+from dataclasses import replace
+from pathlib import Path
+from xml.etree import ElementTree as ET
+
+import duckdb
+import pytest
+
+from cfa.report.build import Terms, build
+from cfa.report.figures import Report
+from cfa.report.files import write_report
+from cfa.report.layout import facts, headlines, outcome, story
+from cfa.report.page import mail_body, render
+from cfa.report.wording import budget
+from collector.contract.observation import Outcome
+from collector.contract.wire import IntervalRow
+from tests.cfa.sample_report import WEEK, rows, sample
+from tests.collector.samples import make_series
+from tests.dashboards.peers import program
+
+TERMS = Terms(region="local", objective=0.999, tables={})
+NAMES = ["=1+1", "{=1+1}", "00123", "1e5", "2026-12-01", "TRUE", "@a", "<b>x&", "<r>x</r>", "_x0041_", "注文", "заказы"]
+
+
+def tables(names: list[str], terms: Terms = TERMS) -> Report:
+    """The first table has no failure, and each other has one more."""
+    counts = ({Outcome.SUCCESS: 10_000 - bad, Outcome.SERVER_FAULT: bad} for bad in range(len(names)))
+    found = [
+        IntervalRow(series=make_series(table=one), start=WEEK.start, version=1, counts=next(counts)) for one in names
+    ]
+    return build(terms, WEEK, found, now=WEEK.end)
+
+
+def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
+    """Times are local, an incident ends with its last failure, and its note is on the page and in the mail."""
+    report = sample("shop", "payments")
+    payments, shop = headlines(report)
+    assert outcome(report) == "2 services: 1 missed (payments), 1 met"
+    assert story(shop, report) == "2 incidents, 14 min in all. About 1 in 2,300 requests failed."
+    endless = replace(shop.incidents[0], episodes=((WEEK.start - 9e4, None),))
+    warning = replace(endless, severity="ticket", failures=0)
+    assert story(replace(shop, incidents=(endless,)), report).startswith("1 incident, 168 h in all.")
+    assert story(replace(shop, incidents=(warning,)), report).startswith("1 incident. About")
+    assert dict(facts(shop, WEEK)) == {
+        "Error budget of 30 days": "73 % left",  # 694 failures of the 2,590.5 allowed
+        "Last four weeks": "99.97 % → 100 % → 99.95 % → 99.95 %",
+        "Slowest hour": "Thu 08:00 (99 % within 2,000 ms)",
+        "Nobody watched": "25 min",
+    }
+    assert [one.notes for one in payments.incidents] == [("Renewal is automatic now. (on-call)",)]
+    for text in (render(report), *mail_body(report, "")):
+        assert all(said in text for said in ("Tue 14:40", "33.3 % of 720 requests, zone az1", "rolled back"))
+
+
+def test_the_subject_admits_what_nobody_watched() -> None:
+    """One good day is no good week, and a service without any result is still listed."""
+    monday = [one for one in rows("shop") if 0 <= one.start - WEEK.start < 86400]
+    report = build(replace(TERMS, services=("shop", "mail")), WEEK, monday, now=WEEK.end)
+    assert outcome(report) == "2 services: 1 unobserved, 1 met; watched 14 % of the time"
+
+
+def test_an_overspent_budget_and_a_promise_of_100_percent_have_words() -> None:
+    assert [budget(left) for left in (1.0, 0.0, -0.12, -2.4)] == [
+        "100 % left",
+        "0 % left",
+        "12 % over",
+        "spent 3.4 times",
+    ]
+    report = tables(["clean", "failed"], replace(TERMS, tables={"clean": 1.0, "failed": 1.0}))
+    assert [one.verdict for one in report.totals] == ["breach", "not_enough_evidence"]
+
+
+def test_every_table_is_in_the_totals_and_shorter_lists_say_so(tmp_path: Path) -> None:
+    """DuckDB finds all names as they were written, and typed columns in an empty table."""
+    names = [*(f"t{number}" for number in range(250 - len(NAMES))), *NAMES]
+    report = tables(names)
+    write_report(report, ["parquet"], tmp_path)
+    stem = tmp_path / "fivenines-2026-W50"
+    assert duckdb.sql(
+        f"SELECT bad, scope FROM '{stem}-totals.parquet' WHERE scope_kind != 'service' ORDER BY bad"
+    ).fetchall() == list(enumerate(names))
+    assert duckdb.sql(f"SELECT id, paged_at FROM '{stem}-incidents.parquet'").types == ["VARCHAR", "DOUBLE"]
+    page, (text, html) = render(report, 40), mail_body(report, "")
+    assert "209 more rows" in page  # the name with a slash is a part of a service
+    assert all("239 more" in body for body in (text, html))
+    assert all("&lt;b&gt;x&amp;" in body and "<b>x&" not in body for body in (page, html))
+
+
+@pytest.mark.proof
+@pytest.mark.peer("libreoffice")
+def test_libreoffice_reads_text_as_text_and_numbers_as_numbers(tmp_path: Path) -> None:
+    (book,) = write_report(tables(NAMES), ["xlsx"], tmp_path)
+    office = [program("soffice"), f"-env:UserInstallation={tmp_path.as_uri()}/profile", "--headless"]
+    subprocess.run([*office, "--convert-to", "fods", book], cwd=tmp_path, check=True, timeout=300)
+    found = {}
+    for row in ET.parse(book.with_suffix(".fods")).findall(".//{*}table[1]/{*}table-row"):
+        kinds = [cell.get("{urn:oasis:names:tc:opendocument:xmlns:office:1.0}value-type") for cell in row]
+        if len(row) > 6:
+            found["".join(row[3].itertext()).strip()] = kinds[3:7]
+    assert {name: found.get(name) for name in NAMES} == {
+        name: ["string", "float", "float", "percentage"] for name in NAMES
+    }
+    assert set(re.findall(r'table:formula="of:=(.*?)"', book.with_suffix(".fods").read_text())) <= {"TRUE()", "FALSE()"}
+
+
+@pytest.mark.proof
+@pytest.mark.peer("pdftotext")
+def test_the_pdf_has_a_page_a_service_and_keeps_other_scripts(tmp_path: Path) -> None:
+    reader, report = program("pdftotext"), sample("shop", "payments")
+    noted = tuple(replace(one, notes=("注文 заказы Ελλάδα",)) for one in report.incidents)
+    (pdf,) = write_report(replace(report, incidents=noted), ["pdf"], tmp_path)
+    payments, shop, annex, *_ = subprocess.check_output([reader, pdf, "-"]).decode().split("\f")
+    assert "promised 99.95 %: missed" in payments
+    assert all(said in shop for said in ("99.95 %", "73 % left", "注文", "заказы", "Ελλάδα"))
+    assert annex.startswith("Annex")
