@@ -335,8 +335,9 @@ cfa:
   # Operations that canaries probe seldom, and how often in seconds; `fivenines up` copies canary.operation_cadence_seconds.
   seldom_asked_seconds: {}
   # How many (zone, endpoint, operation, connection) cells must have answered before /ready; 0: any.
-  removed: {}                       # services and checks that left this file, whose incidents end; fivenines fills this in
   matrix_cells: 0
+  services: {}                      # seconds between two probes of each service; fivenines fills this in
+  removed: {}                       # services and checks that left this file, whose incidents end; fivenines fills this in
 
 # The built-in console: it shows what the alarm engine's HTTP API says.
 console:

@@ -14,6 +14,7 @@ from typing import Any
 from aiohttp import web
 from prometheus_client import CollectorRegistry
 
+from cfa.api.history import HistoryApi
 from cfa.api.metrics import CfaMetrics
 from cfa.api.routes import Api, access_of
 from cfa.config import CfaConfig
@@ -164,6 +165,7 @@ async def build(
         mitigator = _mitigator(config, engine, ports.call_hook, lambda: permit() > 0)
         app = api.application()
         app.router.add_get("/v1/mitigations", mitigator.answer)
+        app.router.add_get("/v1/history", HistoryApi(engine, api.services, _tls(config, config.ledger_urls)).answer)
         drills.add_routes(app.router)
         if side is not None:
             side.add_routes(app.router)

@@ -16,6 +16,7 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
 from cfa.api.metrics import CfaMetrics
 from cfa.api.operators import OperatorApi
+from cfa.api.services import SEARCH, ServicesApi
 from cfa.config import CfaConfig
 from cfa.delivery.time_to_page import summary
 from cfa.engine.engine import Engine
@@ -25,6 +26,7 @@ from cfa.incident.incident import Incident
 from cfa.report.compute import ReportSource, week_report
 from cfa.report.figures import Interruption
 from cfa.report.period import Period
+from cfa.services.metrics import ServiceMetrics
 from cfa.store.state import ALL, StateStore
 from collector.contract.access import READING, Access, Token
 from collector.contract.answers import Refused, json_answer
@@ -69,6 +71,7 @@ class Api:
         self._in_hand = 0
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, store)
+        self.services = ServicesApi(engine, store, self._health)
         self._access = access_of(engine.config)
 
     def application(self) -> web.Application:
@@ -80,6 +83,7 @@ class Api:
         app.router.add_get("/v1/incidents/{id}", self.incident)
         app.router.add_get("/v1/pages", self.pages)
         app.router.add_get("/v1/report", self.report)
+        self.services.add_routes(app.router)
         self.operators.add_routes(app.router)
         app.router.add_get("/ready", self.ready)
         app.router.add_get("/metrics", self.metrics)
@@ -132,10 +136,17 @@ class Api:
         judged: dict[str, Any] = engine.judge.status(at)
         return {
             **judged,
-            "ready": self._reason_not_ready() is None,
             "cells_answered": len(engine.answered),
             "cells_expected": engine.config.matrix_cells,
             "incidents_open": judged["incidents_open"] + len(engine.beside()),
+            **self._health(),
+        }
+
+    def _health(self) -> dict[str, Any]:
+        engine, reason = self._engine, self._reason_not_ready()
+        return {
+            "ready": reason is None,
+            "reason": reason,
             "feed_error": engine.feed_error,
             "feeds": [dataclasses.asdict(one) | {"url": without_secrets(one.url)} for one in engine.feeds],
             **self._machinery(),
@@ -155,6 +166,8 @@ class Api:
         if state not in ("open", "closed", "all"):
             raise web.HTTPBadRequest(text="state is open, closed or all")
         since = _number(request, "since", 0.0)
+        if not SEARCH.isdisjoint(request.query):
+            return await self.services.search(request, state, since)
         stored = await self._store.run(self._store.incidents, since)
         return json_answer({"incidents": await self._with_recipients(self.current_incidents(stored, state, since))})
 
@@ -223,7 +236,9 @@ class Api:
         self._metrics.pending = await self._store.run(self._store.pending_counts)
         self._metrics.pages = await self._store.run(self._store.pages_by_event)
         self._metrics.status, self._metrics.refused = self.current_status(), self.refused
-        return web.Response(body=generate_latest(self._registry), headers={"Content-Type": CONTENT_TYPE_LATEST})
+        body = generate_latest(self._registry)
+        body += await asyncio.to_thread(generate_latest, ServiceMetrics(self.services.board()))
+        return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_LATEST})
 
 
 def _interruptions(incidents: list[Incident]) -> list[Interruption]:

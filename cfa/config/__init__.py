@@ -142,6 +142,9 @@ class CfaConfig(Frozen):
         ge=0,
         description="how many (zone, endpoint, operation, connection) cells must have answered before /ready; 0: any",
     )
+    services: dict[str, float] = Field(
+        {}, description="service → seconds between two of its probes; fivenines fills this in from services"
+    )
     removed: dict[str, float] = Field(
         {}, description="service=NAME or endpoint=NAME → when it left the configuration; fivenines fills this in"
     )

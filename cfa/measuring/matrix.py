@@ -1,6 +1,6 @@
 """The last minute, cell by cell: (observer's zone, endpoint, operation, connection) (pure)."""
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
 import numpy as np
@@ -96,15 +96,15 @@ class Matrix:
         """Cells that have answered at least once."""
         return sum(at is not None for at in self.last_at)
 
-    def view(self, at: float, allowed: float) -> list[dict[str, object]]:
-        """The ``matrix`` of the status, in the order of names."""
+    def view(self, at: float, allowed: float, only: Iterable[int] | None = None) -> list[dict[str, object]]:
+        """The ``matrix`` of the status, or ``only`` some cells of it, in the order of names."""
         if self._second is None:
             return []
         first, last = int(at) - SECONDS + 1, min(self._second, int(at))
         seconds = [s % SLOTS for s in range(max(first, self._second - SECONDS + 1), last + 1)]
-        sums = self._slots[seconds].sum(axis=0) if seconds else np.zeros_like(self._slots[0])
-        order = sorted(range(len(self.cells)), key=self.cells.__getitem__)
-        return [self._row(i, sums[i], allowed, at) for i in order]
+        order = sorted(range(len(self.cells)) if only is None else only, key=self.cells.__getitem__)
+        sums = self._slots[np.ix_(seconds, order)].sum(axis=0)
+        return [self._row(i, row, allowed, at) for i, row in zip(order, sums, strict=True)]
 
     def _row(self, index: int, sums: NDArray[Any], allowed: float, at: float) -> dict[str, object]:
         good, bad, excluded, unobserved = (int(x) for x in sums[:LATENCY])

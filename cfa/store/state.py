@@ -208,10 +208,14 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReplicaRows):
         """All incidents that are open, newest first; no fire drills."""
         return self._incidents("closed_at IS NULL", limit=ALL)
 
-    def _incidents(self, where: str, *values: float, limit: int) -> list[Incident]:
-        query = (
-            f"SELECT body FROM incidents WHERE {where} AND id NOT LIKE 't-%' ORDER BY opened_at DESC, id DESC LIMIT ?"  # noqa: S608 -- constants
-        )
+    def incidents_after(self, name: str, since: float) -> list[Incident]:
+        """The next few incidents by id that were open at some time since; no fire drills."""
+        return self._incidents("id > ? AND (closed_at IS NULL OR closed_at >= ?)", name, since, limit=200, order="id")
+
+    def _incidents(
+        self, where: str, *values: float | str, limit: int, order: str = "opened_at DESC, id DESC"
+    ) -> list[Incident]:
+        query = f"SELECT body FROM incidents WHERE {where} AND id NOT LIKE 't-%' ORDER BY {order} LIMIT ?"  # noqa: S608 -- constants
         return [msgspec.json.decode(body, type=Incident) for (body,) in self._db.execute(query, (*values, limit))]
 
     def incident(self, name: str) -> Incident | None:

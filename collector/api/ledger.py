@@ -3,6 +3,7 @@
 * ``GET /v1/totals?kind=tables|cells|latency&start&end[&version][&table|zone|endpoint=…]`` → :class:`collector.contract.totals.Totals`.
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of
   :class:`collector.ledger.availability.Availability`.
+* ``GET /v1/points?kind=tables|latency&service=…&start&end&step`` → list of :class:`collector.contract.service_points.Point`.
 * ``GET /v1/exclusions`` → every statement, oldest first, and whether it is in force.
 * ``POST /v1/exclusions`` ``{"start", "end", "where": {…}, "reason", "who"}``, or ``{"undoes": id, "reason", "who"}`` → 201 ``{"id"}``.
 """
@@ -24,6 +25,7 @@ from collector.ledger.exclusion import Exclusion, in_force
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import Writer
 from collector.queries.ledger import Reader
+from collector.queries.service_points import ServicePoints
 
 _TEXT = Annotated[str, msgspec.Meta(min_length=1, max_length=1024)]
 
@@ -44,6 +46,7 @@ class LedgerApi:
 
     def __init__(self, reader: Reader, writer: Writer, *, clock: Callable[[], float] = time.time) -> None:
         self._reader = reader
+        self._points = ServicePoints(reader)
         self._writer = writer
         self._clock = clock
 
@@ -51,6 +54,7 @@ class LedgerApi:
         """All of them."""
         router.add_get("/v1/totals", self.totals)
         router.add_get("/v1/availability", self.availability)
+        router.add_get("/v1/points", self.points)
         router.add_get("/v1/exclusions", self.exclusions)
         router.add_post("/v1/exclusions", self.exclude)
 
@@ -69,6 +73,11 @@ class LedgerApi:
         asked = query.totals({**request.query, **kind})
         where = dict(asked.where)
         return json_answer(await self._reader.availability(asked.start, asked.end, version=asked.version, where=where))
+
+    async def points(self, request: web.Request) -> web.Response:
+        """``GET /v1/points``."""
+        kind, starts = query.points(request.query)
+        return json_answer(await self._points.read(kind, request.query.getall("service", ()), starts))
 
     async def exclusions(self, _request: web.Request) -> web.Response:
         """``GET /v1/exclusions``."""

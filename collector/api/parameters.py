@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from math import isfinite
 
+from collector.contract.interval import INTERVAL_SECONDS
 from collector.contract.observation import Vantage
 from collector.contract.totals import KINDS
 from collector.ledger import rollup
@@ -11,6 +12,7 @@ from collector.ledger import rollup
 FEED_LIMIT = 500
 FEED_LIMIT_MAX = 5000
 WAIT_SECONDS_MAX = 60.0
+STEPS_MAX = 400
 
 
 class QueryError(ValueError):
@@ -126,6 +128,21 @@ def totals(parameters: Mapping[str, str]) -> TotalsQuery:
     version = _integer(parameters, "version", 0, 2**31) if "version" in parameters else None
     where = tuple((name, parameters[name]) for name in places if name in parameters)
     return TotalsQuery(kind, asked.start, asked.end, version, where)
+
+
+def points(parameters: Mapping[str, str]) -> tuple[str, range]:
+    """The kind of services' points, and where their steps begin; raises :class:`QueryError`."""
+    _only(parameters, "kind", "service", "start", "end", "step")
+    kind = parameters.get("kind", "")
+    if kind not in ("tables", "latency"):
+        raise QueryError(f"kind: {kind[:40]!r} is not one of tables, latency")
+    start, end = int(_number(parameters, "start")), int(_number(parameters, "end"))
+    step = _integer(parameters, "step", INTERVAL_SECONDS, 86_400)
+    if not step or step % INTERVAL_SECONDS or start % INTERVAL_SECONDS:
+        raise QueryError(f"start, step: must be multiples of {INTERVAL_SECONDS} seconds")
+    if not 0 <= end - start <= STEPS_MAX * step:
+        raise QueryError(f"end: must be 0 to {STEPS_MAX} steps after start")
+    return kind, range(start, end, step)
 
 
 def _by(parameters: Mapping[str, str]) -> tuple[str, ...] | None:

@@ -231,6 +231,11 @@ class Reader:
             found += await asyncio.get_running_loop().run_in_executor(self._history_threads, read)
         return of_shares(found, start, end)
 
+    async def revision(self, start: int, end: int) -> tuple[float, ...] | None:
+        """A value that changes with every new version of an interval in ``[start, end)``; None while one is open."""
+        ((is_open, *versions),) = await self._fetch(_REVISION, (start, end))
+        return None if is_open else tuple(versions)
+
     async def exclusions(self) -> list[Exclusion]:
         """What was taken out of the figures, by whom and why, oldest first; undoings are statements of their own."""
         return await self._on(self._query_thread, read_exclusions)
@@ -329,6 +334,11 @@ _ELSEWHERE = (
     " WHERE sealed.start = exports.start AND sealed.version = exports.version) LIMIT 1"
 )
 """Whether a version is in the history and no longer in the file."""
+_REVISION = (
+    "SELECT EXISTS (SELECT 1 FROM running WHERE start >= ?1 AND start < ?2),"
+    " (SELECT total(version) FROM sealed WHERE start >= ?1 AND start < ?2),"
+    " (SELECT total(version) FROM exports WHERE start >= ?1 AND start < ?2)"
+)
 _NEWEST = "SELECT start, max(version) FROM sealed WHERE start >= ? AND start < ? AND version <= ? GROUP BY start"
 
 

@@ -6,6 +6,7 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from canary.config import CanaryConfig
 from cfa.config.destinations import Destination, named
 from fivenines.config.notify import Notices
 from fivenines.config.report import WeeklyReport
@@ -30,13 +31,25 @@ def unfold(values: dict[str, Any]) -> dict[str, Any]:
     except ValidationError:
         return values  # whoever reads these next tells it, with the file's other mistakes
     settings = unfolded(watched.services, _names(values.get("canary")))
-    settings = merged({"cfa": _told(watched)}, settings)
+    settings = merged({"cfa": _told(watched) | _cadences(watched, values.get("canary"))}, settings)
     if watched.report is not None:
         settings = merged({"cfa": {"report": watched.report.settings(watched.services)}}, settings)
         if isinstance(cfa := values.get("cfa"), dict) and not cfa.get("report"):  # null, as in the annotated file
             values = values | {"cfa": cfa | {"report": {}}}
     unfolded_values: dict[str, Any] = merged(values, settings)
     return unfolded_values
+
+
+def _cadences(watched: Watched, canary: Any) -> dict[str, Any]:
+    """How often each service is probed: the alarm engine lists it before its first result, and knows when one is overdue."""
+    usual = canary.get("cadence_seconds") if isinstance(canary, dict) else None
+    if not isinstance(usual, int | float):
+        usual = CanaryConfig.model_fields["cadence_seconds"].default
+    cadences = {
+        name: min((check.cadence_seconds or usual for check in its.checks), default=usual)
+        for name, its in watched.services.items()
+    }
+    return {"services": cadences} if cadences else {}
 
 
 def _told(watched: Watched) -> dict[str, Any]:

@@ -1,0 +1,98 @@
+"""``GET /v1/history``: graphs of services from all ledgers, kept for a while so that viewers do not load them (shell)."""
+
+import asyncio
+import ssl
+import time
+from collections import defaultdict
+from collections.abc import Collection
+from dataclasses import dataclass, field
+from typing import Any
+
+import msgspec
+from aiohttp import web
+
+from cfa.api.parameters import choice
+from cfa.api.services import ServicesApi
+from cfa.engine.engine import Engine
+from cfa.feeds.feed import CollectorClient
+from cfa.feeds.port import FeedUnavailable
+from cfa.services.history import RANGES, graph, spans, starts_of
+from collector.contract.answers import json_answer
+from collector.contract.mistakes import without_secrets
+from collector.contract.service_points import SERVICES_MOST, STORE, Point
+
+KEPT_SECONDS = 10.0
+LEDGER_SECONDS = 30.0
+WAITING_MOST = 24
+"""Requests that wait for the ledgers must leave the API room for the others."""
+_DECODE = msgspec.json.Decoder(list[Point]).decode
+
+
+@dataclass(slots=True)
+class _Kept:
+    """Graphs by service, and the error of each ledger that is missing from them."""
+
+    starts: range
+    at: float | None = None
+    graphs: dict[str, dict[str, Any]] = field(default_factory=dict)
+    missing: dict[str, str] = field(default_factory=dict)
+
+
+class HistoryApi:
+    """One question to the ledgers at a time for each range."""
+
+    def __init__(self, engine: Engine, services: ServicesApi, tls: ssl.SSLContext | None) -> None:
+        self._engine, self._services, self._tls = engine, services, tls
+        self._kept: dict[str, _Kept] = {}
+        self._turns = {name: asyncio.Lock() for name in RANGES}
+        self._room = asyncio.Semaphore(WAITING_MOST)
+
+    async def answer(self, request: web.Request) -> web.Response:
+        """``GET /v1/history?service=NAME&service=…&range=1d``."""
+        span, names = choice(request, "range", RANGES) or "1d", request.query.getall("service", ())
+        if not 1 <= len(names) <= SERVICES_MOST:
+            raise web.HTTPBadRequest(text=f"name 1 to {SERVICES_MOST} services: ?service=shop&service=search")
+        if self._room.locked():
+            raise web.HTTPServiceUnavailable(text="the ledger is being read; try again in a moment")
+        async with self._room, self._turns[span]:
+            starts, kept = starts_of(span, self._engine.now()), self._kept.get(span)
+            if kept is None or kept.starts != starts or time.monotonic() - (kept.at or 0.0) > KEPT_SECONDS:
+                kept = self._kept[span] = _Kept(starts)
+            if new := set(names) - kept.graphs.keys():
+                await self._fill(kept, new, ("tables",) if span == "90d" else ("tables", "latency"))
+        if len(kept.missing) == len(self._engine.config.ledger_urls):
+            raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(kept.missing.values())}")
+        head = {"at": self._engine.now(), "range": span, "start": starts.start, "step": starts.step}
+        missing = [without_secrets(url) for url in kept.missing]
+        return json_answer(head | {"ledgers_missing": missing, "services": {name: kept.graphs[name] for name in names}})
+
+    async def _fill(self, kept: _Kept, names: set[str], kinds: Collection[str]) -> None:
+        catalogue, starts = self._services.catalogue, kept.starts
+        asked = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
+        urls = [url for url in self._engine.config.ledger_urls if url not in kept.missing]
+        points, incidents = defaultdict(list), defaultdict(list)
+        for ledger in await asyncio.gather(*(self._read(url, kept, asked, kinds) for url in urls)):
+            for kind, found in ledger.items():
+                for point in found:
+                    points[kind, asked[point.service]].append(point)
+        for one in await self._services.incidents(starts.start, lambda one: one.evidence.failures > 0):
+            for name in names.intersection(catalogue.services_of(one)):
+                incidents[name].append(one)
+        for name in names:
+            figures = graph(starts, points["tables", name], points["latency", name])
+            kept.graphs[name] = figures | {"incidents": spans(incidents[name], starts.start)}
+            await asyncio.sleep(0)
+        kept.at = kept.at or time.monotonic()
+
+    async def _read(
+        self, url: str, kept: _Kept, names: Collection[str], kinds: Collection[str]
+    ) -> dict[str, list[Point]]:
+        client, starts = CollectorClient(url, self._engine.config.collector_token_file, self._tls), kept.starts
+        query: dict[str, Any] = {"service": list(names), "start": starts.start, "end": starts.stop, "step": starts.step}
+        try:
+            return {k: await client.ask("/v1/points", query | {"kind": k}, LEDGER_SECONDS, _DECODE) for k in kinds}
+        except FeedUnavailable as error:
+            kept.missing[url] = str(error)
+            return {}
+        finally:
+            await client.close()

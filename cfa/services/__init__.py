@@ -1,0 +1,1 @@
+"""One row a service: its state, its figures and its history."""

@@ -1,0 +1,66 @@
+"""Sums by service and step, for graphs. A step is read once for all services, and again only when its intervals change (shell)."""
+
+import asyncio
+import zlib
+from collections.abc import Collection
+
+import numpy as np
+
+from collector.contract.counts import BUCKETS, OUTCOMES
+from collector.contract.observation import Outcome
+from collector.contract.series import service_of
+from collector.contract.service_points import SOURCES, STORE, Point
+from collector.contract.totals import Ints, TotalKey, Totals
+from collector.ledger.columns import total
+from collector.queries.ledger import Reader
+
+KEPT_MOST = 1_000
+"""Steps whose sums are kept; the console's ranges together have about 600."""
+HOUR = 3600
+_GOOD_AND_BAD = np.array([[one is Outcome.SUCCESS for one in OUTCOMES], [one.is_bad for one in OUTCOMES]], np.int64)
+
+
+class ServicePoints:
+    """Sums are columns like the ledger's, with the service's number and the source in place of series and flags."""
+
+    def __init__(self, reader: Reader) -> None:
+        self._reader = reader
+        self._numbers: dict[str, int] = {}
+        self._kept: dict[tuple[str, int, int], tuple[object, bytes]] = {}
+        self._turn = asyncio.Lock()
+
+    async def read(self, kind: str, services: Collection[str], starts: range) -> list[Point]:
+        """The points of some services; a step without counts has none."""
+        found = []
+        for start in starts:
+            async with self._turn:
+                sums = await self._sums(kind, start, start + starts.step)
+            names = {self._numbers[name]: name for name in services if name in self._numbers}
+            rows = sums[:, np.isin(sums[0], list(names))].T.tolist()
+            found += [Point(names[number], source, start, counts) for number, source, *counts in rows if any(counts)]
+        return found
+
+    async def _sums(self, kind: str, start: int, end: int) -> Ints:
+        revision = await self._reader.revision(start, end)
+        if revision is None and end - start > HOUR:  # only its last hour is still open
+            hours = [await self._sums(kind, at, min(at + HOUR, end)) for at in range(start, end, HOUR)]
+            return await asyncio.to_thread(total, hours)
+        kept = self._kept.pop((kind, start, end), None)
+        if kept is None or revision is None or kept[0] != revision:
+            kept = revision, await asyncio.to_thread(self._packed, await self._reader.totals(kind, start, end))
+        self._kept[kind, start, end] = kept
+        if len(self._kept) > KEPT_MOST:
+            del self._kept[next(iter(self._kept))]
+        return np.frombuffer(zlib.decompress(kept[1]), np.int64).reshape(2 + (BUCKETS if kind == "latency" else 2), -1)
+
+    def _packed(self, totals: Totals) -> bytes:
+        owners = np.array([self._owner(key) for key in totals.keys], np.int64).reshape(-1, 2)[totals.key].T
+        rows = np.concatenate([owners, totals.counts if totals.kind == "latency" else _GOOD_AND_BAD @ totals.counts])
+        return zlib.compress(total([rows[:, owners[0] >= 0]]).tobytes(), 1)
+
+    def _owner(self, key: TotalKey) -> tuple[int, int]:
+        """Service and source; below zero for counts that are in no figure."""
+        if key.recused or key.excluded or key.at_node or (key.vantage, key.level) not in SOURCES:
+            return -1, -1
+        service = service_of(key.table or "", key.operation) or STORE
+        return self._numbers.setdefault(service, len(self._numbers)), SOURCES.index((key.vantage, key.level))
