@@ -170,6 +170,7 @@ async def build(
         if side is not None:
             side.add_routes(app.router)
             registry.register(side)
+            side.is_fit = engine.can_save
         works: dict[str, Work] = {"outbox": outbox.run, "dispatch": dispatch.run, "mitigator": mitigator.run}
         works |= {"tickets": partial(background.tell, own), "fire-drills": drills.run}
         works |= await _tables(config, store, stack, engine, (app.router, registry, outbox.wake))

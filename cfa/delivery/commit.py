@@ -39,6 +39,8 @@ class Committer:
     ) -> None:
         self.plan, self.wake = plan, wake
         self._store, self._clock = store, clock
+        self.error: str | None = None
+        """Why the commit in hand cannot be written."""
 
     async def commit(self, events: Sequence[IncidentEvent], durable: Callable[[], Commit] = Commit) -> int:
         """Writes events down, and what must be ``durable`` with them; the number of new notifications.
@@ -75,9 +77,11 @@ class Committer:
         while True:
             try:
                 new = await self._store.run(work)
+                self.error = None
                 break
             except sqlite3.OperationalError as error:  # a full disk: what is so is kept until it fits
-                logger.error("cannot save: %s", error)  # noqa: TRY400 -- the reason is enough, once a second
+                self.error = f"the alarm engine cannot save, and pages nobody until it can: {error}"
+                logger.error(self.error)  # noqa: TRY400 -- the reason is enough, once a second
                 await asyncio.sleep(RETRY_SECONDS)
         if new:
             self.wake()

@@ -65,7 +65,7 @@ class Engine:
         self.answered: set[Cell] = set()
         self.fed_at: float | None = None
         """Monotonic time of the last entry; None before the first of this life."""
-        self.feed_error: str | None = None
+        self._feed_error: str | None = None
         self._feed_since: float | None = None
         self.gaps = 0
         self.entries = 0
@@ -139,12 +139,21 @@ class Engine:
             await self.acted()
         return answer
 
+    def can_save(self) -> bool:
+        """False while the disk is full: nobody is paged then."""
+        return self._committer.error is None
+
+    @property
+    def feed_error(self) -> str | None:
+        """Why no entries are judged: our own disk, or the collector."""
+        return self._committer.error or self._feed_error
+
     @property
     def feeds(self) -> list[FeedState]:
         """Each collector that is to feed us, and whether it does."""
         if self._merged is not None:
             return self._merged.states()
-        error = self.feed_error if self._feed_since is not None else "not asked yet"
+        error = self._feed_error if self._feed_since is not None else "not asked yet"
         return [FeedState(self.config.feed_urls[0], ok=error is None, since=self._feed_since, error=error)]
 
     @property
@@ -349,15 +358,15 @@ class Engine:
         self.cursor = oldest - 1
 
     def _note_unavailable(self, error: FeedUnavailable, failures: int) -> None:
-        self.feed_error = str(error)
+        self._feed_error = str(error)
         if failures == 1 or self._feed_since is None:
             self._feed_since = self._clock()
         if failures == 1:
             logger.warning("the collector does not feed us: %s", error)
 
     def _note_available(self) -> None:
-        if self.feed_error is not None:
+        if self._feed_error is not None:
             logger.info("the collector feeds us again")
-        if self.feed_error is not None or self._feed_since is None:
+        if self._feed_error is not None or self._feed_since is None:
             self._feed_since = self._clock()
-        self.feed_error = None
+        self._feed_error = None

@@ -58,6 +58,8 @@ class SideBySide(Collector):
             tls=tls,
         )
         self._follower: Follower | None = None
+        self.is_fit: Callable[[], bool] = lambda: True
+        """An engine that cannot page lets its lease run out."""
         self._background = BackgroundTasks()
         self._leads = False
         self.takeovers = 0
@@ -127,14 +129,15 @@ class SideBySide(Collector):
         try:
             while not task.done() and self._lease.remaining() > 0:
                 await asyncio.wait({task}, timeout=self._lease.pause_seconds)
-                await self._lease.ask()
+                if self.is_fit():
+                    await self._lease.ask()
             if task.done():
                 await task
             logger.warning(
                 "%s is not the active alarm engine any more; %s is", self._pair.name, self._lease.other or "none"
             )
         finally:
-            self._leads = False
+            self._leads, self.is_fit = False, lambda: True
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
 

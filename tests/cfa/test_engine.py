@@ -5,11 +5,13 @@ import dataclasses
 import os
 import random
 import signal
+import sqlite3
 import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
 import pytest
 from hypothesis import given, settings
@@ -358,3 +360,15 @@ async def test_the_state_of_an_incident_never_goes_back_during_a_replay(tmp_path
         found = store.incident("i-one")
         assert found is not None
         assert found.state == "closed"
+
+
+async def test_a_full_disk_is_named_and_loses_no_page(tmp_path: Path) -> None:
+    """The engine blames its own disk, not the collector, and pages when there is room."""
+    with StateStore(tmp_path / "s") as store:
+        engine = await Engine.open(CONFIG, store, ListFeed(TIMELINE), ScriptedJudgement, ("log",))
+        with mock.patch.object(store, "apply", side_effect=sqlite3.OperationalError("database or disk is full")):
+            life = asyncio.ensure_future(engine.run())
+            await eventually(lambda: "disk is full" in (engine.feed_error or ""))
+        with pytest.raises(Killed):
+            await life
+        assert (told(store), engine.feed_error) == (TOLD, None)

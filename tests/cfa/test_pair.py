@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import os
 import random
+import resource
 import signal
 import sys
 import time
@@ -162,7 +163,8 @@ class Pair:
 
     async def kill(self, name: str) -> None:
         """With -9."""
-        os.kill(self.children[name].pid, signal.SIGKILL)
+        with contextlib.suppress(ProcessLookupError):
+            self.children[name].kill()
         await self.children.pop(name).wait()
 
     async def view(self, name: str) -> dict[str, Any]:
@@ -362,3 +364,16 @@ async def test_with_two_collectors_one_of_them_may_die_as_well(tmp_path: Path) -
     assert sorted(told) == sorted(
         ["i-one/trigger/1", "i-two/trigger/1", "i-two/resolve/1", "i-one/resolve/1", "i-three/trigger/1"]
     )
+
+
+@pytest.mark.proof
+@pytest.mark.skipif(sys.platform != "linux", reason="limits the files of another process")
+async def test_the_standby_pages_when_the_active_one_cannot_write(tmp_path: Path) -> None:
+    """An engine whose disk takes nothing does not keep the lease."""
+    async with pair(tmp_path) as (two, collector, receiver):
+        await two.start("a")
+        await two.start("b")
+        first = await two.settled()
+        resource.prlimit(two.children[first].pid, resource.RLIMIT_FSIZE, (1, 1))
+        collector.append(entry(1), entry(2, "trigger", "one"))
+        await eventually(lambda: heard(receiver) == ["i-one/trigger/1"], 60)
