@@ -35,7 +35,7 @@ from cfa.detectors.recovery import successes_needed
 from cfa.measuring.evidence import Evidence, lent
 
 SERIES = 10_000
-SEEDS = {1e-4: (1,), 1e-5: tuple(range(1, 10))}
+SEEDS = {1e-4: (1, 2, 3), 1e-5: tuple(range(1, 10))}
 """By p0 = 1 − objective; at five nines a year has a tenth of the failures, and costs a tenth."""
 COUNTED_SEEDS = (1, 2, 3)
 
