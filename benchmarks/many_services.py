@@ -21,6 +21,7 @@ from cfa.feeds.port import Feed
 from cfa.report.compute import ReportSource, Several
 from collector.contract.observation import OperationClass, Outcome, Vantage
 from collector.contract.series import FeedEntry, Reading, Series
+from tests.cfa.services import failure
 from tests.ports import free_port
 
 CADENCE_SECONDS = 60
@@ -48,7 +49,8 @@ class Probes:
             series = Series(
                 vantage=vantage, host=host, zone=zone, operation=OperationClass.CHECK, table=name, endpoint=name
             )
-            readings.append(Reading(series=series, at=int(at), counts={outcome: 1}))
+            failures = (failure(at, series),) if number < FAILING else ()
+            readings.append(Reading(series=series, at=int(at), counts={outcome: 1}, failures=failures))
         return FeedEntry(cursor=cursor, received_at=at, host=host, zone=zone, vantage=vantage, readings=tuple(readings))
 
 

@@ -231,10 +231,10 @@ class Reader:
             found += await asyncio.get_running_loop().run_in_executor(self._history_threads, read)
         return of_shares(found, start, end)
 
-    async def revision(self, start: int, end: int) -> tuple[float, ...] | None:
-        """A value that changes with every new version of an interval in ``[start, end)``; None while one is open."""
-        ((is_open, *versions),) = await self._fetch(_REVISION, (start, end))
-        return None if is_open else tuple(versions)
+    async def revisions(self, starts: range) -> dict[int, int | None]:
+        """For each step that has intervals, a number that grows with their every new version; None while one is open."""
+        rows = await self._fetch(_REVISIONS, (starts.start, starts.stop, starts.step))
+        return {starts[step]: None if is_open else versions for step, is_open, versions in rows}
 
     async def exclusions(self) -> list[Exclusion]:
         """What was taken out of the figures, by whom and why, oldest first; undoings are statements of their own."""
@@ -334,10 +334,11 @@ _ELSEWHERE = (
     " WHERE sealed.start = exports.start AND sealed.version = exports.version) LIMIT 1"
 )
 """Whether a version is in the history and no longer in the file."""
-_REVISION = (
-    "SELECT EXISTS (SELECT 1 FROM running WHERE start >= ?1 AND start < ?2),"
-    " (SELECT total(version) FROM sealed WHERE start >= ?1 AND start < ?2),"
-    " (SELECT total(version) FROM exports WHERE start >= ?1 AND start < ?2)"
+_REVISIONS = (
+    "SELECT (start - ?1) / ?3, min(version) = 0, sum(version) FROM ("
+    "SELECT start, version FROM sealed WHERE start >= ?1 AND start < ?2"
+    " UNION SELECT start, version FROM exports WHERE start >= ?1 AND start < ?2"
+    " UNION SELECT DISTINCT start, 0 FROM running WHERE start >= ?1 AND start < ?2) GROUP BY 1"
 )
 _NEWEST = "SELECT start, max(version) FROM sealed WHERE start >= ? AND start < ? AND version <= ? GROUP BY start"
 

@@ -26,24 +26,24 @@ class ServicePoints:
     def __init__(self, reader: Reader) -> None:
         self._reader = reader
         self._numbers: dict[str, int] = {}
-        self._kept: dict[tuple[str, int, int], tuple[object, bytes]] = {}
+        self._kept: dict[tuple[str, int, int], tuple[int | None, bytes]] = {}
         self._turn = asyncio.Lock()
 
     async def read(self, kind: str, services: Collection[str], starts: range) -> list[Point]:
         """The points of some services; a step without counts has none."""
         found = []
-        for start in starts:
+        for start, revision in (await self._reader.revisions(starts)).items():
             async with self._turn:
-                sums = await self._sums(kind, start, start + starts.step)
+                sums = await self._sums(kind, start, min(start + starts.step, starts.stop), revision)
             names = {self._numbers[name]: name for name in services if name in self._numbers}
             rows = sums[:, np.isin(sums[0], list(names))].T.tolist()
             found += [Point(names[number], source, start, counts) for number, source, *counts in rows if any(counts)]
         return found
 
-    async def _sums(self, kind: str, start: int, end: int) -> Ints:
-        revision = await self._reader.revision(start, end)
+    async def _sums(self, kind: str, start: int, end: int, revision: int | None) -> Ints:
         if revision is None and end - start > HOUR:  # only its last hour is still open
-            hours = [await self._sums(kind, at, min(at + HOUR, end)) for at in range(start, end, HOUR)]
+            revisions = await self._reader.revisions(range(start, end, HOUR))
+            hours = [await self._sums(kind, at, min(at + HOUR, end), its) for at, its in revisions.items()]
             return await asyncio.to_thread(total, hours)
         kept = self._kept.pop((kind, start, end), None)
         if kept is None or revision is None or kept[0] != revision:
