@@ -35,7 +35,6 @@ app = typer.Typer(
     name="fivenines",
     help="Availability monitoring and canaries for replicated, multi-zone stores.\n\nExample: fivenines up",
     no_args_is_help=True,
-    add_completion=False,
     rich_markup_mode=None,
     pretty_exceptions_enable=False,
     context_settings={"help_option_names": ["-h", "--help"]},

@@ -12,6 +12,7 @@ from aiohttp import web
 from cfa.engine.engine import Engine
 from cfa.incident.actions import Action, ActionKind, Recorded, Refusal
 from cfa.incident.incident import Severity
+from cfa.incident.recurrence import Repeat, zone_named
 from cfa.incident.silence import Mute, MuteKind
 from cfa.store.state import StateStore
 from collector.contract.answers import Refused, json_answer, json_body
@@ -49,6 +50,8 @@ class Wanted(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     comment: str = ""
     exclusion: int | None = None
     id: str | None = None
+    repeat: Repeat | None = None
+    time_zone: str | None = None
 
 
 class OperatorApi:
@@ -101,9 +104,9 @@ class OperatorApi:
         mute = self._made(wanted, kind)
         known = self._mutes.get(mute.id)
         if known is not None and wanted.id is not None:
-            return json_answer(asdict(known))  # asked again, as the first answer was lost
+            return json_answer(_shown(known, self._engine.now()))  # asked again, as the first answer was lost
         await self._do(Action(kind="mute", by=wanted.by, subject=mute.id, text=wanted.comment, mute=mute))
-        return json_answer(asdict(mute), 201)
+        return json_answer(_shown(mute, self._engine.now()), 201)
 
     def _made(self, wanted: Wanted, kind: MuteKind) -> Mute:
         now = self._engine.now()
@@ -113,6 +116,10 @@ class OperatorApi:
         ends_at = wanted.ends_at if wanted.ends_at is not None else starts_at + (wanted.for_seconds or 0.0)
         if kind == "silence" and not wanted.scope:
             raise Refused(422, "bad_value", "say what is muted: scope; everything in the region is scope region=NAME")
+        try:
+            zone = zone_named(wanted.time_zone or "UTC") if wanted.repeat else None
+        except ValueError as error:
+            raise Refused(422, "bad_value", str(error)) from error
         return Mute(
             id=wanted.id or f"{kind[0]}-{secrets.token_hex(4)}",
             kind=kind,
@@ -124,6 +131,8 @@ class OperatorApi:
             author=wanted.by,
             comment=wanted.comment,
             exclusion=wanted.exclusion,
+            repeat=wanted.repeat,
+            time_zone=zone,
         )
 
     async def _expire(self, request: web.Request) -> web.Response:
@@ -140,7 +149,7 @@ class OperatorApi:
         everything = request.query.get("state", "active") == "all"
         found = [one for one in self._mutes.values() if one.kind == kind and (everything or now < one.over_at)]
         key = "silences" if kind == "silence" else "maintenance"
-        return json_answer({key: [{**asdict(one), "in_force": one.in_force(now)} for one in found]})
+        return json_answer({key: [_shown(one, now) for one in found]})
 
     async def _journal(self, request: web.Request) -> web.Response:
         """``GET /v1/actions?since=EPOCH``: who did what, newest first."""
@@ -160,6 +169,12 @@ class OperatorApi:
         if isinstance(found, Refusal):
             raise Refused(STATUS[found.reason], found.reason, found.detail)
         return found
+
+
+def _shown(mute: Mute, at: float) -> dict[str, Any]:
+    window = mute.window(at)
+    ahead = {"starts_at": window.starts_at, "ends_at": window.ends_at} if at < mute.over_at else None
+    return asdict(mute) | {"in_force": mute.in_force(at), "next": ahead}
 
 
 async def _body(request: web.Request, kind: type[Any]) -> Any:

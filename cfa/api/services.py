@@ -75,14 +75,15 @@ class ServicesApi:
             "canaries": {"heard": sum(at - last <= BLIND_SECONDS for last in heard), "known": len(heard)},
             "targets_down": [one for one in targets if not one["up"]],
             "recused": judge.witnesses.view(),
-            "mutes": [mute for mute in judge.triage.mutes.values() if mute.in_force(at)],
+            "mutes": judge.triage.in_force(at),
             "services_not_followed": len(self.catalogue.not_followed),
         }
 
     async def _service(self, request: web.Request) -> web.Response:
         board, name = self.board(), request.match_info["name"]
         if not (found := board.find(names={name})):
-            raise web.HTTPNotFound(text=f"no service {name}")
+            near = ", ".join(board.names[number] for number in (board.find(name[:3]) or board.order)[:5])
+            raise web.HTTPNotFound(text=f"no service {name}" + (f"; try {near}" if near else ""))
         return json_answer(detail(self._engine.judge, self.catalogue, board, found[0]))
 
     async def search(self, request: web.Request, state: str, since: float) -> web.Response:

@@ -124,7 +124,7 @@ class Judgement:
 
     def _set_back(self, seconds: int) -> None:
         """The collector's clock was set back: all that is remembered moves with it, but for the mutes that are planned."""
-        planned = {name: mute for name, mute in self.triage.mutes.items() if mute.starts_at > self.at}
+        planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(self.at)}
         snapshots.set_back(self, seconds)
         self.triage.mutes |= planned
 
@@ -213,7 +213,7 @@ class Judgement:
             "recused": self.witnesses.view(),
             "incidents_open": sum(one.state == "open" for one in self.incidents()),
             "false_pages_per_year": self.config.false_pages_per_year,
-            "mutes": [asdict(mute) for mute in self.triage.mutes.values() if mute.in_force(max(at, self.at))],
+            "mutes": [asdict(mute) for mute in self.triage.in_force(max(at, self.at))],
         }
 
     def overview(self, at: float) -> dict[str, object]:

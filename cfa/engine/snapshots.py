@@ -18,8 +18,8 @@ from collector.contract.series import service_of
 if TYPE_CHECKING:
     from cfa.engine.judgement import Judgement
 
-VERSION = 8
-BEFORE = (5, 6, 7)
+VERSION = 9
+BEFORE = (5, 6, 7, 8)
 """The versions of which a snapshot is read, too."""
 COUNTED = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
 """The detectors of counters until version 7: the key of their incidents, and whose counts they judged."""
@@ -93,7 +93,7 @@ def set_back(judgement: "Judgement", seconds: int) -> None:
 
 
 def _upgraded(state: dict[str, Any]) -> dict[str, Any]:
-    """A snapshot of an older version as it would be today."""
+    """A snapshot of an older version as it would be today. Until version 8 no mute repeats, which is the default."""
     state = state if state["version"] > 5 else _with_others(state)
     return state if state["version"] > 6 else _with_services(state)
 

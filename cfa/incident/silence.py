@@ -6,12 +6,14 @@ measuring, evidence and the record go on, and what grows beyond it is told at on
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
+from math import inf
 from types import MappingProxyType
-from typing import Literal
+from typing import Literal, Self
 
 from cfa.incident.incident import SEVERITY_ORDER, Incident, Severity, both_spellings
+from cfa.incident.recurrence import DAYS_APART, Repeat, start_after
 from collector.contract.series import service_of
 
 MuteKind = Literal["silence", "maintenance"]
@@ -53,6 +55,7 @@ class Mute:
     ``scope``: patterns as a shell's (``*``, ``?``) by scope key; empty means everything. ``operations``: mutes only
     incidents that hurt no others (``read``, ``write``). ``severity``: mutes only up to this one.
     ``exclusion``: the number of the ledger's exclusion that was made together with a maintenance window.
+    ``repeat``: that span is the first window, and comes again at the same time in ``time_zone`` until the mute is ended.
     """
 
     id: str
@@ -67,15 +70,29 @@ class Mute:
     exclusion: int | None = None
     expired_at: float | None = None
     expired_by: str | None = None
+    repeat: Repeat | None = None
+    time_zone: str | None = None
 
     @property
     def over_at(self) -> float:
         """When it ends, or was ended."""
-        return self.ends_at if self.expired_at is None else min(self.ends_at, self.expired_at)
+        return min(inf if self.repeat else self.ends_at, inf if self.expired_at is None else self.expired_at)
+
+    def window(self, at: float) -> Self:
+        """With the times of the window that holds ``at``, or else of the next one."""
+        if self.repeat is None:
+            return self
+        seconds = self.ends_at - self.starts_at
+        start = start_after(self.starts_at, self.repeat, self.time_zone or "UTC", at - seconds)
+        return replace(self, starts_at=start, ends_at=start + seconds)
+
+    def is_planned(self, at: float) -> bool:
+        """Whether it has a window ahead, which stays where it is when a clock is corrected."""
+        return self.starts_at > at or self.over_at == inf
 
     def in_force(self, at: float) -> bool:
         """Whether it mutes at ``at``."""
-        return self.starts_at <= at < self.over_at
+        return self.window(at).starts_at <= at < self.over_at
 
     @property
     def spends_redundancy(self) -> bool:
@@ -124,7 +141,23 @@ def problem_of(mute: Mute, at: float) -> str | None:
         return f"maintenance is of a {', '.join(MAINTAINED_KEYS[:-1])} or {MAINTAINED_KEYS[-1]}; for the rest use a silence"
     if unknown := sorted(set(mute.operations) - {"read", "write"}):
         return f"{', '.join(unknown)}: operations are read and write"
-    if mute.ends_at <= max(mute.starts_at, at):
+    return _problem_of_repeating(mute, at) or _problem_of_span(mute, at)
+
+
+def _problem_of_repeating(mute: Mute, at: float) -> str | None:
+    if mute.repeat is None:
+        return None
+    if mute.kind != "maintenance":
+        return "only maintenance repeats; a silence has an end"
+    if mute.ends_at - mute.starts_at >= DAYS_APART[mute.repeat] * 86_400:
+        return "a window must end before the next begins: give the end of the first window, not of the last"
+    if mute.starts_at < at - AHEAD_SECONDS:
+        return f"the first window may lie at most {AHEAD_SECONDS / 86_400:.0f} days back"
+    return None
+
+
+def _problem_of_span(mute: Mute, at: float) -> str | None:
+    if mute.ends_at <= mute.starts_at or mute.over_at <= at:
         return "it would be over already: the end must lie ahead, and after the start"
     if mute.ends_at - mute.starts_at > LONGEST_SECONDS:
         return f"at most {LONGEST_SECONDS / 86_400:.0f} days; what is muted for longer is forgotten"

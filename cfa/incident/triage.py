@@ -131,6 +131,10 @@ class Triage:
 
     # --- mutes ----------------------------------------------------------------------------------------------------------
 
+    def in_force(self, at: float) -> list[Mute]:
+        """The mutes in force, each with the times of its present window."""
+        return [mute.window(at) for mute in self.mutes.values() if mute.in_force(at)]
+
     def look(self, at: float) -> list[IncidentEvent]:
         """Open incidents whose mutes have begun, ended, or do not explain them any more: an owed page goes out at once."""
         if not (self.mutes or self.incidents):
@@ -176,7 +180,7 @@ class Triage:
         """The mutes in force that explain all of an incident; also the incidents that do, unless people were told of this one before."""
         incident = one.incident
         others = () if one.told else self._explained(incident, at)
-        mutes = [mute for mute in self.mutes.values() if mute.in_force(at)]
+        mutes = self.in_force(at)
         place = self._place(incident.scope) if mutes else {}
         return tuple(sorted([*others, *(mute.id for mute in mutes if mute.explains(incident, place))]))
 

@@ -78,9 +78,9 @@ class Board:
         return is_listed
 
     def _mark_maintenance(self, judge: Judgement, numbers: Mapping[str, int]) -> None:
-        for mute in judge.triage.mutes.values():
+        for mute in judge.triage.in_force(self.at):
             pattern = mute.scope.get("service")
-            if pattern and mute.kind == "maintenance" and mute.in_force(self.at):
+            if pattern and mute.kind == "maintenance":
                 for name in [pattern] if pattern in numbers else fnmatch.filter(numbers, pattern):
                     if name != self._store and mute.covers({"region": self._config.region, "service": name}):
                         self.state[numbers[name]], self._since[numbers[name]] = MAINTENANCE, mute.starts_at

@@ -84,7 +84,7 @@ class Operated:
 
     def set_back(self, seconds: int, at: float) -> None:
         """All that is remembered has happened so much earlier, but for the mutes that are planned; ``at``: the last tick as it was."""
-        planned = {name: mute for name, mute in self.triage.mutes.items() if mute.starts_at > at}
+        planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(at)}
         self.triage.load(earlier(self.state(), seconds))
         self.triage.mutes |= planned
         self._reached -= seconds

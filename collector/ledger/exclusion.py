@@ -12,10 +12,10 @@ import numpy as np
 from collector.contract.counts import counts_of
 from collector.contract.interval import INTERVAL_SECONDS, interval_of
 from collector.contract.observation import Level, Vantage
-from collector.contract.series import Reading, Series
+from collector.contract.series import Reading, Series, service_of
 from collector.ledger.columns import EXCLUDED, RECUSED, Table, total
 
-WHERE: tuple[str, ...] = ("vantage", "zone", "endpoint", "host", "table", "operation")
+WHERE: tuple[str, ...] = ("vantage", "zone", "endpoint", "host", "table", "operation", "service")
 """The dimensions that an exclusion may be limited to."""
 
 
@@ -59,7 +59,8 @@ class Exclusion:
 
     def matches(self, series: Series) -> bool:
         """Whether the series is one of those meant."""
-        return all(getattr(series, name) == value for name, value in self.where)
+        service = service_of(series.table, series.operation)
+        return all((service if name == "service" else getattr(series, name)) == value for name, value in self.where)
 
 
 def in_force(statements: Iterable[Exclusion]) -> list[Exclusion]:

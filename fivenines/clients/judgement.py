@@ -56,6 +56,18 @@ class JudgementClient:
         found: list[dict[str, Any]] = self._get(f"/v1/incidents?{urllib.parse.urlencode(query)}")["incidents"]
         return found
 
+    def search(self, query: dict[str, str | int]) -> dict[str, Any]:
+        """``GET /v1/incidents`` with filters: ``incidents`` and their ``total``."""
+        return self._get(f"/v1/incidents?{urllib.parse.urlencode(query)}")
+
+    def services(self) -> dict[str, Any]:
+        """``GET /v1/services``: the worst of them."""
+        return self._get("/v1/services")
+
+    def service(self, name: str) -> dict[str, Any]:
+        """``GET /v1/services/NAME``; raises :class:`NotDone` when there is none."""
+        return self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}")
+
     def now(self) -> tuple[dict[str, Any], list[dict[str, Any]]]:
         """The status, and the incidents that are open or closed within the minute that it speaks of."""
         status = self.status()

@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import sys
 import time
 from datetime import UTC, datetime
 from typing import Annotated, Any, NoReturn
@@ -18,6 +19,7 @@ from cluster.archive.store import ArchiveUnavailable, ObjectStore
 from cluster.storage.worker import ThreadWorker
 from fivenines.commands.names import there_are
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.progress import working
 from fivenines.commands.restoring import RestoreFailed, instant_of, write_table
 from fivenines.config import Config
 from fivenines.embedded import secrets
@@ -228,7 +230,8 @@ def _progress(total: int) -> Any:
 
 def _run(work: Any) -> Any:
     try:
-        return asyncio.run(work)
+        with working("working on the archive"):
+            return asyncio.run(work)
     except (ArchiveUnavailable, NotArchived, RestoreFailed) as error:
         _refuse(error)
     except Damage as damage:
@@ -240,4 +243,4 @@ def _refuse(error: Exception) -> NoReturn:
 
 
 def _say(text: str) -> None:
-    typer.echo(text, err=True)
+    sys.stderr.write(f"{text}\n")  # goes above the spinner; typer.echo would write into its line

@@ -11,6 +11,7 @@ from canary.config import CanaryConfig
 from canary.config.tables import Table, tables
 from canary.table import TableFailed, TableMaker, policy
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.progress import working
 from fivenines.commands.times import duration
 
 
@@ -52,7 +53,8 @@ def table(
 
 def _made(one: Table, canary: CanaryConfig, profile: str | None, seconds: float) -> dict[str, Any]:
     try:
-        is_new, arn = asyncio.run(TableMaker(one, canary, profile).make(seconds))
+        with working(f"waiting for {one.label}"):
+            is_new, arn = asyncio.run(TableMaker(one, canary, profile).make(seconds))
     except (TableFailed, MissingBotocore, OSError) as error:
         return {"error": str(error)}
     return {"created": is_new, "arn": arn, "policy": policy(one, canary.operations, arn)}

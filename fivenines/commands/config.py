@@ -12,6 +12,7 @@ from collector.contract.yaml_tree import document
 from fivenines.commands.answers import FAILS
 from fivenines.commands.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json
 from fivenines.commands.options_operators import who
+from fivenines.commands.progress import working
 from fivenines.commands.trying import Tried, try_once
 from fivenines.config import USUAL_FILES, Config, ConfigError, default_file, json_schema, parse, text_of
 from fivenines.embedded.config_files import SECTIONS, mistakes
@@ -60,7 +61,8 @@ def check(
     loaded, problems = _checked(path, sections) if path else (Config(), "")
     if problems:
         typer.echo(problems + (ELSEWHERE if loaded and "cannot be read" in problems else ""), err=True)
-    tried = asyncio.run(_tried(loaded)) if asks and loaded else Tried()
+    with working("asking checks, servers and destinations"):
+        tried = asyncio.run(_tried(loaded)) if asks and loaded else Tried()
     if as_json:
         file = str(path) if path else None
         print_json({"valid": not problems, "file": file, "problems": problems.splitlines(), **tried.as_json()})

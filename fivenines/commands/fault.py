@@ -9,6 +9,7 @@ from pydantic import ValidationError
 
 from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind, fields_of, places_of
 from fivenines.commands.options import ConfigOption, JsonOption, configured, fail, print_json
+from fivenines.commands.progress import working
 from fivenines.config.durations import seconds_of
 from fivenines.embedded.control import ControlClient, ControlError, NotRunning, explain
 
@@ -143,6 +144,7 @@ def _describe(kind: FaultKind) -> dict[str, Any]:
 
 def _run(work: Coroutine[Any, Any, T]) -> T:
     try:
-        return asyncio.run(work)
+        with working("waiting for the running parts"):
+            return asyncio.run(work)
     except (NotRunning, ControlError) as error:
         fail(f"fivenines fault: {error}")

@@ -16,7 +16,7 @@ from rich.live import Live
 
 from fivenines.clients.judgement import JudgementClient, Unreachable
 from fivenines.commands.options import configured
-from fivenines.commands.views import render
+from fivenines.commands.status import screen
 from fivenines.config import Config
 from fivenines.embedded.reloading import Reloader
 
@@ -74,7 +74,8 @@ async def _show(client: Callable[[], JudgementClient], stop: asyncio.Event) -> N
     with Live(console=Console(), auto_refresh=False) as live:
         while not stop.is_set():
             with contextlib.suppress(Unreachable):
-                live.update(render(*await asyncio.to_thread(client().now)), refresh=True)
+                shown, _ = await asyncio.to_thread(screen, client(), live.console.width)
+                live.update(shown, refresh=True)
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(stop.wait(), 1.0)
 

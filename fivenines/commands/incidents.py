@@ -6,7 +6,8 @@ from typing import Annotated, Any, Literal, NoReturn
 import typer
 from rich.console import Console
 
-from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
+from cfa.incident.incident import Severity
+from fivenines.clients.judgement import NotDone, Unreachable
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json
 from fivenines.commands.options_operators import ByOption, CfaOption, judgement, pasted, who
 from fivenines.commands.views import incident_table, incident_text
@@ -23,6 +24,10 @@ def incidents(
     state: Annotated[
         Literal["open", "closed", "all"], typer.Option("--state", help="Only incidents in this state.")
     ] = "all",
+    search: Annotated[str, typer.Option("--search", help="Only those with these words, also in notes.")] = "",
+    service: Annotated[str, typer.Option("--service", help="Only those of this service.")] = "",
+    severity: Annotated[Severity | None, typer.Option("--severity", help="Only those of this severity.")] = None,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Only so many, the newest.")] = 1000,
     comment: Annotated[
         str, typer.Option("--comment", help="The reason, for ack and resolve; kept in the timeline.")
     ] = "",
@@ -40,7 +45,8 @@ def incidents(
     try:
         match words:
             case ["list"]:
-                _list(client, state, as_json)
+                wanted = {"q": pasted(search), "service": pasted(service), "severity": severity or ""}
+                _list(client.search({**wanted, "state": state, "limit": limit}), state, as_json)
             case ["show", name]:
                 _show(client.incident(name), as_json)
             case ["note", name, *text] if text:
@@ -54,19 +60,23 @@ def incidents(
         fail(f"fivenines incidents: {error}")
 
 
-def _list(client: JudgementClient, state: str, as_json: bool) -> NoReturn:
-    found = client.incidents(state)
+def _list(answer: dict[str, Any], state: str, as_json: bool) -> NoReturn:
+    found = answer["incidents"]
     if as_json:
         print_json(found)
     elif found:
         Console().print(incident_table(found))
     else:
         typer.echo(f"no {'' if state == 'all' else state + ' '}incidents")
+    if answer.get("total", 0) > len(found):
+        typer.echo(f"These are the newest {len(found):,} of {answer['total']:,}.", err=True)
     raise typer.Exit(FINDING if any(incident["state"] == "open" for incident in found) else 0)
 
 
 def _show(incident: dict[str, Any], as_json: bool) -> NoReturn:
-    typer.echo(json.dumps(incident, indent=2) if as_json else incident_text(incident))
+    console = Console()
+    text = incident_text(incident, console.width) if console.is_terminal else incident_text(incident)
+    typer.echo(json.dumps(incident, indent=2) if as_json else text)
     raise typer.Exit(FINDING if incident["state"] == "open" else 0)
 
 

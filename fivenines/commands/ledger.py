@@ -14,6 +14,7 @@ from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
 from fivenines.commands.names import AnywayOption, check_place
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
 from fivenines.commands.options_operators import pasted, who
+from fivenines.commands.progress import working
 from fivenines.commands.times import duration, from_until, moment
 from fivenines.commands.views import percent, visible
 from fivenines.config import Config
@@ -61,7 +62,8 @@ def verify_(
             fail(f"fivenines ledger verify: nothing to verify: {', '.join(empty)} is empty or does not exist")
         folders = data_dir or ([] if history else [collector.data_dir])
         ledgers = [(folder, None if history else _store_of(settings, folder)) for folder in folders]
-        audit = verify(ledgers, stores)
+        with working("verifying the ledger"):
+            audit = verify(ledgers, stores)
     except (OSError, ValueError) as error:
         fail(f"fivenines ledger verify: {error}")
     if as_json:
@@ -148,7 +150,8 @@ def availability(
     asked |= {"table": table} if table else {}
     asked |= {"version": str(version)} if version is not None else {}
     try:
-        found = asyncio.run(_client(settings).get("/v1/availability", asked))
+        with working("reading the ledger"):
+            found = asyncio.run(_client(settings).get("/v1/availability", asked))
     except (NoCollector, LedgerRefused) as error:
         fail(f"fivenines ledger availability: {error}")
     if as_json:

@@ -4,9 +4,11 @@ import asyncio
 import time
 from pathlib import Path
 from typing import Annotated, Any
+from zoneinfo import ZoneInfo
 
 import typer
 
+from cfa.incident.recurrence import Repeat, zone_named
 from fivenines.clients.judgement import NotDone, Unreachable
 from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
 from fivenines.commands.names import AnywayOption, check_scope
@@ -27,7 +29,7 @@ from fivenines.commands.options_operators import (
     who,
 )
 from fivenines.commands.times import from_until
-from fivenines.commands.views import mute_text
+from fivenines.commands.views import mute_text, repeats
 
 maintenance = typer.Typer(
     help="Maintenance windows for a service, zone, router or node. Their failures do not page; failures elsewhere page faster.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
@@ -41,6 +43,8 @@ def add(
     lasts: ForOption = None,
     start: StartOption = None,
     end: EndOption = None,
+    repeat: Annotated[Repeat | None, typer.Option("--repeat", help="Repeat at the same local time until it is expired.")] = None,
+    time_zone: Annotated[str, typer.Option("--time-zone", help="Of --start, --end and --repeat, e.g. Europe/Berlin.")] = "UTC",
     exclude: Annotated[bool, typer.Option("--exclude", help="Also exclude the time from the SLA (see 'fivenines ledger exclude').")] = False,
     comment: CommentOption = "",
     anyway: AnywayOption = False,
@@ -52,9 +56,18 @@ def add(
     """Announce maintenance. Failures that it explains do not page; failures elsewhere page faster.
 
     Example: fivenines maintenance add --scope zone=az1 --for 2h --comment "power works"
+
+    Example: fivenines maintenance add --scope service=shop --start "sun 02:00" --for 1h --repeat weekly --time-zone Europe/Berlin
     """
+    try:
+        zone = ZoneInfo(zone_named(time_zone))
+    except ValueError as error:
+        fail(f"--time-zone: {error}")
+    if repeat and exclude:
+        fail("--exclude is for one window. Leave out --repeat, or exclude each with 'fivenines ledger exclude'.")
     place, client = scope_of(scope), judgement(config, cfa)
-    wanted: dict[str, Any] = {"by": who(by), "scope": place, "comment": pasted(comment)} | span(lasts, start, end)
+    wanted: dict[str, Any] = {"by": who(by), "scope": place, "comment": pasted(comment)} | span(lasts, start, end, zone)
+    wanted |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
     try:
         if not anyway:
             check_scope(place, client, resolved(config))
@@ -69,7 +82,8 @@ def add(
         print_json(made)
     else:
         left_out = f"; exclusion {made['exclusion']} of the ledger" if made["exclusion"] else ""
-        when = from_until(made["starts_at"], made["ends_at"])
+        window = made.get("next") or made
+        when = repeats(made) + from_until(window["starts_at"], window["ends_at"])
         typer.echo(f"{made['id']}{left_out}: {when}; end it with: fivenines maintenance expire {made['id']}")
 
 
@@ -129,13 +143,14 @@ def _excluded(config: Path | None, wanted: dict[str, Any], place: dict[str, str]
         or not all(where.values())
     ):
         # The ledger knows witnesses and servers: it would leave out more than a narrower scope says.
-        fail("fivenines maintenance add: --exclude needs one zone, router or node by its name, and nothing else")
+        fail("fivenines maintenance add: --exclude needs one service, zone, router or node by its name alone")
     return _exclude(config, wanted["by"], wanted["comment"] or "maintenance", start=start, end=end, where=where)
 
 
 def _where(place: dict[str, str]) -> dict[str, str]:
-    """Whose counts the ledger leaves out for maintenance of ``place``: a zone's, or one server's."""
-    return {"zone": place["zone"]} if "zone" in place else {"host": place.get("router") or place.get("node") or ""}
+    """Whose counts the ledger leaves out for maintenance of ``place``: a service's, a zone's, or one server's."""
+    own = {key: place[key] for key in ("service", "zone") if key in place}
+    return own or {"host": place.get("router") or place.get("node") or ""}
 
 
 def _exclude(config: Path | None, by: str, reason: str, **what: Any) -> int:

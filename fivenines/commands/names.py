@@ -99,6 +99,7 @@ def _measured(client: JudgementClient, settings: Config) -> dict[str, set[str]]:
     places += [{key: cell[key] for key in ("zone", "endpoint", "operation")} for cell in status["matrix"]]
     places += [{"zone": one["zone"], one["role"]: one["target"]} for one in status.get("targets", ())]
     places += [{"endpoint": one.name, "service": one.service} for one in canary.checks]
+    places += [{"service": name} for name in settings.services]
     places += [{"endpoint": one.name} for one in canary.endpoints]
     known: dict[str, set[str]] = defaultdict(set)
     known |= {key: set() for key in ALWAYS_LISTED} if status["matrix"] else {"zone": set(canary.zones)}

@@ -2,6 +2,8 @@
 
 import getpass
 import re
+import time
+from datetime import UTC, tzinfo
 from pathlib import Path
 from typing import Annotated
 
@@ -9,7 +11,7 @@ import typer
 
 from fivenines.clients.judgement import JudgementClient
 from fivenines.commands.options import fail, resolved
-from fivenines.commands.times import duration, moment
+from fivenines.commands.times import duration, moment, next_moment
 from fivenines.embedded import secrets
 
 ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
@@ -21,7 +23,12 @@ ScopeOption = Annotated[
     ),
 ]
 ForOption = Annotated[str | None, typer.Option("--for", help="Duration, e.g. 30m or 2h.")]
-StartOption = Annotated[str | None, typer.Option("--start", help="A UTC time like 2026-11-24T12:00:00Z. Default: now.")]
+StartOption = Annotated[
+    str | None,
+    typer.Option(
+        "--start", help="A UTC time like 2026-11-24T12:00:00Z, or the next 02:00 or 'sun 02:00'. Default: now."
+    ),
+]
 EndOption = Annotated[str | None, typer.Option("--end", help="A UTC time, instead of --for.")]
 AllOption = Annotated[bool, typer.Option("--all", help="Include those that have ended.")]
 CommentOption = Annotated[str, typer.Option("--comment", help="The reason, shown to everyone on call.")]
@@ -69,11 +76,12 @@ def scope_of(words: list[str] | None) -> dict[str, str]:
     return scope
 
 
-def span(lasts: str | None, start: str | None, end: str | None) -> dict[str, float]:
+def span(lasts: str | None, start: str | None, end: str | None, zone: tzinfo = UTC) -> dict[str, float]:
     """``--for``, ``--start`` and ``--end`` as the API's fields."""
     if (lasts is None) == (end is None):
         fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z")
-    found = {"starts_at": moment("--start", start)} if start else {}
+    now = time.time()
+    found = {"starts_at": next_moment(start, zone, now) or moment("--start", start, zone)} if start else {}
     if end is not None:
-        return found | {"ends_at": moment("--end", end)}
+        return found | {"ends_at": next_moment(end, zone, found.get("starts_at", now)) or moment("--end", end, zone)}
     return found | {"for_seconds": duration("--for", lasts or "")}

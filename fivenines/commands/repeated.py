@@ -18,7 +18,7 @@ class OnceGroup(TyperGroup):
         words = list(args)
         while isinstance(command, TyperGroup) and words:
             command = command.get_command(ctx, words.pop(0))
-        if isinstance(command, TyperCommand):
+        if isinstance(command, TyperCommand) and not ctx.resilient_parsing:  # not while the shell completes
             _, _, given = command.make_parser(typer.Context(command, resilient_parsing=True)).parse_args(words)
             for option, times in Counter(given).items():
                 if times > 1 and isinstance(option, TyperOption) and not (option.multiple or option.is_flag):

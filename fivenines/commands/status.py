@@ -1,18 +1,24 @@
 """``fivenines status`` and ``fivenines endpoints`` (shell)."""
 
+import contextlib
 import time
 from typing import Annotated
 
 import typer
-from rich.console import Console
+from rich.console import Console, RenderableType
 from rich.live import Live
 
-from fivenines.clients.judgement import JudgementClient, Unreachable
+from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.overview import overview, service_detail
 from fivenines.commands.views import render
 
 
 def status(
+    service: Annotated[
+        str | None, typer.Argument(metavar="[SERVICE]", help="Show this service's checks and parts.")
+    ] = None,
+    detail: Annotated[bool, typer.Option("--detail", help="Show the whole matrix and every rolling window.")] = False,
     config: ConfigOption = None,
     as_json: JsonOption = False,
     once: Annotated[
@@ -20,7 +26,7 @@ def status(
     ] = False,
     cfa: Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")] = None,
 ) -> None:
-    """Show current availability in a live table. Exit status 1 while an incident is open.
+    """Show services live on one screen, worst first. Exit status 1 while an incident is open.
 
     Example: fivenines status --json
     """
@@ -28,25 +34,38 @@ def status(
     console = Console()
     try:
         if as_json:
-            body = client.status()
+            body = client.service(service) if service else client.status()
             print_json(body)
-            raise typer.Exit(FINDING if body["incidents_open"] else 0)
+            raise typer.Exit(FINDING if body["incidents" if service else "incidents_open"] else 0)
+        shown, is_open = screen(client, console.width, service, detail=detail)
         if once or not console.is_terminal:
-            shown, incidents = client.now()
-            console.print(render(shown, incidents))
-            raise typer.Exit(FINDING if any(one["state"] == "open" for one in incidents) else 0)
-        _live(client, console)
+            console.print(shown)
+            raise typer.Exit(FINDING if is_open else 0)
+        with Live(shown, console=console, auto_refresh=False) as live:
+            while True:
+                time.sleep(1.0)
+                live.update(screen(client, console.width, service, detail=detail)[0], refresh=True)
     except Unreachable as error:
         fail(str(error))
+    except NotDone as error:
+        fail(f"fivenines status: {error}")
     except KeyboardInterrupt:
         raise typer.Exit from None
 
 
-def _live(client: JudgementClient, console: Console) -> None:
-    with Live(console=console, auto_refresh=False, screen=False) as live:
-        while True:
-            live.update(render(*client.now()), refresh=True)
-            time.sleep(1.0)
+def screen(
+    client: JudgementClient, width: int, service: str | None = None, *, detail: bool = False
+) -> tuple[RenderableType, bool]:
+    """What to show, and whether an incident is open."""
+    if service:
+        row = client.service(service)
+        return service_detail(row), bool(row["incidents"])
+    if not detail:
+        with contextlib.suppress(NotDone):  # a standby and an older alarm engine have only the status
+            board = client.services()
+            return overview(board, width), bool(board["incidents_open"])
+    shown, incidents = client.now()
+    return render(shown, incidents), any(one["state"] == "open" for one in incidents)
 
 
 def endpoints(

@@ -1,10 +1,12 @@
 """Times on the command line: read as people type them, repeated in UTC and in this machine's time zone (shell)."""
 
 import re
-from datetime import UTC, datetime, tzinfo
+from datetime import UTC, datetime, timedelta, tzinfo
 
 from fivenines.commands.options import fail
 from fivenines.config.durations import seconds_of
+
+DAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 
 
 def moment_of(text: str, zone: tzinfo | None = UTC) -> float:
@@ -24,10 +26,25 @@ def moment_of(text: str, zone: tzinfo | None = UTC) -> float:
     return found.replace(tzinfo=found.tzinfo or zone).timestamp()
 
 
-def moment(option: str, text: str) -> float:
+def next_moment(text: str, zone: tzinfo, after: float) -> float | None:
+    """When the clocks next show ``02:00`` or ``sunday 2:00``; None if ``text`` is no such time."""
+    found = re.fullmatch(r"(?:([a-z]{3,}),?\s+)?([01]?\d|2[0-3]):([0-5]\d)", text.strip().lower())
+    if found is None:
+        return None
+    today = datetime.fromtimestamp(after, zone).replace(
+        hour=int(found[2]), minute=int(found[3]), second=0, microsecond=0
+    )
+    for day in (today + timedelta(days=days) for days in range(15)):
+        at = day.timestamp()
+        if at > after and DAYS[day.weekday()].startswith(found[1] or "") and datetime.fromtimestamp(at, zone) == day:
+            return at
+    return None
+
+
+def moment(option: str, text: str, zone: tzinfo = UTC) -> float:
     """The time that ``option`` names, or exit 2."""
     try:
-        return moment_of(text)
+        return moment_of(text, zone)
     except ValueError as error:
         fail(f"{option}: {error}")
 

@@ -1,17 +1,21 @@
 """What commands print about status, incidents and silences (pure): the API's JSON in, tables and text out."""
 
 import re
+import textwrap
 import time
 from datetime import UTC, datetime
 from decimal import ROUND_FLOOR, Decimal
 from typing import Any
+from zoneinfo import ZoneInfo
 
 import msgspec
 from rich import box
 from rich.console import Group, RenderableType
-from rich.table import Table
+from rich.table import Column, Table
 from rich.text import Text
 
+from cfa.delivery.destinations.page_text import answers
+from cfa.incident.incident import Incident as WholeIncident
 from dashboards.console.banner import judge
 from dashboards.console.budget import late
 from dashboards.console.incident import told
@@ -163,17 +167,28 @@ def _window(window: dict[str, Any]) -> Text:
 
 
 def incident_table(incidents: list[dict[str, Any]]) -> Table:
-    """Incidents, newest first, each with the name that ``fivenines incidents show`` and ``ack`` take."""
-    table = _table("Incidents")
-    for name in ("since (UTC)", "severity", "state"):
-        table.add_column(name, no_wrap=True)
-    table.add_column("what")
-    for incident in incidents:
-        since = time.strftime("%m-%d %H:%M:%S", time.gmtime(incident["opened_at"]))
-        severity = Text(incident["severity"], style=_SEVERITIES.get(incident["severity"], ""))
-        what = Text(visible(incident["summary"].partition(";")[0]))
-        below = "  ".join(filter(None, (incident["id"], told(msgspec.convert(incident, Incident)))))
-        table.add_row(since, severity, incident["state"], what.append(f"\n{below}", style="dim"))
+    """Each incident's headline, its times, and the name that ``fivenines incidents show`` and ``ack`` take."""
+    table = Table.grid(Column(no_wrap=True), Column(overflow="fold"), padding=(1, 1))
+    for one in incidents:
+        is_open, began = one["state"] == "open", clock(one.get("first_failure_at", one["opened_at"]))
+        times = f"open since {began}" if is_open else f"{began}, closed {clock(one['closed_at'])}"
+        taken = one.get("acknowledged_by") and f"taken by {one['acknowledged_by']}"
+        facts = " · ".join(filter(None, (times, told(msgspec.convert(one, Incident)), taken)))
+        what = Text(visible(one["summary"].partition(";")[0])).append(f"\n{visible(facts)}\n{one['id']}", style="dim")
+        table.add_row(Text(one["severity"].upper(), style=_SEVERITIES[one["severity"]] if is_open else "dim"), what)
+    return table
+
+
+def parts_table(service: dict[str, Any]) -> Table:
+    """Rolling availability of a service and its parts, the worst of the last minutes first."""
+    table, words = _table("Rolling availability"), {"endpoint": "check" if service["kind"] == "service" else "endpoint"}
+    table.add_column("part", overflow="fold")
+    for window in service["windows"]:
+        table.add_column(window, justify="right", no_wrap=True)
+    for part in [service, *sorted(service["parts"], key=lambda one: -one["windows"]["5m"]["bad"])]:
+        name = " ".join(f"{words.get(key, key)} {value}" for key, value in part.get("scope", {}).items()) or "all"
+        name += "" if part.get("vantage", "canary") == "canary" else f" ({part['vantage']}s)"
+        table.add_row(Text(visible(name)), *(percent(one["availability"]) for one in part["windows"].values()))
     return table
 
 
@@ -187,17 +202,18 @@ def scope_words(scope: dict[str, str]) -> str:
     return " ".join(f"{key}={value}" for key, value in scope.items()) or "everything"
 
 
-def incident_text(incident: dict[str, Any]) -> str:
-    """What is known, who took it, what mutes it, and its timeline."""
-    lines = [
-        f"{incident['id']}  {incident['state']}  {incident['severity']}  {scope_words(incident['scope'])}",
-        incident["summary"],
-        f"since        {clock(incident['first_failure_at'])}, paged {clock(incident['paged_at'])}, over {clock(incident['closed_at'])}",
+def incident_text(incident: dict[str, Any], width: int = 10_000) -> str:
+    """The lines of its page, then who took it, what mutes it, and its timeline."""
+    word = incident["severity"].upper() + ("" if incident["state"] == "open" else ", closed:")
+    rows = [
+        *answers(WholeIncident.from_json(incident), incident["closed_reason"] or ""),
+        *((name.capitalize(), text) for name, text in _extras(incident)),
+        ("Incident", f"{incident['id']}  {incident['state']}  {scope_words(incident['scope'])}"),
     ]
-    lines += [f"{name:<12} {text}" for name, text in _extras(incident)]
-    lines.append("timeline")
-    lines += [f"  {_moment(entry)}" for entry in incident["timeline"]]
-    return "\n".join(map(visible, lines))
+    wrap = textwrap.TextWrapper(width, subsequent_indent=" " * 13, break_long_words=False, break_on_hyphens=False).fill
+    lines = [f"{word} {incident['summary'].partition(';')[0]}", *(f"{name:<12} {text}" for name, text in rows)]
+    timeline = (visible(f"  {_moment(entry)}") for entry in incident["timeline"])
+    return "\n".join([*(wrap(visible(line)) for line in lines), "Timeline", *timeline])
 
 
 def _extras(incident: dict[str, Any]) -> list[tuple[str, str]]:
@@ -214,18 +230,7 @@ def _extras(incident: dict[str, Any]) -> list[tuple[str, str]]:
         found.append(("took over", ", ".join(incident["children"])))
     if incident.get("earlier"):
         found.append(("opened again", f"{len(incident['earlier'])} times"))
-    recovery = incident.get("recovery")
-    if recovery:
-        found.append(("evidence", recovery_text(recovery)))
     return found
-
-
-def recovery_text(recovery: dict[str, Any]) -> str:
-    """Why it is believed to be over."""
-    return (
-        f"{recovery['successes']} successes by {len(recovery['hosts'])} witnesses in {recovery['quiet_seconds']:.0f} s since the last "
-        f"failure; at most {100 * recovery['share_at_most']:.2g} % can still fail (95 %)"
-    )
 
 
 def _moment(entry: dict[str, Any]) -> str:
@@ -235,11 +240,21 @@ def _moment(entry: dict[str, Any]) -> str:
     return f"{clock(entry['at'])}  {entry['event']}{reason}{by}{note}"
 
 
+def repeats(mute: dict[str, Any]) -> str:
+    """``Sundays at 02:00 Europe/Berlin, ``; nothing for a single window."""
+    if not mute.get("repeat"):
+        return ""
+    first = datetime.fromtimestamp(mute["starts_at"], ZoneInfo(mute["time_zone"]))
+    days = f"{first:%A}s" if mute["repeat"] == "weekly" else mute["repeat"]
+    return f"{days} at {first:%H:%M} {mute['time_zone']}, "
+
+
 def mute_text(mute: dict[str, Any]) -> str:
     """One silence or window on one line."""
     only = f" {'+'.join(mute['operations'])}" if mute["operations"] else ""
     upto = "" if mute["severity"] == "page" else f" up to {mute['severity']}"
     state = "" if mute["in_force"] else " (ended)" if mute.get("expired_at") else " (not in force)"
-    over = mute["expired_at"] if mute.get("expired_at") else mute["ends_at"]
+    window = mute.get("next") or mute
+    over = mute.get("expired_at") or window["ends_at"]
     comment = f": {visible(mute['comment'])}" if mute["comment"] else ""
-    return f"{mute['id']}{state}  {scope_words(mute['scope'])}{only}{upto}  {clock(mute['starts_at'])} – {clock(over)}  {mute['author']}{comment}"
+    return f"{mute['id']}{state}  {scope_words(mute['scope'])}{only}{upto}  {repeats(mute)}{clock(window['starts_at'])} – {clock(over)}  {mute['author']}{comment}"

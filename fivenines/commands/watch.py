@@ -11,6 +11,7 @@ from canary.config.checks import HttpCheck, target
 from fivenines.commands.answers import Answer, steps
 from fivenines.commands.asking import ask
 from fivenines.commands.options import FINDING, configured, fail
+from fivenines.commands.progress import working
 from fivenines.commands.up import up
 from fivenines.config import USUAL_FILES, Config, ConfigError, default_file, parse, text_of
 from fivenines.config.additions import NotEditable, added
@@ -50,7 +51,8 @@ def watch(
     loaded = configured(config) if config.exists() else Config()
     try:
         told = [_notice(one, mail_server) for one in notify or ()]
-        answers = asyncio.run(_ask(urls, loaded.canary))
+        with working("waiting for the first answers"):
+            answers = asyncio.run(_ask(urls, loaded.canary))
     except ValueError as error:
         fail(f"fivenines watch: {error}")
     for answer in answers:

@@ -79,7 +79,7 @@ async def test_an_exclusion_changes_a_step_that_was_read_before(
         await post(a, 1, then, 10, 5)
         await eventually(is_sealed, 60)
         assert not await is_clean()
-        wanted = {"start": then, "end": then + 1, "where": {"table": "shop"}, "reason": "works", "who": "ann"}
+        wanted = {"start": then, "end": then + 1, "where": {"service": "shop"}, "reason": "works", "who": "ann"}
         async with a.session.post(f"{a.base}/v1/exclusions", json=wanted) as answer:
             assert answer.status == 201
         await eventually(is_clean, 60)

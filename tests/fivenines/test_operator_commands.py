@@ -123,9 +123,31 @@ def test_maintenance_may_take_its_time_out_of_the_ledger(config: Path) -> None:
     assert "zone=az2: power works (bob" in listed[2]
 
 
+SHOP = ("maintenance", "add", "--scope", "service=shop", "--anyway")
+
+
+def test_maintenance_of_a_service_may_be_excluded(config: Path) -> None:
+    made = json.loads(run(config, *SHOP, "--for", "1h", "--exclude", "--json")[1])
+    assert "service=shop: maintenance" in run(config, "ledger", "exclude", "--list")[1]
+    assert run(config, "maintenance", "expire", made["id"])[0] == 0
+
+
+def test_maintenance_repeats_in_a_time_zone_until_it_is_expired(config: Path) -> None:
+    when = ("--start", "Sun 23:30", "--end", "1:00", "--repeat", "weekly", "--time-zone", "america/new york")
+    made = json.loads(run(config, *SHOP, *when, "--json")[1])
+    assert made["next"]["ends_at"] - made["next"]["starts_at"] == 5400
+    assert "Sundays at 23:30 America/New_York" in run(config, "maintenance", "list")[1]
+    assert run(config, "maintenance", "expire", made["id"])[0] == 0
+    assert made["id"] not in run(config, "maintenance", "list")[1]
+
+
 @pytest.mark.parametrize(
     ("words", "remedy"),
     [
+        ([*SHOP, "--for", "1h", "--time-zone", "Europe/Pariss"], "Europe/Paris\n"),
+        ([*SHOP, "--for", "1d", "--repeat", "daily"], "before the next begins"),
+        ([*SHOP, "--for", "1h", "--repeat", "daily", "--exclude"], "for one window"),
+        (["status", "shop"], "no service shop"),
         (["silence", "add", "--scope", "zone", "--for", "1h"], "--scope zone=az1"),
         (["silence", "add", "--scope", "zone=az1"], "--for 1h"),
         (["silence", "add", "--scope", "zone=az1", "--for", "soon"], "write it like"),
@@ -183,6 +205,7 @@ def test_an_incident_as_text_tells_who_took_it_and_why_it_is_over() -> None:
     """Everything that operators added is there."""
     one = incident(acknowledged_at=1.0, acknowledged_by="bob", muted_by=("s-1",), folded_into="i-two").to_json()
     one["recovery"] = {"successes": 138, "hosts": ["a", "b"], "quiet_seconds": 46.0, "share_at_most": 0.02147}
+    one["recovery"]["last_failure_at"] = 1.0
     text = incident_text(one)
-    for words in ("by bob", "s-1", "i-two", "138 successes by 2 witnesses in 46 s", "at most 2.1 %"):
+    for words in ("by bob", "s-1", "i-two", "138 successes by 2 witnesses in 46 s", "at most 2.1 %", "Do next"):
         assert words in text

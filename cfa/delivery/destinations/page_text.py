@@ -90,7 +90,14 @@ def page_text(notification: Notification, console_url: str) -> str:
     """The first line names the page; the next nine answer: what, since when, how much, how sure, where, who, servers, next, links."""
     incident = notification.incident
     url = console_url.rstrip("/")
-    lines = (
+    lines = (*answers(incident, notification.reason), ("Links", f"{url}/incidents/{incident.id}  {url}/"))
+    body = [f"{label:<{_LABEL_WIDTH}}{text}" for label, text in lines]
+    return "\n".join([headline(notification), *body, *_details(incident, notification)])
+
+
+def answers(incident: Incident, reason: str) -> tuple[tuple[str, str], ...]:
+    """Labels and texts of a page; ``reason``: of its last change."""
+    return (
         ("What", _what(incident)),
         ("Since", _since(incident)),
         ("How much", _how_much(incident)),
@@ -98,11 +105,8 @@ def page_text(notification: Notification, console_url: str) -> str:
         ("Where", _reach(incident)),
         ("Witnesses", _witnesses(incident)),
         ("Servers say", f"{incident.servers.verdict}: {incident.servers.detail or 'nothing more'}"),
-        ("Do next", _do_next(incident, notification.reason)),
-        ("Links", f"{url}/incidents/{incident.id}  {url}/"),
+        ("Do next", _do_next(incident, reason)),
     )
-    body = [f"{label:<{_LABEL_WIDTH}}{text}" for label, text in lines]
-    return "\n".join([headline(notification), *body, *_details(incident, notification)])
 
 
 def _do_next(incident: Incident, reason: str) -> str:

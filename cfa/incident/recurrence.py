@@ -1,0 +1,43 @@
+"""Windows that repeat at a local time of day (pure).
+
+As in iCalendar (RFC 5545 §3.3.5): a time that the clocks skip is read with the offset before the change, and of a time that occurs
+twice the first counts. Every window lasts the same number of seconds.
+"""
+
+from datetime import datetime, timedelta
+from difflib import get_close_matches
+from functools import cache, lru_cache
+from itertools import count
+from typing import Literal
+from zoneinfo import ZoneInfo, available_timezones
+
+Repeat = Literal["daily", "weekdays", "weekly"]
+DAYS_APART: dict[Repeat, int] = {"daily": 1, "weekdays": 1, "weekly": 7}
+
+
+def start_after(first: float, repeat: Repeat, zone: str, at: float) -> float:
+    """When the earliest window begins that begins later than ``at``."""
+    days = count(max(0, int((at - first) // 86_400) - 1))
+    return next(start for day in days if (start := _start(first, repeat, zone, day)) is not None and start > at)
+
+
+@lru_cache(maxsize=16_384)
+def _start(first: float, repeat: Repeat, zone: str, days: int) -> float | None:
+    local = datetime.fromtimestamp(first, ZoneInfo(zone)) + timedelta(days=days)
+    if days % DAYS_APART[repeat] or (repeat == "weekdays" and local.isoweekday() > 5):
+        return None
+    return local.timestamp() if days else first
+
+
+def zone_named(name: str) -> str:
+    """The time zone's own spelling; raises ``ValueError`` with the nearest name."""
+    known, typed = _zones(), name.strip().replace(" ", "_").casefold()
+    if typed not in known:
+        (near,) = get_close_matches(typed, known, n=1) or ["europe/berlin"]
+        raise ValueError(f"there is no time zone {name!r}; write it like {known[near]}")
+    return known[typed]
+
+
+@cache
+def _zones() -> dict[str, str]:
+    return {name.casefold(): name for name in available_timezones() - {"localtime"}}

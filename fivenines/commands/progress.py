@@ -1,0 +1,27 @@
+"""A spinner on standard error for a command that takes a while (shell)."""
+
+import contextlib
+import threading
+from collections.abc import Iterator
+
+from rich.console import Console
+from rich.progress import Progress, SpinnerColumn, TextColumn, TimeElapsedColumn
+
+QUIET_SECONDS = 1.0
+
+
+@contextlib.contextmanager
+def working(on: str) -> Iterator[None]:
+    """Shows what is being done and for how long, after a second and only on a terminal. It leaves nothing behind."""
+    console = Console(stderr=True)
+    columns = SpinnerColumn(), TextColumn("{task.description}", markup=False), TimeElapsedColumn()
+    progress = Progress(*columns, console=console, transient=True, redirect_stdout=False)
+    progress.add_task(on)
+    timer = threading.Timer(QUIET_SECONDS, progress.start if console.is_interactive else lambda: None)
+    timer.start()
+    try:
+        yield
+    finally:
+        timer.cancel()
+        timer.join()
+        progress.live.stop()
