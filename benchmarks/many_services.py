@@ -18,7 +18,6 @@ import aiohttp
 from cfa import process
 from cfa.config import CfaConfig
 from cfa.feeds.port import Feed
-from cfa.report.compute import ReportSource, Several
 from collector.contract.observation import OperationClass, Outcome, Vantage
 from collector.contract.series import FeedEntry, Reading, Series
 from tests.cfa.services import failure
@@ -59,8 +58,8 @@ async def engine(services: int, port: int) -> AsyncIterator[str]:
     """A running alarm engine; yields its URL."""
     names, ready = [f"service-{number:05}" for number in range(services)], asyncio.Event()
 
-    async def collectors(*_: object) -> tuple[Feed, ReportSource]:
-        return Probes(names), Several([])
+    async def collectors(*_: object) -> Feed:
+        return Probes(names)
 
     with tempfile.TemporaryDirectory() as folder:
         cadences, nobody = dict.fromkeys(names, float(CADENCE_SECONDS)), f"http://127.0.0.1:{free_port()}"

@@ -36,12 +36,13 @@ from cfa.fire_drill.runner import FireDrills
 from cfa.incident.actions import Action
 from cfa.mitigation import hooks
 from cfa.mitigation.mitigator import CallHook, Journal, Mitigator
-from cfa.report.compute import ReportSource, Several
 from cfa.standby.side import SideBySide
 from cfa.store.state import StateStore
 from cfa.tables.api import TablesApi
 from cfa.tables.judge import TableLane
 from cfa.tables.source import CountersSource
+from cfa.weekly.api import ReportsApi
+from cfa.weekly.runner import WeeklyReports
 from collector.contract.client_tls import client_tls
 from collector.contract.data_folder import data_folder
 from collector.contract.listener import listening
@@ -50,20 +51,18 @@ from collector.contract.process_metrics import PROCESS
 logger = logging.getLogger("cfa")
 
 
-async def collectors(config: CfaConfig, store: StateStore, stack: AsyncExitStack) -> tuple[Feed, ReportSource]:
-    """The feed, one collector's or the merged one of several, and all ledgers; a state that knows a merged order goes on with it."""
-    urls = {*config.feed_urls, *config.ledger_urls}
-    tls = _tls(config, urls)
-    clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in urls}
+async def collectors(config: CfaConfig, store: StateStore, stack: AsyncExitStack) -> Feed:
+    """The feed, one collector's or the merged one of several; a state that knows a merged order goes on with it."""
+    tls = _tls(config, config.feed_urls)
+    clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in config.feed_urls}
     for client in clients.values():
         stack.push_async_callback(client.close)
-    ledgers = Several([clients[url] for url in config.ledger_urls])
     known = await store.run(store.merged)
     if len(config.feed_urls) == 1 and not known:
-        return clients[config.feed_urls[0]], ledgers
-    merged = MergedFeed({url: clients[url] for url in config.feed_urls}, known)
+        return clients[config.feed_urls[0]]
+    merged = MergedFeed(clients, known)
     stack.push_async_callback(merged.close)
-    return merged, ledgers
+    return merged
 
 
 def _tls(config: CfaConfig, urls: Iterable[str]) -> ssl.SSLContext | None:
@@ -76,7 +75,7 @@ class Ports:
     """The alarm engine's ways to collectors, people and hooks, and its clocks. A simulation has others; the engine is the same."""
 
     judgement: type[Judgement] = Judgement
-    collectors: Callable[[CfaConfig, StateStore, AsyncExitStack], Awaitable[tuple[Feed, ReportSource]]] = collectors
+    collectors: Callable[[CfaConfig, StateStore, AsyncExitStack], Awaitable[Feed]] = collectors
     destinations: Callable[[CfaConfig], Sequence[Destination]] = destinations
     call_hook: CallHook = hooks.call
     clock: Callable[[], float] = time.time
@@ -135,7 +134,7 @@ async def build(
 ) -> AsyncIterator[AlarmEngine]:
     """The alarm engine as the store left it. ``side``: our part, when there is a second one, which outlives the judging."""
     async with AsyncExitStack() as stack:
-        feed, ledgers = await ports.collectors(config, store, stack)
+        feed = await ports.collectors(config, store, stack)
         places = ports.destinations(config)
         for place in places:
             stack.push_async_callback(place.close)
@@ -161,18 +160,20 @@ async def build(
             delivery = {**dispatch.view, **others, "fire_drill": drills.view()}
             return {"delivery": delivery, "tasks": background.view()}
 
-        api = Api(engine, store, metrics, registry, ledgers, machinery=machinery)
+        api = Api(engine, store, metrics, registry, machinery=machinery)
         mitigator = _mitigator(config, engine, ports.call_hook, lambda: permit() > 0)
         app = api.application()
         app.router.add_get("/v1/mitigations", mitigator.answer)
         app.router.add_get("/v1/history", HistoryApi(engine, api.services, _tls(config, config.ledger_urls)).answer)
         drills.add_routes(app.router)
+        ReportsApi(config, store, ports.clock).add_routes(app.router)
         if side is not None:
             side.add_routes(app.router)
             registry.register(side)
             side.is_fit = engine.can_save
         works: dict[str, Work] = {"outbox": outbox.run, "dispatch": dispatch.run, "mitigator": mitigator.run}
         works |= {"tickets": partial(background.tell, own), "fire-drills": drills.run}
+        works["weekly-report"] = WeeklyReports(config, store, ports.clock, permit).run
         works |= await _tables(config, store, stack, engine, (app.router, registry, outbox.wake))
         if heartbeat is not None:
             stack.push_async_callback(heartbeat.close)

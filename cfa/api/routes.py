@@ -8,7 +8,6 @@ from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
-import msgspec
 from aiohttp import web
 from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
@@ -18,16 +17,11 @@ from cfa.api.metrics import CfaMetrics
 from cfa.api.operators import OperatorApi
 from cfa.api.services import SEARCH, ServicesApi
 from cfa.config import CfaConfig
-from cfa.delivery.time_to_page import summary
 from cfa.engine.engine import Engine
 from cfa.engine.views import of_kind
-from cfa.feeds.port import FeedUnavailable
 from cfa.incident.incident import Incident
-from cfa.report.compute import ReportSource, week_report
-from cfa.report.figures import Interruption
-from cfa.report.period import Period
 from cfa.services.metrics import ServiceMetrics
-from cfa.store.state import ALL, StateStore
+from cfa.store.state import StateStore
 from collector.contract.access import READING, Access, Token
 from collector.contract.answers import Refused, json_answer
 from collector.contract.mistakes import without_secrets
@@ -55,7 +49,6 @@ class Api:
         store: StateStore,
         metrics: CfaMetrics,
         registry: CollectorRegistry,
-        ledger: ReportSource,
         *,
         machinery: Callable[[], dict[str, Any]] = dict,
     ) -> None:
@@ -64,10 +57,8 @@ class Api:
         self._store = store
         self._metrics = metrics
         self._registry = registry
-        self._ledger = ledger
         self._machinery = machinery
         self._status: tuple[float, dict[str, Any]] | None = None
-        self._reporting = asyncio.Lock()
         self._in_hand = 0
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, store)
@@ -82,7 +73,6 @@ class Api:
         app.router.add_get("/v1/incidents", self.incidents)
         app.router.add_get("/v1/incidents/{id}", self.incident)
         app.router.add_get("/v1/pages", self.pages)
-        app.router.add_get("/v1/report", self.report)
         self.services.add_routes(app.router)
         self.operators.add_routes(app.router)
         app.router.add_get("/ready", self.ready)
@@ -197,25 +187,6 @@ class Api:
         """``GET /v1/pages?since=``."""
         return json_answer({"pages": await self._store.run(self._store.pages, _number(request, "since", 0.0))})
 
-    async def report(self, request: web.Request) -> web.Response:
-        """``GET /v1/report?week=2026-W47``; one at a time, for it reads the whole week's ledger."""
-        try:
-            period = Period.parse(request.query.get("week", ""))
-        except ValueError as error:
-            raise web.HTTPBadRequest(text=str(error)) from error
-        if self._reporting.locked():
-            raise web.HTTPServiceUnavailable(text="another report is being computed; try again in a minute")
-        async with self._reporting:
-            incidents = await self._store.run(self._store.incidents, period.start, period.end, ALL)
-            try:
-                report = await week_report(
-                    self._engine.config, period, self._ledger, _interruptions(incidents), time.time()
-                )
-            except FeedUnavailable as error:
-                raise web.HTTPBadGateway(text=f"the collector's ledger: {error}") from error
-            seconds = await self._store.run(self._store.times_to_page, period.start, period.end)
-        return json_answer({**msgspec.to_builtins(report), "time_to_page": summary(seconds)})
-
     def _reason_not_ready(self) -> str | None:
         engine = self._engine
         if not engine.is_fed:
@@ -239,11 +210,6 @@ class Api:
         body = generate_latest(self._registry)
         body += await asyncio.to_thread(generate_latest, ServiceMetrics(self.services.board()))
         return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_LATEST})
-
-
-def _interruptions(incidents: list[Incident]) -> list[Interruption]:
-    """What customers suffered: a pager path that is broken is our own trouble."""
-    return [Interruption.of(one) for one in incidents if one.category != "monitoring"]
 
 
 def _problem(status: int, reason: str) -> web.Response:

@@ -21,6 +21,13 @@ def quantile(a: float, b: float, share: float) -> float:
     return _ratio(_log_odds(a, b, share))
 
 
+def share_below(a: float, b: float, x: float) -> float:
+    """The share of Beta(a, b) that lies below x; 0 < x < 1. The fraction converges fast on the near side of the mean."""
+    if x < (a + 1) / (a + b + 2):
+        return _density(a, b, x) * _tail(a, b, x)
+    return 1 - _density(a, b, x) * _tail(b, a, 1 - x)
+
+
 def _ratio(log_odds: float) -> float:
     return 1 / (1 + exp(-log_odds))
 

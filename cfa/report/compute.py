@@ -1,7 +1,7 @@
 """Reads a period out of the collector's ledger piece by piece and has its report computed (shell)."""
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import pairwise
 from typing import Protocol
@@ -55,7 +55,6 @@ async def week_report(
     now: float,
     *,
     counters: Totals | None = None,
-    progress: Callable[[str], object] = str,
 ) -> Report:
     """The report of a period; raises ``FeedUnavailable`` when the ledger cannot be read. It blocks: never call it beside the judging.
 
@@ -64,7 +63,6 @@ async def week_report(
     fold, its = Fold(period.starts_until(now)), config.objectives
     sums = Sums(period, fold.starts.stop)
     for start, end in _pieces(period.start, fold.starts.stop):
-        progress(f"reading {period.local(start):%a %d %b}")
         cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
         fold.add_totals(cells, tables)
         fold.add_unobserved(await ledger.unobserved(start, end))
@@ -74,12 +72,10 @@ async def week_report(
             fold.add_latency(latency)
             sums.add(latency)
     for start, end in _pieces(sums.since, period.start) if fold.rows else ():
-        progress(f"reading {period.local(start):%a %d %b} for the error budget")
         for kind in ("cells", "tables") if sums.has_services else ("cells",):
             sums.add(await ledger.totals(kind, start, end))
     if counters is not None:
         sums.whole.add(counters)
-    progress("computing")
     terms = Terms(
         region=config.region,
         objective=its.default,

@@ -199,8 +199,6 @@ class TotalLine(Seen):
     n: int
     bad: int
     ratio: float | None
-    low: float | None
-    high: float | None
     objective: float
     verdict: Verdict
 

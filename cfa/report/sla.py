@@ -12,6 +12,7 @@ from fractions import Fraction
 from math import ceil, log
 from typing import Literal
 
+from cfa.measuring.beta import share_below
 from cfa.measuring.objective import jeffreys
 from collector.contract.interval import INTERVAL_SECONDS
 from collector.contract.observation import Outcome
@@ -143,10 +144,14 @@ def requests_needed(objective: float) -> int:
 
 def verdict(seen: RequestAvailability, objective: float) -> Verdict:
     """Whether the objective was met, as far as this many requests can say."""
-    if seen.low is None or seen.high is None:
+    return verdict_of(seen.good, seen.bad, objective)
+
+
+def verdict_of(good: int, bad: int, objective: float) -> Verdict:
+    """On which side of the objective the 95 % Jeffreys interval lies. Its ends would cost ten times as much."""
+    if good + bad == 0:
         return "unobserved"
-    if seen.high < objective:
+    met = share_below(bad + 0.5, good + 0.5, 1 - objective) if objective < 1 else 0.0
+    if bad and met < 0.025:
         return "breach"
-    if seen.low < objective or seen.good + seen.bad < requests_needed(objective):
-        return "not_enough_evidence"
-    return "ok"
+    return "ok" if good and met >= 0.975 and good + bad >= requests_needed(objective) else "not_enough_evidence"

@@ -8,7 +8,7 @@ from cfa.measuring.objective import budget_remaining
 from cfa.report.figures import Figure, Summary, TotalLine, rank_of, source_of
 from cfa.report.fold import Fold, Ints, ScopeKey
 from cfa.report.period import Period
-from cfa.report.sla import PROCESSED, request_availability, verdict
+from cfa.report.sla import PROCESSED, verdict_of
 from cfa.report.strip import runs
 from collector.contract.counts import OUTCOMES
 from collector.contract.observation import BAD, Level, Outcome
@@ -98,7 +98,7 @@ def totals(sums: Sums, objective_of: ObjectiveOf, services: Iterable[str]) -> tu
     unseen = set(services) - {key[2] for key in sums.whole.sums if key[1] == "service"}
     lines = []
     for key in (*sorted(sums.whole.sums), *(("canary", "service", name, "attempt") for name in unseen)):
-        seen = request_availability(*sums.whole.good_and_bad(key, sums.period.start, sums.until))
+        good, bad = sums.whole.good_and_bad(key, sums.period.start, sums.until)
         objective = objective_of(key[1], key[2])
         lines.append(
             TotalLine(
@@ -106,13 +106,11 @@ def totals(sums: Sums, objective_of: ObjectiveOf, services: Iterable[str]) -> tu
                 level=key[3],
                 scope_kind=key[1],
                 scope=key[2],
-                n=seen.good + seen.bad,
-                bad=seen.bad,
-                ratio=seen.ratio,
-                low=seen.low,
-                high=seen.high,
+                n=good + bad,
+                bad=bad,
+                ratio=good / (good + bad) if good + bad else None,
                 objective=objective,
-                verdict=verdict(seen, objective),
+                verdict=verdict_of(good, bad, objective),
             )
         )
     return tuple(sorted(lines, key=worst_first))

@@ -24,6 +24,7 @@ from cfa.store.action_rows import ActionRows
 from cfa.store.fire_drill_rows import FireDrillRows
 from cfa.store.outbox_rows import OutboxRows
 from cfa.store.replica_rows import ReplicaRows
+from cfa.store.report_rows import ReportRows
 from cfa.store.table_inputs import TableInputs
 from cfa.store.table_rows import SCHEMA as _TABLES
 from cfa.store.table_rows import TableRows
@@ -90,7 +91,7 @@ class Commit:
     tables: TableInputs = field(default_factory=TableInputs)
 
 
-class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReplicaRows):
+class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, ReplicaRows):
     """The file, behind one thread of its own: a slow disk delays neither the API nor a delivery in flight.
 
     The methods are plain and blocking; call them as ``await store.run(store.apply, …)``.

@@ -2,7 +2,6 @@
 
 import asyncio
 import time
-from collections.abc import Callable
 from pathlib import Path
 
 from cfa.config import CfaConfig
@@ -35,7 +34,7 @@ def _is_new(store: Store) -> bool:
     return Path(store.address).is_dir() and not store.list()
 
 
-async def history_report(config: CfaConfig, store: Store, week: str, progress: Callable[[str], object] = str) -> Report:
+async def history_report(config: CfaConfig, store: Store, week: str) -> Report:
     """The report of a week or month; raises ``ValueError`` for a wrong week, ``OSError`` when the history cannot be read."""
     history = History(store)
     try:
@@ -46,6 +45,6 @@ async def history_report(config: CfaConfig, store: Store, week: str, progress: C
                 " in collector.data_dir). An hour is there about 15 minutes after its end; until then leave out --history"
             )
         period = Period.parse(week, config.report_zone)
-        return await week_report(config, period, HistorySource(history), None, time.time(), progress=progress)
+        return await week_report(config, period, HistorySource(history), None, time.time())
     finally:
         await asyncio.to_thread(history.close)

@@ -1,6 +1,7 @@
 """``fivenines report``: the report of a week, a month or a day (shell)."""
 
 import asyncio
+import tempfile
 import time
 from pathlib import Path
 from typing import Annotated
@@ -11,6 +12,7 @@ from cfa.report.figures import Report
 from cfa.report.period import Period
 from fivenines.clients.judgement import JudgementClient
 from fivenines.commands.options import ConfigOption, fail, resolved
+from fivenines.commands.progress import working
 from fivenines.config import Config
 
 
@@ -24,7 +26,9 @@ def report(
     ] = None,
     formats: Annotated[
         list[str] | None,
-        typer.Option("--format", help="html, csv, json; repeated, or separated by commas. Default: html,csv."),
+        typer.Option(
+            "--format", help="html, pdf, xlsx, csv, json, parquet; repeated, or separated by commas. Default: html,csv."
+        ),
     ] = None,
     out: Annotated[Path, typer.Option("--out", help="The folder to write to.")] = Path("reports"),
     history: Annotated[
@@ -34,35 +38,72 @@ def report(
             help="Read this history (s3://BUCKET/PREFIX, file:///PATH or a path) instead of a running collector. Leaves out incidents.",
         ),
     ] = None,
+    send: Annotated[bool, typer.Option("--send", help="Also send it to the receivers in report.to, now.")] = False,
     config: ConfigOption = None,
 ) -> None:
     """Write the report of a week: how available each service was to its customers.
 
     Example: fivenines report --format html,csv --out reports
     """
-    from cfa.report.files import check_formats, fetch_report, write_report  # noqa: PLC0415
+    from cfa.report.files import check_formats  # noqa: PLC0415
 
     settings = resolved(config)
     wanted = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
+    if send and not (settings.cfa.report and settings.cfa.report.to):
+        fail("fivenines report: --send needs receivers. Add report: {to: [boss@example.org]} to the configuration.")
     try:
         check_formats(wanted)
-        period = Period.parse(week) if week is not None else Period.last_week(time.time())
+        found = _read(settings, week, history)
+    except (ValueError, OSError) as error:
+        fail(f"fivenines report: {error}")
+    _write(found, wanted, out)
+    if send and not asyncio.run(_send(settings, found)):
+        raise typer.Exit(1)
+
+
+def _read(settings: Config, week: str | None, history: str | None) -> Report:
+    from cfa.report.files import fetch_report  # noqa: PLC0415
+
+    zone = settings.cfa.report_zone
+    period = Period.parse(week, zone) if week is not None else Period.last_week(time.time(), zone)
+    with working(f"Reading the ledger for {period.name}"):
         if history is not None:
             found = _from_history(settings, history, period.name)
         else:
             headers = JudgementClient.of(settings.cfa).headers
             found = asyncio.run(fetch_report(f"http://{settings.cfa.host}:{settings.cfa.port}", period.name, headers))
-        if week is None and not found.figures:
-            fail(_nothing_yet(period, Period.week_of(time.time())))
-    except (ValueError, OSError) as error:
-        fail(f"fivenines report: {error}")
+    if week is None and not found.figures and not any(one.n for one in found.totals):
+        fail(_nothing_yet(period, Period.week_of(time.time(), zone)))
+    return found
+
+
+def _write(found: Report, formats: list[str], out: Path) -> None:
+    from cfa.report.files import write_report  # noqa: PLC0415
+    from cfa.report.layout import outcome  # noqa: PLC0415
+
     try:
-        paths = write_report(found, wanted, out.expanduser())
+        with working(f"Writing {', '.join(formats)}"):
+            paths = write_report(found, formats, out.expanduser())
     except OSError as error:
         fail(f"fivenines report: {out} cannot be written ({error.strerror}): name another folder with --out")
-    typer.echo(f"{period}{': provisional' if found.provisional else ''}", err=True)
+    typer.echo(f"{found.span}{': provisional' if found.provisional else ''}\n{outcome(found)}", err=True)
     for path in paths:
         typer.echo(path)
+
+
+async def _send(settings: Config, found: Report) -> bool:
+    """Whether every receiver got it. The weekly schedule does not count this delivery."""
+    from cfa.weekly.jobs import keep  # noqa: PLC0415
+    from cfa.weekly.receivers import deliver, receivers  # noqa: PLC0415
+
+    errors: dict[str, Exception | None] = {}
+    with tempfile.TemporaryDirectory() as folder, working("Sending"):
+        edition = keep(settings.cfa, found, Path(folder))
+        for receiver, names in receivers(settings.cfa):
+            errors |= dict.fromkeys(names) | await deliver(edition, Path(folder), receiver, names, time.time())
+    for name, error in errors.items():
+        typer.echo(f"Sent to {name}" if error is None else f"Not sent to {name}: {error}", err=True)
+    return not any(errors.values())
 
 
 def _nothing_yet(last: Period, running: Period) -> str:

@@ -230,3 +230,14 @@ def test_an_objective_needs_enough_requests() -> None:
     assert verdict(request_availability(90, 10), 0.9999) == "breach"
     assert verdict(request_availability(0, 0), 0.9999) == "unobserved"
     assert verdict(request_availability(99_990, 10), 0.9999) == "not_enough_evidence"
+
+
+@pytest.mark.parametrize("objective", [0.9, 0.999, 0.99999])
+@pytest.mark.parametrize("allowed", [4, 100, 100_000])
+def test_the_verdict_agrees_with_the_interval(objective: float, allowed: int) -> None:
+    """From no failure to nothing but failures, and closely around the number that is allowed."""
+    n = round(allowed / (1 - objective))
+    for bad in {0, n, *(max(0, round(allowed + step / 10 * allowed**0.5)) for step in range(-30, 31))}:
+        seen = request_availability(n - bad, bad)
+        wanted = "breach" if seen.high < objective else "ok" if seen.low >= objective else "not_enough_evidence"
+        assert verdict(seen, objective) == wanted

@@ -26,7 +26,6 @@ from cfa.incident.incident import IncidentEvent, Notify
 from cfa.incident.lifecycle import incident_id
 from cfa.incident.silence import Mute, problem_of, widened
 from cfa.incident.triage import Triage
-from cfa.report.compute import Several
 from cfa.store.state import Commit, StateStore
 from collector.contract.series import FeedEntry
 from tests.cfa.shell_world import EPOCH, incident
@@ -368,7 +367,7 @@ async def test_the_status_counts_what_is_open_beside_us(tmp_path: Path) -> None:
         engine.beside = lambda: [incident("table", scope={"table": "orders"})]
         registry = CollectorRegistry()
         outbox = Outbox(store, ())
-        api = Api(engine, store, CfaMetrics(engine, outbox), registry, Several([]))
+        api = Api(engine, store, CfaMetrics(engine, outbox), registry)
         assert api.current_status()["incidents_open"] == 1
 
 

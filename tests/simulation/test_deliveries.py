@@ -8,7 +8,6 @@ from typing import Any
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.process import Ports, build
-from cfa.report.compute import Several
 from cfa.store.state import StateStore
 from fivenines.simulation.store.clockwork import exchanged
 from fivenines.simulation.store.loop import STARTS_AT
@@ -57,7 +56,7 @@ async def night(folder: Path) -> dict[str, int]:
     told: dict[str, int] = {}
 
     async def collectors(*_: object) -> Any:
-        return OnePage(), Several([])
+        return OnePage()
 
     config = CfaConfig.model_validate(
         {

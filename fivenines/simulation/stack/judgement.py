@@ -12,7 +12,6 @@ from cfa.feeds.port import Feed
 from cfa.incident.notification import Notification
 from cfa.mitigation.mitigator import CallHook
 from cfa.process import AlarmEngine, Ports, build
-from cfa.report.compute import ReportSource, Several
 from cfa.store.state import StateStore
 
 DELIVERY_SECONDS = 0.02
@@ -43,10 +42,10 @@ class SimulatedJudgement:
 
     @classmethod
     async def start(cls, config: CfaConfig, feed: Feed, call_hook: CallHook) -> "SimulatedJudgement":
-        """An engine at this feed. Counters of tables, signs of life and scheduled test pages are no part of a drill."""
+        """An engine at this feed. Counters of tables, signs of life, scheduled test pages and reports are no part of a drill."""
 
-        async def collectors(*_: object) -> tuple[Feed, ReportSource]:
-            return feed, Several([])
+        async def collectors(*_: object) -> Feed:
+            return feed
 
         ports = Ports(
             collectors=collectors,
@@ -55,7 +54,9 @@ class SimulatedJudgement:
             clock=time.time,  # virtual by now, which the port's default is not
             monotonic=time.monotonic,
         )
-        config = config.model_copy(update={"counters_feed": None, "heartbeat": None, "fire_drill": None})
+        config = config.model_copy(
+            update={"counters_feed": None, "heartbeat": None, "fire_drill": None, "report": None}
+        )
         config.data_dir.mkdir(parents=True, exist_ok=True)
         stack = AsyncExitStack()
         store = stack.enter_context(StateStore(Path(":memory:")))
