@@ -1,16 +1,20 @@
 """The judgement's own ``/metrics``: computed when asked, from what is true then (shell). Names and labels: ``docs/metrics.md``."""
 
+import asyncio
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from itertools import chain
 from typing import Any
 
 from prometheus_client.core import GaugeMetricFamily, Metric
+from prometheus_client.exposition import generate_latest
 from prometheus_client.registry import Collector
 
 from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.views import as_tables
-from cfa.measuring.metric_families import counter, gauge, quantiles
+from cfa.measuring.metric_families import counter, gauge, pieces, quantiles
 from collector.contract.mistakes import without_secrets
 
 SCOPE_KINDS = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table")
@@ -35,7 +39,6 @@ class CfaMetrics(Collector):
         """All families."""
         rows, engine = self.status["availability"], self._engine
         yield from _windows([*rows, *as_tables(rows)])
-        yield from _matrix(self.status["matrix"])
         recused = {(host["host"], host["zone"]): 1 for host in self.status["recused"]}
         yield gauge("cfa_recused", "1 for a witness that is not believed", recused, "host", "zone")
         yield gauge("cfa_objective_ratio", "The default objective", self.status["objective"])
@@ -84,6 +87,29 @@ def _windows(rows: list[dict[str, Any]]) -> Iterator[Metric]:
                 if figures.get(name) is not None:
                     family.add_metric([kind, scope, row["side"], window], figures[name])
     yield from families.values()
+
+
+@dataclass(frozen=True)
+class _One(Collector):
+    family: Metric
+
+    def collect(self) -> list[Metric]:
+        return [self.family]
+
+
+async def in_turns(*sources: Iterable[Metric]) -> bytes:
+    """The text of families that come in pieces. Thousands of services take seconds, and judging goes on between the pieces."""
+    texts: dict[str, list[bytes]] = {}
+    for family in chain(*sources):
+        help_line, type_line, samples = generate_latest(_One(family)).split(b"\n", 2)
+        texts.setdefault(family.name, [b"%s\n%s\n" % (help_line, type_line)]).append(samples)
+        await asyncio.sleep(0)
+    return b"".join(chain(*texts.values()))
+
+
+def matrix_metrics(rows: list[dict[str, Any]]) -> Iterator[Metric]:
+    """The families of the matrix, in pieces."""
+    return chain.from_iterable(map(_matrix, pieces(rows)))
 
 
 def _matrix(rows: list[dict[str, Any]]) -> Iterator[Metric]:

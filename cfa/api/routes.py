@@ -1,6 +1,5 @@
 """The judgement over HTTP, as ``docs/api.md`` says (shell)."""
 
-import asyncio
 import dataclasses
 import logging
 import time
@@ -13,14 +12,14 @@ from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
-from cfa.api.metrics import CfaMetrics
+from cfa.api.metrics import SCOPES_PER_KIND_MOST, CfaMetrics, in_turns, matrix_metrics
 from cfa.api.operators import OperatorApi
 from cfa.api.services import SEARCH, ServicesApi
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
 from cfa.engine.views import of_kind
 from cfa.incident.incident import Incident
-from cfa.services.metrics import ServiceMetrics
+from cfa.services.metrics import service_metrics
 from cfa.store.state import StateStore
 from collector.contract.access import READING, Access, Token
 from collector.contract.answers import Refused, json_answer
@@ -206,9 +205,10 @@ class Api:
         """``GET /metrics``."""
         self._metrics.pending = await self._store.run(self._store.pending_counts)
         self._metrics.pages = await self._store.run(self._store.pages_by_event)
-        self._metrics.status, self._metrics.refused = self.current_status(), self.refused
+        status: dict[str, Any] = self._engine.judge.status(self._engine.now(), SCOPES_PER_KIND_MOST)
+        self._metrics.status, self._metrics.refused = status, self.refused
         body = generate_latest(self._registry)
-        body += await asyncio.to_thread(generate_latest, ServiceMetrics(self.services.board()))
+        body += await in_turns(matrix_metrics(status["matrix"]), service_metrics(self.services.board()))
         return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_LATEST})
 
 

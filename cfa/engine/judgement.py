@@ -195,8 +195,8 @@ class Judgement:
         ]
         return sorted(map(self.triage.view, found), key=lambda i: (i.opened_at, i.id), reverse=True)
 
-    def status(self, at: float) -> dict[str, object]:
-        """The body of ``GET /v1/status`` (``docs/api.md``)."""
+    def status(self, at: float, most: int | None = None) -> dict[str, object]:
+        """The body of ``GET /v1/status`` (``docs/api.md``); ``most``: only so many scopes of each kind."""
         cells = self.intake.matrix.view(max(at, self.at), self.intake.objective.allowed())
         answered, expected = self.intake.matrix.answered, self.config.matrix_cells
         return {
@@ -208,7 +208,7 @@ class Judgement:
             "cells_expected": expected or len(self.intake.matrix.cells),
             **self.overview(at),
             "matrix": [cell for cell in cells if f"endpoint={cell['endpoint']}" not in self.config.removed],
-            "availability": self.availability(at),
+            "availability": self.availability(at, most),
             "seen_late": seen_late(self.counters.fleet),
             "recused": self.witnesses.view(),
             "incidents_open": sum(one.state == "open" for one in self.incidents()),
@@ -223,10 +223,10 @@ class Judgement:
         state = "INSUFFICIENT_DATA" if blind else "ALARM" if self.canaries.open else "OK"
         return {"data_age_seconds": age, "state": state, "targets": targets_view(self.servers)}
 
-    def availability(self, at: float) -> list[dict[str, object]]:
+    def availability(self, at: float, most: int | None = None) -> list[dict[str, object]]:
         """The ``availability`` part of the status: every scope seen × side, with its windows, as of ``at``."""
         self.intake.windows.advance(max(at, self.at))
-        return availability_view(self.intake, max(at, self.at))
+        return availability_view(self.intake, max(at, self.at), most)
 
     def snapshot(self) -> bytes:
         """Everything that :meth:`restore` needs, as versioned msgpack."""

@@ -1,5 +1,6 @@
 """What ``GET /v1/status`` and ``/v1/availability`` show, from counts (pure)."""
 
+from itertools import groupby, islice
 from typing import Any
 
 from cfa.config.policy import KINDS, WINDOWS
@@ -14,25 +15,28 @@ SHOWN = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint
 """Families in the availability view; routers, nodes and observers are followed for evidence only."""
 
 
-def availability_view(intake: Intake, at: float) -> list[dict[str, object]]:
+def availability_view(intake: Intake, at: float, most: int | None = None) -> list[dict[str, object]]:
     """Every shown node × side that was ever observed, with its windows and the calendar month (UTC) so far.
 
-    ``whole`` false: the month is longer than what is kept here, and the ledger must be asked.
+    ``whole`` false: the month is longer than what is kept here, and the ledger must be asked. ``most``: nodes of each family.
     """
     rows: list[dict[str, object]] = []
     sums = intake.windows.sums
     # One failure is enough: what canaries saw fail they ask again at once.
     asked = sums[:DAY, ..., [GOOD, BAD]].sum(axis=-1)
     seen = seen_after(asked.reshape(DAY, -1), 1).reshape(-1, len(SIDES))
-    month, whole = intake.windows.month(at)
     order = sorted(
         (SHOWN.index(family), values, i) for i, (family, values) in enumerate(intake.cube.nodes) if family in SHOWN
     )
-    for family, _, node in order:
+    is_seen = sums[-1].any(axis=(1, 2))
+    families = groupby((one for one in order if is_seen[one[2]]), key=lambda one: one[0])
+    order = [one for _, members in families for one in islice(members, most)]
+    months, whole = intake.windows.month(at, [node for _, _, node in order])
+    for (family, _, node), month in zip(order, months, strict=True):
         for side, name in enumerate(SIDES):
             if sums[-1, node, side].any():
                 windows = {w: counts_view(intake, sums[i, node, side], node) for i, (w, _) in enumerate(WINDOWS)}
-                this_month = counts_view(intake, month[node, side], node) | {"whole": whole}
+                this_month = counts_view(intake, month[side], node) | {"whole": whole}
                 scope = scope_of(intake.cube.nodes[node])
                 after = shown(max(seen[node, side], KINDS[SHOWN[family]].sustained_seconds))
                 row = {"scope": scope, "side": name, "windows": windows, "month": this_month}

@@ -1,6 +1,6 @@
 """Prometheus metric families out of values that are computed when asked (pure)."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import partial
 from typing import Any
 
@@ -17,6 +17,11 @@ def _family(kind: str, name: str, text: str, values: Values, *labels: str) -> Me
             parts = key if isinstance(key, tuple) else (key,)
             family.add_sample(sample, dict(zip(labels, map(str, parts), strict=True)), float(value))
     return family
+
+
+def pieces(rows: list[Any], size: int = 100) -> Iterator[list[Any]]:
+    """So many rows as make metrics in a few milliseconds; one piece at least, so that the families exist."""
+    return (rows[first : first + size] for first in range(0, len(rows) or 1, size))
 
 
 gauge, counter = partial(_family, "gauge"), partial(_family, "counter")

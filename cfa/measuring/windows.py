@@ -18,6 +18,7 @@ from collector.contract.interval import INTERVAL_SECONDS
 Counts = NDArray[np.int64]
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)
+ALL = slice(None)
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,15 +153,15 @@ class Windows:
                 since = float(bucket * width)
         return since
 
-    def _last(self, i: int, slots: int) -> Counts:
+    def _last(self, i: int, slots: int, nodes: list[int] | slice = ALL) -> Counts:
         """Counts of the newest ``slots`` buckets of a ring, the present one among them."""
         now, kept = self._now[i], min(RESOLUTIONS[i].slots, slots)
         if now is None:
-            return np.zeros_like(self.sums[0])
+            return np.zeros_like(self.sums[0][nodes])
         rows = [(now - back) % RESOLUTIONS[i].slots for back in range(kept)]
-        return np.asarray(self._rings[i][rows].sum(axis=0, dtype=np.int64))
+        return np.asarray(self._rings[i][:, nodes][rows].sum(axis=0, dtype=np.int64))
 
-    def month(self, at: float) -> tuple[Counts, bool]:
+    def month(self, at: float, nodes: list[int] | slice = ALL) -> tuple[Counts, bool]:
         """Counts of the calendar month (UTC) of ``at`` so far, and whether all of it is kept.
 
         The hours of a ring of 30 days: on the 31st the first day is lost, and the answer says so. What was before this
@@ -169,7 +170,7 @@ class Windows:
         moment = dt.datetime.fromtimestamp(at, tz=dt.UTC)
         begun = moment.replace(day=1, hour=0, minute=0, second=0, microsecond=0).timestamp()
         hours = int(at // 3_600) - int(begun // 3_600) + 1
-        return self._last(len(RESOLUTIONS) - 1, hours), hours <= RESOLUTIONS[-1].slots
+        return self._last(len(RESOLUTIONS) - 1, hours, nodes), hours <= RESOLUTIONS[-1].slots
 
     def state(self) -> dict[str, Any]:
         """For the snapshot."""

@@ -102,7 +102,7 @@ class ScriptedJudgement(Judgement):
         """All that it knows."""
         return list(self.known.values())
 
-    def status(self, at: float) -> dict[str, object]:
+    def status(self, at: float, most: int | None = None) -> dict[str, object]:
         """A status of one cell."""
         cell = {"zone": "az1", "endpoint": "standard", "operation": "write", "connection": "fresh", "verdict": "ok"}
         counts = {"good": 30, "bad": 0, "excluded": 0, "unobserved": 0, "availability": 1.0, "latency_ms_p50": 4.0}
@@ -119,7 +119,7 @@ class ScriptedJudgement(Judgement):
         """No server is known."""
         return {"data_age_seconds": 0.0, "state": "OK", "targets": []}
 
-    def availability(self, at: float) -> list[dict[str, object]]:
+    def availability(self, at: float, most: int | None = None) -> list[dict[str, object]]:
         """The region and one zone × endpoint."""
         window = {
             "good": 9,

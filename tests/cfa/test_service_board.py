@@ -4,15 +4,15 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from prometheus_client import generate_latest
 
+from cfa.api.metrics import in_turns
 from cfa.config import CfaConfig, Objectives
 from cfa.engine.judgement import Judgement
 from cfa.incident.silence import Mute, MuteKind
 from cfa.services.board import Board
 from cfa.services.catalogue import Catalogue
 from cfa.services.detail import detail
-from cfa.services.metrics import ServiceMetrics
+from cfa.services.metrics import service_metrics
 from collector.contract.observation import OperationClass, Outcome, Vantage
 from collector.contract.series import FeedEntry, Reading
 from fivenines.config import parse
@@ -111,10 +111,11 @@ def test_the_budget_is_gone_when_the_row_said_it_would_be() -> None:
     assert rows(judge)["shop"]["budget_remaining"] == 0
 
 
-def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> None:
+async def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> None:
     judge = Judgement(CfaConfig(services={f"s{n}": 2 for n in range(150)}))
     count(judge, 0, "s149", 3, 1)
-    text = generate_latest(ServiceMetrics(board_of(judge))).decode()
-    assert (text.count("cfa_service_state{"), text.count("cfa_service_availability_ratio{")) == (150, 4)
+    text = (await in_turns(service_metrics(board_of(judge)))).decode()
+    (states,) = [family for family in text.split("# HELP ") if family.startswith("cfa_service_state ")]
+    assert (states.count("cfa_service_state{"), text.count("cfa_service_availability_ratio{")) == (150, 4)
     assert 'cfa_service_availability_ratio{service="s149",window="30d"} 0.75' in text
     assert 'cfa_services{state="unknown"} 149' in text
