@@ -12,7 +12,7 @@ SECONDS ?= 600
 # Images for containers often forbid it; then each of the stack's processes would compile every module anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help install up test wheel prove simulate fuzz lint bench lock clean check-python
+.PHONY: help install up test wheel prove simulate fuzz lint bench pictures lock clean check-python
 .DEFAULT_GOAL := help
 
 help:  ## this list
@@ -49,6 +49,9 @@ lint: .venv/dev.ok  ## style, types, house rules
 
 bench: .venv/dev.ok  ## benchmarks against the alternative (NAME=… for one)
 	@exec $(BIN)/python -m benchmarks $(NAME)
+
+pictures: .venv/dev.ok  ## docs/pictures anew, from sample data (NAME=… for one; needs what .ci/run installs)
+	@exec $(BIN)/python -m tests.pictures $(NAME)
 
 lock:  ## resolve the dependencies anew into requirements/
 	$(BIN)/pip install --quiet uv

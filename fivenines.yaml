@@ -348,6 +348,10 @@ console:
   cfa_token_file: null
   # File with the password that browsers are asked for; null: no login.
   read_token_file: null
+  # The heading of /status, the page for your customers.
+  status_title: Service status
+  # The services that /status shows, without a login; empty: all services, behind the login if there is one.
+  public_services: []
 
 # Where ``fivenines dashboards push`` sends the dashboards.
 grafana:

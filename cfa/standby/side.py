@@ -17,6 +17,7 @@ from prometheus_client import CollectorRegistry
 from prometheus_client.core import Metric
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 from prometheus_client.registry import Collector
+from yarl import URL
 
 from cfa.config import CfaConfig
 from cfa.delivery.heartbeat import Heartbeat
@@ -196,8 +197,8 @@ class SideBySide(Collector):
             return web.json_response({"ready": False, "reason": f"follows {self._lease.other or 'nobody'}"}, status=503)
 
         async def status(_: web.Request) -> web.Response:
-            tasks = self._background.view()
-            return web.json_response({"ready": False, "delivery": {"pair": self.view()}, "tasks": tasks})
+            pair = self.view() | {"peer_console": self._peer_console()}
+            return web.json_response({"ready": False, "delivery": {"pair": pair}, "tasks": self._background.view()})
 
         async def incidents(_: web.Request) -> web.Response:
             found = await self._store.run(self._store.incidents)
@@ -211,6 +212,11 @@ class SideBySide(Collector):
         app.router.add_get("/v1/incidents", incidents)
         app.router.add_get("/metrics", metrics)
         return app
+
+    def _peer_console(self) -> str | None:
+        """Where the other's console is if both machines are set up alike."""
+        own, host = URL(self._config.console_url or ""), URL(self._pair.peer).host
+        return str(own.with_user(None).with_host(host)) if host and own.host not in (None, host) else None
 
     def _heartbeat(self, follower: Follower) -> Heartbeat | None:
         """Each of the two has a dead-man's switch of its own: a follower that does not follow must be noticed too."""

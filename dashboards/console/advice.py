@@ -3,7 +3,9 @@
 A table of first steps for someone who was just woken: look, contain, confirm. Policy is data; the runbooks go deeper.
 """
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
+
+from dashboards.console.payloads import Incident, title_of
 
 FIRST: dict[str, tuple[str, ...]] = {
     "zone": (
@@ -29,7 +31,7 @@ FIRST: dict[str, tuple[str, ...]] = {
         "Look at the routers of {zone}: one listener or one certificate file is likely.",
     ),
     "router": (
-        "Take {router} out of DNS, then look at its log and its last deployment.",
+        "Take {router} out of the load balancer or out of DNS, then look at its log and its last deployment.",
         "Confirm that its neighbours in the zone carry the traffic.",
     ),
     "from": (
@@ -74,37 +76,84 @@ SERVERS: dict[str, str] = {
     "ok": "The servers see no errors: look at what lies before them (DNS, TLS, load balancer, network).",
     "bad": "The servers count errors too: their logs, by the request ids below, will name the cause.",
 }
-REASONS: tuple[tuple[str, str], ...] = (
-    ("dns_", "The name does not resolve: check the DNS records and the name servers."),
-    ("certificate_", "The certificate is refused: renew it or roll it back."),
+REASONS: tuple[tuple[str | tuple[str, ...], str], ...] = (
+    ("dns_", "The name does not resolve as expected: check the DNS records and the name servers."),
+    ("certificate_wrong_host", "The certificate is for another name: check which one the server presents."),
+    (
+        "certificate_unknown_ca",
+        "The certificate's chain is incomplete or its authority unknown: install the full chain.",
+    ),
+    ("certificate_", "The certificate is not valid, or expires soon: renew it, and reload the servers."),
     ("tls_", "The TLS handshake fails: check certificate, ciphers and the clock."),
 )
-ANSWERED: tuple[tuple[str, str], ...] = (
-    ("unexpected_status", "It is reached and answers with an error: look at its log and at its last deployment."),
-    ("json_mismatch", "It answers, but something else than expected: look at its last deployment and its data."),
-    ("body_mismatch", "It answers, but something else than expected: look at its last deployment and its data."),
+"""The first step, by how the most frequent reason begins."""
+SERVICE_REASONS: tuple[tuple[str | tuple[str, ...], str], ...] = (
+    ("connect_refused", "Nothing listens on the port: check that the process runs, and why it stopped."),
+    ("connect_", "No connection is made: check that the machine is up, then firewalls and routes."),
+    ("connection_", "The connection breaks during the request: look for crashes, restarts and a proxy's limits."),
+    (
+        "deadline",
+        "It accepts connections but does not answer in time: look for overload, locks and a hanging dependency.",
+    ),
+    (
+        ("json_mismatch", "body_mismatch", "header_mismatch", "answer_mismatch"),
+        "It answers, but not what the check expects: compare the example with the check, then look at its data.",
+    ),
 )
-"""What a check's most frequent reason says when the service did answer: names, certificates and network are well then."""
-"""What the most frequent reason says by its first word; such a step comes first."""
-AFTER = (
-    "When it is over, this page closes itself and every destination is notified; the record stays under this address."
+"""The same for a user's own service. In the store, the scope says more than these reasons."""
+STATUSES: tuple[tuple[Container[int], str], ...] = (
+    (range(300, 400), "It redirects: look for a changed route or a login page in front of it."),
+    ((401, 403), "It refuses the canary: check whether the check's credentials have expired or access rules changed."),
+    ((404, 405, 410), "The path is gone: look for a changed route in the service or its proxy."),
+    ((429,), "It limits requests: look for a surge of traffic or a lowered limit."),
+    ((502, 504), "A proxy answers, but the service behind it does not: check the proxy's backends."),
+    ((503,), "It reports that it is unavailable: look for overload, or a load balancer without healthy backends."),
+    (range(500, 600), "It is reached and answers with an error: read its log at the time of the example."),
 )
+"""RFC 9110 §15.4 to §15.6, RFC 6585 §4."""
+CATEGORIES: dict[str, tuple[str, ...]] = {
+    "latency": (
+        "It answers, but too slowly: look at its load and at the latency of its dependencies.",
+        "Compare the start of the incident with the last deployment.",
+    ),
+    "monitoring": (
+        "The monitoring has a problem; customers may be well. Check your services by hand meanwhile.",
+        "Open Monitoring to see which canary, collector or destination is missing, then run fivenines config check --ask.",
+    ),
+    "fire_drill": ("This is a test, and nothing is broken. Acknowledge it to show that the page reached you.",),
+    "durability": (
+        "Stored data is at risk: check that the archive accepts writes and that the nodes have disk space.",
+    ),
+}
+"""Incidents in which no request has to fail."""
 
 
-def steps(
-    scope: Mapping[str, str], *, reasons: Mapping[str, int], server_verdict: str, is_open: bool
-) -> tuple[str, ...]:
-    """The first steps, in order."""
-    if not is_open:
-        return ("Nothing now: it is over. Keep the examples' request ids for the review.",)
-    chosen = FIRST.get(_kind(scope), FIRST["region"])
+def steps(incident: Incident) -> tuple[str, ...]:
+    """The first steps, in order: what the failure suggests, then what its scope does."""
+    if incident.folded_into:
+        return ("A broader incident has taken it over: follow the link under Evidence.",)
+    if incident.state != "open" and incident.may_go_on:
+        return ("It was closed before any request succeeded: check that the service works.",)
+    if incident.state != "open":
+        return ("Nothing now: it is over. Add a note with the cause, for the report.",)
+    if incident.category in CATEGORIES:
+        return CATEGORIES[incident.category]
+    reason, example = incident.main_reason, incident.main_example
+    first = [step for prefix, step in REASONS if reason.startswith(prefix)][:1]
+    scope = incident.scope
+    if title_of(incident):
+        if first:  # deployments and databases have no part in names and certificates
+            return (*first, "Confirm the repair with fivenines config check --ask.")
+        status = example.status if example and example.status else 0
+        first = [step for prefix, step in SERVICE_REASONS if reason.startswith(prefix)][:1]
+        first = first or [step for statuses, step in STATUSES if status in statuses][:1]
+        if "region" not in scope:
+            scope = {"service": "the service"} | {
+                key: scope[key] for key in ("service", "zone", "router") if key in scope
+            }
     words = {"zone": "the zone", "endpoint": "the endpoint", "table": "the table", **scope}
-    worst = max(reasons, key=lambda reason: (reasons[reason], reason), default="")
-    if answered := [step for reason, step in ANSWERED if reason == worst]:
-        return (*answered, AFTER)
-    telling = [step for prefix, step in REASONS if worst.startswith(prefix)]
-    said = [SERVERS[server_verdict]] if server_verdict in SERVERS else []
-    return (*telling, *(step.format_map(words) for step in chosen), *said, AFTER)
+    servers = [SERVERS[incident.servers.verdict]] if incident.servers.verdict in SERVERS else []
+    return (*first, *(step.format_map(words) for step in FIRST[_kind(scope)]), *servers)
 
 
 def _kind(scope: Mapping[str, str]) -> str:

@@ -1,10 +1,8 @@
-"""The console's HTTP server: pages, the live part of pages, and the judgement's JSON passed on (shell)."""
+"""The console's HTTP server: routes, access, and the alarm engine's JSON passed on (shell)."""
 
 import asyncio
-import gzip
 import logging
 import re
-from functools import lru_cache
 from pathlib import Path
 
 import aiohttp
@@ -13,12 +11,17 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 
-from collector.contract.access import Access, Token
+from collector.contract.access import READING, Access, Token
 from collector.contract.answers import Refused
 from collector.contract.listener import Options, listening
 from dashboards.config import ConsoleConfig
+from dashboards.console.actions import Actions
+from dashboards.console.histories import Histories
 from dashboards.console.metrics import ConsoleMetrics
 from dashboards.console.pages import Pages
+from dashboards.console.rendering import Renderer
+from dashboards.console.reports import ReportPages
+from dashboards.console.status_page import StatusPage
 from dashboards.console.upstream import Answer, Judgement
 
 logger = logging.getLogger("dashboards")
@@ -26,43 +29,48 @@ logger = logging.getLogger("dashboards")
 HERE = Path(__file__).parent
 CONNECTIONS_MAX = 512
 QUERY_VALUE = re.compile(r"[A-Za-z0-9_.:-]{1,64}")
-INCIDENT_ID = "[A-Za-z0-9_.:×-]{1,160}"
+BODY_BYTES_MAX = 16 * 1024
 QUERIES = {"/api/status": (), "/api/incidents": ("state", "since"), "/api/pages": ("since",)}
 PUBLIC = ("/api/health",)
 LOGIN = 'Basic realm="fivenines", charset="UTF-8"'
 """RFC 7617: makes a browser ask for a user name, which is ignored, and a password, which is the token."""
-TAKES_GZIP = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
-"""RFC 9110 §12.5.3: ``gzip;q=0`` refuses it."""
+POLICY = (
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+    "base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
+)
+DEFAULT_HEADERS = {
+    "Content-Security-Policy": POLICY,
+    "Cross-Origin-Resource-Policy": "same-origin",
+    "Cache-Control": "no-store",
+}
+"""Reports, badges and static files set their own."""
 HEADERS = {
-    "Content-Security-Policy": (
-        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
-        "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
-    ),
     "X-Content-Type-Options": "nosniff",
     "Referrer-Policy": "no-referrer",
     "Cross-Origin-Opener-Policy": "same-origin",
-    "Cross-Origin-Resource-Policy": "same-origin",
 }
 
 
 class Console:
     """Handlers over one judgement."""
 
-    def __init__(self, judgement: Judgement, metrics: ConsoleMetrics, access: Access) -> None:
+    def __init__(self, config: ConsoleConfig, judgement: Judgement, metrics: ConsoleMetrics, access: Access) -> None:
+        self._config = config
         self._judgement = judgement
         self._metrics = metrics
-        self._pages = Pages(judgement)
         self._access = access
-        files = (file for file in (HERE / "static").rglob("*") if file.is_file())
-        self._static_files = {f"/{file.relative_to(HERE)}": file for file in files}
+        self._static_files = {file.name: file for file in (HERE / "static").iterdir()}
 
     def application(self) -> web.Application:
-        """The aiohttp application; bodies are refused beyond a kilobyte, nothing here takes one."""
-        app = web.Application(middlewares=[self._guard], client_max_size=1024)
-        app.router.add_get("/", self._overview)
-        app.router.add_get("/live", self._overview)
-        app.router.add_get(f"/incidents/{{id:{INCIDENT_ID}}}", self._incident)
-        app.router.add_get(f"/live/incidents/{{id:{INCIDENT_ID}}}", self._incident)
+        """The aiohttp application."""
+        app = web.Application(middlewares=[self._guard], client_max_size=BODY_BYTES_MAX)
+        app.on_response_prepare.append(_add_default_headers)
+        renderer, histories = Renderer(), Histories(self._judgement)
+        Pages(self._judgement, histories, renderer).add_routes(app.router)
+        ReportPages(self._judgement, renderer).add_routes(app.router)
+        StatusPage(self._config, self._judgement, histories, renderer).add_routes(app.router)
+        Actions(self._judgement, renderer.forget).add_routes(app.router)
+        app.router.add_get("/status/static/{name}", self._static)
         app.router.add_get("/api/health", self._health)
         for path in QUERIES:
             app.router.add_get(path, self._pass_on)
@@ -72,20 +80,14 @@ class Console:
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Browsers store nothing but static files."""
-        response = await self._answer(request, handler)
-        response.headers.setdefault("Cache-Control", "no-cache" if request.path.startswith("/static") else "no-store")
-        return response
-
-    async def _answer(self, request: web.Request, handler: Handler) -> web.StreamResponse:
         """The handler's answer; errors are polite."""
         try:
-            if request.match_info.http_exception is None:
+            if request.match_info.http_exception is None and self._needs_login(request):
                 self._access.check(request)
             return await handler(request)
         except Refused as refused:
             self._metrics.refused(f"http_{refused.status}")
-            if refused.status != 401:
+            if refused.status != 401 or request.method not in READING:
                 raise
             detail = "log in with any user name, and the token of console.read_token_file as the password"
             response = Refused(401, refused.word, detail).answer()
@@ -97,20 +99,16 @@ class Console:
                 return web.json_response({"error": refusal.reason, "path": request.path}, status=refusal.status)
             raise
 
-    async def _overview(self, request: web.Request) -> web.Response:
-        """``GET /`` and its live part."""
-        return _html(request, 200, await self._pages.overview(live=request.path == "/live"))
-
-    async def _incident(self, request: web.Request) -> web.Response:
-        """``GET /incidents/ID`` and its live part."""
-        live = request.path.startswith("/live/")
-        return _html(request, *await self._pages.incident(request.match_info["id"], live=live))
+    def _needs_login(self, request: web.Request) -> bool:
+        """Actions carry the operator's token instead, and published services are open to everyone."""
+        is_published = bool(self._config.public_services) and request.rel_url.parts[1:2] == ("status",)
+        return request.method in READING and not is_published
 
     async def _static(self, request: web.Request) -> web.FileResponse:
         """Only names that were there at the start reach the file system."""
-        if request.path not in self._static_files:
+        if request.match_info["name"] not in self._static_files:
             raise web.HTTPNotFound
-        return web.FileResponse(self._static_files[request.path])
+        return web.FileResponse(self._static_files[request.match_info["name"]], headers={"Cache-Control": "no-cache"})
 
     async def _health(self, _request: web.Request) -> web.Response:
         """200 when the judgement is ready, else 503 with the reason; answers within the upstream's patience."""
@@ -139,18 +137,9 @@ class Console:
         return web.Response(body=body, headers={"Content-Type": content_type})
 
 
-def _html(request: web.Request, status: int, text: str) -> web.Response:
-    """An HTML answer, compressed if the browser accepts that."""
-    headers = {"Content-Type": "text/html; charset=utf-8", "Vary": "Accept-Encoding"}
-    if TAKES_GZIP.search(request.headers.get("Accept-Encoding", "")):
-        return web.Response(body=_compressed(text), status=status, headers=headers | {"Content-Encoding": "gzip"})
-    return web.Response(body=text.encode(), status=status, headers=headers)
-
-
-@lru_cache(maxsize=16)
-def _compressed(text: str) -> bytes:
-    """Once for all browsers that get the same text."""
-    return gzip.compress(text.encode(), compresslevel=6)
+async def _add_default_headers(_request: web.Request, response: web.StreamResponse) -> None:
+    for name, value in DEFAULT_HEADERS.items():
+        response.headers.setdefault(name, value)
 
 
 def _reason(answer: Answer) -> str:
@@ -175,12 +164,11 @@ async def run(
         on_dropped=lambda reason: metrics.refused(f"{reason}_connections"),
         on_answer=lambda _request, status: metrics.answered(status),
     )
-    timeout = aiohttp.ClientTimeout(total=5.0)
-    connector = aiohttp.TCPConnector(limit=16)
-    async with aiohttp.ClientSession(timeout=timeout, connector=connector) as session:
+    async with aiohttp.ClientSession() as session:
         judgement = Judgement(config.cfa, session, config.cfa_token_file)
+        app = Console(config, judgement, metrics, access).application()
         try:
-            async with listening(Console(judgement, metrics, access).application(), config.host, config.port, options):
+            async with listening(app, config.host, config.port, options):
                 logger.info("console listens on http://%s:%d", config.host, config.port)
                 if ready is not None:
                     ready.set()

@@ -1,4 +1,4 @@
-"""The one sentence at the top: is the region well, and how sure are we? (pure).
+"""The one sentence at the top of ``fivenines status``: is the region well, and how sure are we? (pure).
 
 Rules, first match wins: no answer from the alarm engine → say so; no fresh data → say for how long; something was
 asked and has never answered, and no page says more → name it; open incidents → count them; still measuring → how far; cells unobserved → say that; cells that failed within the last minute → the
@@ -10,13 +10,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from dashboards.console import wording
+from dashboards.console.overview import STALE_AFTER_SECONDS
 from dashboards.console.payloads import Cell, Incident, Status, title_of
 
 JUST_CLOSED_SECONDS = 60.0
 """The matrix shows the last minute; what failed in it belongs to an incident that closed within it."""
-
-STALE_AFTER_SECONDS = 5.0
-"""Canaries report every second; an alarm engine without news for this long shows old data."""
 
 TRIES_ENOUGH = 20
 """Within the minute that the matrix shows: with fewer, the canaries may just have started."""
@@ -43,7 +41,7 @@ def judge(
         return Banner("blind", "?", "No alarm engine", f"{problem or 'Not asked yet'}. The data below is old.")
     age = status.data_age_seconds
     if age is not None and age > STALE_AFTER_SECONDS:
-        return Banner("blind", "?", f"No data for {wording.duration(int(age))}", _blind_detail(open_incidents))
+        return Banner("blind", "?", f"No data for {wording.duration(int(age))}", _blind_detail(status, open_incidents))
     never = _never_answered(status.matrix)
     if never and not any(incident.severity == "page" for incident in open_incidents):
         return never
@@ -65,10 +63,12 @@ def _never_answered(matrix: Sequence[Cell]) -> Banner | None:
     return Banner("hurt", "✕", f"{names} has never answered", detail)
 
 
-def _blind_detail(open_incidents: Sequence[Incident]) -> str:
+def _blind_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
     """What to look at when the canaries are not heard."""
     before = f"{wording.plural(len(open_incidents), 'incident')} was open before. " if open_incidents else ""
-    return f"{before}Nothing is known of the region now: look at the canaries and the collector."
+    return (
+        f"{before}Nothing is known of the region now: {status.feed_error or 'look at the canaries and the collector'}."
+    )
 
 
 def _hurt(status: Status, open_incidents: Sequence[Incident]) -> Banner:

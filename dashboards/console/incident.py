@@ -1,11 +1,20 @@
 """An incident as a card on the main page and as a page of its own (pure)."""
 
+import glob
+import re
 from dataclasses import dataclass
 
 from dashboards.console import advice, wording
 from dashboards.console.payloads import Event, Example, Incident, title_of
 
-SEVERITY_MARKS = {"page": "✕", "ticket": "!", "watch": "◔"}
+PHASES = (
+    ("dns_", "name lookup"),
+    ("connect_", "connecting"),
+    (("certificate_", "tls_"), "TLS handshake"),
+    (("deadline", "connection_"), "waiting for the answer"),
+)
+"""Where an attempt failed, by how its reason begins (``docs/reasons.md``); any other reason is about the answer."""
+FIGURES = re.compile(r", [^,]*% since .*|: \d+ of \d+ requests .*| since \d\d:\d\d:\d\d UTC$")
 FINDINGS = {
     "outage": "outage: clients fail and the servers fail requests, too",
     "gray_failure": "gray failure: clients fail while the servers call themselves well",
@@ -72,15 +81,16 @@ class Moment:
 
 @dataclass(frozen=True, slots=True)
 class Card:
-    """The incident at a glance. ``mood`` is ``hurt``, ``warn`` or ``over``."""
+    """The incident at a glance. ``mood`` is ``hurt``, ``warn``, ``well`` (over) or ``blind`` (closed unproven)."""
 
     id: str
     mood: str
-    mark: str
     severity: str
     state: str
     title: str
     summary: str
+    brief: str
+    """Since when and how bad, in one line."""
     facts: tuple[Fact, ...]
     chips: tuple[str, ...] = ()
     is_muted: bool = False
@@ -92,6 +102,8 @@ class Detail:
     """The whole page. ``related``: other incidents, by what they are to this one; ``recovery``: why it is believed to be over."""
 
     card: Card
+    came_back: tuple[tuple[str, str], ...]
+    sure: Fact
     related: tuple[tuple[str, str], ...]
     recovery: str
     next_steps: tuple[str, ...]
@@ -107,22 +119,77 @@ class Detail:
 
 
 def card(incident: Incident, now: float) -> Card:
-    """The glance: where, since when, how much, how sure."""
+    """The glance: what, since when, how much, who knows."""
     is_open = incident.state == "open"
-    mood = "over" if not is_open else "hurt" if incident.severity == "page" else "warn"
+    ended = "blind" if incident.may_go_on else "well"
+    mood = ended if not is_open else "hurt" if incident.severity == "page" else "warn"
     title = title_of(incident)
     return Card(
         id=incident.id,
         mood=mood,
-        mark=SEVERITY_MARKS.get(incident.severity, "!") if is_open else "✓",
         severity=incident.severity,
         state=incident.state if is_open else "over",
-        title=title or wording.capital(wording.scope(incident.scope)),
+        title=headline(incident),
+        brief=_brief(incident, now),
         summary=incident.summary.removeprefix(f"{title}; "),
-        facts=(_hurt(incident), _since(incident, now), _much(incident), _sure(incident)),
+        facts=(_since(incident, now), _much(incident), _hurt(incident), _notified(incident)),
         chips=_chips(incident),
         is_muted=bool(incident.muted_by) and incident.paged_at is None,
     )
+
+
+def headline(incident: Incident) -> str:
+    """The culprit and what it does, without figures."""
+    if title := title_of(incident):
+        return FIGURES.sub("", title)
+    place = wording.capital(wording.scope(incident.scope))
+    what = FINDINGS.get(incident.finding, "").partition(":")[0]
+    if incident.category == "availability":
+        what = wording.phrase(incident.main_reason).replace("http ", "HTTP ") or what
+    elif not what:
+        return incident.summary.partition(";")[0] or place
+    return f"{place}: {what}" if what else place
+
+
+def silence_scope(incident: Incident) -> dict[str, str]:
+    """The patterns that match the incident's scope and no other; empty if it cannot be silenced."""
+    return {key: glob.escape(name) for key, name in incident.scope.items() if key not in ("tables", "destination")}
+
+
+def _brief(incident: Incident, now: float) -> str:
+    first = incident.first_failure_at or incident.opened_at
+    parts = [wording.capital(wording.since(first, now))] if first else []
+    if incident.evidence.attempts:
+        verb = "are slow" if incident.category == "latency" else "fail"
+        parts.append(f"{_much(incident).answer} of these requests {verb}")
+    return " · ".join([*parts, *_chips(incident)])
+
+
+def _notified(incident: Incident) -> Fact:
+    """Who has the notice, and who has not accepted it yet."""
+    if not incident.told:
+        why = "it is muted" if incident.muted_by else told(incident).partition(": ")[2]
+        return Fact("Notified", wording.NOTHING if incident.told is None else "Nobody", why)
+    reached = [name for name, at in incident.told.items() if at is not None]
+    waiting = [name for name in incident.told if name not in reached]
+    support = f"not delivered yet to {wording.listing(waiting)}" if waiting else "delivered"
+    return Fact("Notified", wording.listing(reached) if reached else "Nobody yet", support)
+
+
+def _came_back(incident: Incident) -> tuple[tuple[str, str], ...]:
+    """A typical failed attempt, as names and values."""
+    example = incident.main_example
+    if example is None:
+        return ()
+    lines = (
+        ("Request", example.asked or _shot(example).what),
+        ("Address", example.address),
+        ("Phase", next((phase for prefix, phase in PHASES if example.reason.startswith(prefix)), "answer")),
+        ("Result", f"HTTP {example.status}" if example.status else wording.phrase(example.reason)),
+        ("Detail", example.detail),
+        ("Time", wording.stamp(example.at)),
+    )
+    return tuple((name, value) for name, value in lines if value)
 
 
 def _chips(incident: Incident) -> tuple[str, ...]:
@@ -130,12 +197,11 @@ def _chips(incident: Incident) -> tuple[str, ...]:
     chips = []
     if incident.state == "open":
         taken = incident.acknowledged_by
-        chips += [f"taken by {taken}, {wording.clock(incident.acknowledged_at)}"] if taken else []
-        chips += ["not taken by anyone"] if not taken and incident.paged_at is not None else []
+        chips += [f"acknowledged by {taken}, {wording.clock(incident.acknowledged_at)}"] if taken else []
+        chips += ["not acknowledged"] if not taken and incident.paged_at is not None else []
     mutes = [name for name in incident.muted_by if name not in _explaining(incident)]
     chips += [f"muted by {', '.join(mutes)}"] if mutes else []
     chips += ["no page of its own: another incident explains it"] if _explaining(incident) else []
-    chips += [said] if (said := told(incident)) else []
     chips += [f"opened again {wording.plural(len(incident.earlier), 'time')}"] if incident.earlier else []
     return tuple(chips)
 
@@ -158,7 +224,7 @@ def _explaining(incident: Incident) -> list[str]:
 def _recovery(incident: Incident) -> str:
     """The evidence that it is over; empty while it is not, or when it ended otherwise."""
     seen = incident.recovery
-    if seen is None:
+    if seen is None or not seen.successes:
         return ""
     bound = "" if seen.share_at_most is None else f"; at most {wording.share(seen.share_at_most)} can still fail (95 %)"
     asked = f"{wording.plural(seen.successes, 'success', 'successes')} by {wording.plural(len(seen.hosts), 'witness', 'witnesses')}"
@@ -174,15 +240,14 @@ def _related(incident: Incident) -> tuple[tuple[str, str], ...]:
 
 def detail(incident: Incident, now: float) -> Detail:
     """Everything that someone who was just woken wants to know, in the order they ask it."""
-    is_open = incident.state == "open"
     servers = incident.servers
     return Detail(
         card=card(incident, now),
+        came_back=_came_back(incident),
+        sure=_sure(incident),
         related=_related(incident),
         recovery=_recovery(incident),
-        next_steps=advice.steps(
-            incident.scope, reasons=incident.reasons, server_verdict=servers.verdict, is_open=is_open
-        ),
+        next_steps=advice.steps(incident),
         bad=wording.listing(incident.witnesses.bad or incident.evidence.hosts),
         good=wording.listing(incident.witnesses.good),
         recused=wording.listing(incident.witnesses.recused),
@@ -202,10 +267,18 @@ def _hurt(incident: Incident) -> Fact:
     seen = {"client": "seen by clients only", "server": "seen by servers only", "both": "seen by clients and servers"}
     is_told = incident.servers.verdict != "unknown"
     told = FINDINGS.get(incident.finding) or (seen.get(incident.side, "") if is_told else "")
-    support = ", ".join(part for part in (told, only) if part)
+    support = "; ".join(part for part in (*_for_whom(incident), told, only) if part)
     hurt = operations if incident.operations else "the monitoring" if incident.finding == "monitoring_blind" else ""
-    services = wording.listing(incident.blast_radius.tables) if title_of(incident) else ""
+    services = wording.listing(incident.services or incident.blast_radius.tables) if title_of(incident) else ""
     return Fact("What is hurt", services or wording.capital(hurt) or wording.NOTHING, support)
+
+
+def _for_whom(incident: Incident) -> list[str]:
+    """Which requests meet it, and how many observers do."""
+    place = incident.scope.get("router") or incident.scope.get("zone")
+    bad, good = len(incident.witnesses.bad), len(incident.witnesses.good)
+    parts = [f"for requests served by {place}"] if place and incident.evidence.attempts else []
+    return parts + ([f"seen by {bad} of {wording.plural(bad + good, 'observer')}"] if bad else [])
 
 
 def _since(incident: Incident, now: float) -> Fact:
@@ -233,9 +306,11 @@ def _much(incident: Incident) -> Fact:
         between = f" (between {low} and {high})"
     burned = ""
     if evidence.budget_burned is not None:
-        burned = f"; {wording.share(evidence.budget_burned)} of the 30-day budget burned"
+        burned = f"; {wording.share(evidence.budget_burned)} of a full month's budget"
     counts = f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'attempt')}"
-    return Fact("How much fails", share, f"{counts}{between}{burned}")
+    return Fact(
+        "How much is slow" if incident.category == "latency" else "How much fails", share, f"{counts}{between}{burned}"
+    )
 
 
 def _sure(incident: Incident) -> Fact:
@@ -274,7 +349,8 @@ def _moment(event: Event, first: float | None) -> Moment:
     """One line of history."""
     since = "" if first is None else f"+{wording.duration(event.at - first)}"
     reason = "" if event.reason in (event.event, "note") else wording.phrase(event.reason)
-    parts = [part for part in (event.severity, reason, f"by {event.by}" if event.by else "") if part]
+    severity = event.severity if event.event in ("opened", "reopened", "updated") else ""
+    parts = [part for part in (severity, reason, f"by {event.by}" if event.by else "") if part]
     name, detail = wording.phrase(event.event), ", ".join(parts)
     return Moment(wording.clock(event.at), wording.iso(event.at), since, name, detail, event.note or "")
 
@@ -284,9 +360,10 @@ def _blast(incident: Incident) -> tuple[tuple[str, str], ...]:
     radius = incident.blast_radius
     share = [("Share of the region", wording.share(radius.share_of_region))] if radius.share_of_region else []
     lists = (
-        ("Endpoints", wording.listing(radius.endpoints)),
+        ("Checks" if title_of(incident) else "Endpoints", wording.listing(radius.endpoints)),
         ("Operations", wording.listing([wording.operation(name) for name in radius.operations])),
         ("Tables", wording.listing(radius.tables)),
         ("Partitions", wording.whole(radius.partitions) if radius.partitions else wording.NOTHING),
     )
-    return (*lists, *share)
+    shown = lists[:1] if title_of(incident) else (*lists, *share)
+    return tuple((name, value) for name, value in shown if value != wording.NOTHING)

@@ -1,120 +1,141 @@
-"""Pages rendered from what the judgement answers now (shell)."""
+"""The operator's pages: what each asks of the alarm engine (shell)."""
 
 import asyncio
-import logging
 import time
-from dataclasses import dataclass
-from pathlib import Path
-from typing import TypeVar
+import zoneinfo
+from collections.abc import Collection
+from functools import cache
+from urllib.parse import urlencode
 
-import jinja2
-import msgspec
+from aiohttp import web
 
-from dashboards.console import incident as incident_view
-from dashboards.console import views
-from dashboards.console.payloads import Incident, Incidents, Status
-from dashboards.console.payloads import Pages as PagesPayload
-from dashboards.console.upstream import FRESH_SECONDS, Answer, Judgement
+from dashboards.console import budget, incident, matrix, overview, payloads
+from dashboards.console.histories import Histories
+from dashboards.console.rendering import Renderer, View, segment
+from dashboards.console.upstream import LONG_PATIENCE_SECONDS, Judgement, Standby, Unavailable
 
-logger = logging.getLogger("dashboards")
-Kind = TypeVar("Kind", bound=msgspec.Struct)
-
-CLOSED_FOR_SECONDS = 7 * 86400
-
-
-class NotUnderstood(Exception):
-    """The judgement did not answer, or not in the words of the contract."""
-
-
-@dataclass(slots=True)
-class Rendered:
-    """The last rendering of a template and when it was made (monotonic)."""
-
-    at: float = float("-inf")
-    text: str = ""
+PAGE_SIZE = 20
+SEARCH_LENGTH_MAX = 200
+RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
 
 
 class Pages:
-    """Renders; remembers the last status so that the past can be shown, as past, when the judgement is gone."""
+    """Remembers the last first screen, to show it as the past when the alarm engine is gone."""
 
-    def __init__(self, judgement: Judgement) -> None:
-        self._judgement = judgement
-        self._last = views.Known(None, (), (), (), "Not asked yet", 0.0)
-        self._live = Rendered()
-        self._rendering = asyncio.Lock()
-        self._templates = jinja2.Environment(
-            loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
-            autoescape=True,
-            undefined=jinja2.StrictUndefined,
-            trim_blocks=True,
-            lstrip_blocks=True,
-        )
+    def __init__(self, judgement: Judgement, histories: Histories, renderer: Renderer) -> None:
+        self._read = judgement.read
+        self._histories = histories
+        self._renderer = renderer
+        self._last: payloads.Services | None = None
 
-    async def overview(self, *, live: bool) -> str:
-        """The main page, or its live part alone (rendered at most twice a second)."""
-        if not live:
-            return await self._render("overview.html")
-        async with self._rendering:
-            if time.monotonic() - self._live.at > FRESH_SECONDS:
-                self._live = Rendered(time.monotonic(), await self._render("overview_live.html"))
-            return self._live.text
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Adds every page; those under ``/live`` are aliases."""
+        viewers = {
+            "/": self._services,
+            "/live": self._services,
+            "/services/{name:[^/]+}": self._service,
+            "/incidents": self._incidents,
+            "/incidents/{id:[^/]+}": self._incident,
+            "/live/incidents/{id:[^/]+}": self._incident,
+            "/maintenance": self._maintenance,
+            "/monitoring": self._monitoring,
+            "/scopes": self._scopes,
+        }
+        for path, viewer in viewers.items():
+            router.add_get(path, self._renderer.handler(viewer))
 
-    async def _render(self, template: str) -> str:
-        """A rendering of what is known now."""
-        self._last = await self._ask()
-        return self._templates.get_template(template).render(page=views.overview(self._last))
-
-    async def incident(self, identity: str, *, live: bool) -> tuple[int, str]:
-        """Status and text of an incident's page, or of its live part."""
-        answer = await self._judgement.get(f"/v1/incidents/{identity}")
-        if answer.status == 404:
-            return 404, self._problem("No such incident", f"There is no incident {identity}.")
+    async def _services(self, request: web.Request) -> View:
+        search, state, offset = _text(request, "q"), _choice(request, "state", overview.STATES), _offset(request)
+        is_first_screen = not (search or state or "offset" in request.query)
+        query, problem = _query(q=search, state=state, offset=offset), None
         try:
-            found = _read(answer, Incident)
-        except NotUnderstood as problem:
-            return 503, self._problem("No alarm engine", str(problem))
-        detail = incident_view.detail(found, time.time())
-        template = "incident_live.html" if live else "incident.html"
-        return 200, self._templates.get_template(template).render(page=detail)
+            found = await self._read(f"/v1/services?{query}", payloads.Services)
+            self._last = found if is_first_screen else self._last
+        except Unavailable as error:
+            if isinstance(error, Standby) or not is_first_screen:
+                raise
+            found, problem = self._last or payloads.Services(at=time.time()), str(error)
+        rows, folded = overview.fold(found.services) if is_first_screen else (found.services, [])
+        names = [row.name for row in rows]
+        hours, days = await asyncio.gather(self._histories.of(names, "1d"), self._histories.of(names, "90d"))
+        values = {"found": found, "now": found.at, "problem": problem, "rows": rows, "folded": folded}
+        paging = {"offset": offset, "size": PAGE_SIZE, "is_first_screen": is_first_screen}
+        return View("services.html", {**values, **paging, "hours": hours, "days": days})
 
-    def _problem(self, title: str, detail: str) -> str:
-        """A page that says what is wrong."""
-        return self._templates.get_template("problem.html").render(title=title, detail=detail)
-
-    async def _ask(self) -> views.Known:
-        """All four answers; on a problem, what was known before and the problem."""
-        since = (int(time.time()) - CLOSED_FOR_SECONDS) // 60 * 60
-        paths = (
-            "/v1/status",
-            "/v1/incidents?state=open",
-            f"/v1/incidents?state=closed&since={since}",
-            f"/v1/pages?since={since}",
+    async def _service(self, request: web.Request) -> View:
+        name, span = request.match_info["name"], _choice(request, "range", RANGES) or "1d"
+        service = await self._read(f"/v1/services/{segment(name)}", payloads.Service)
+        past, series, days = await asyncio.gather(
+            self._read(f"/v1/incidents?{_query(state='all', service=name, limit=5)}", payloads.Incidents),
+            self._histories.of([name], span),
+            self._histories.of([name], "90d"),
         )
-        status, opened, closed, pages = await asyncio.gather(*map(self._judgement.get, paths))
-        try:
-            return views.Known(
-                status=_read(status, Status),
-                open_incidents=_read(opened, Incidents).incidents,
-                closed_incidents=_read(closed, Incidents).incidents,
-                pages=_read(pages, PagesPayload).pages,
-                problem=None,
-                now=time.time(),
-            )
-        except NotUnderstood as problem:
-            last = self._last
-            return views.Known(
-                last.status, last.open_incidents, last.closed_incidents, last.pages, str(problem), time.time()
-            )
+        graphs = {"ranges": RANGES, "span": span, "series": series.get(name), "days": days.get(name)}
+        values = {"service": service, "now": service.at, "past": past, "matrix": matrix.build(service.matrix)}
+        return View("service.html", {**values, **graphs})
+
+    async def _incidents(self, request: web.Request) -> View:
+        days = _choice(request, "days", ("1", "7", "30", "90"))
+        query = _query(
+            state=_choice(request, "state", ("open", "closed")) or "all",
+            severity=_choice(request, "severity", ("page", "ticket", "watch")),
+            since=_days_ago(int(days)) if days else 0,
+            q=_text(request, "q"),
+            service=_text(request, "service"),
+            offset=_offset(request),
+        )
+        found = await self._read(f"/v1/incidents?{query}", payloads.Incidents)
+        return View("incidents.html", {"found": found, "offset": _offset(request), "size": PAGE_SIZE})
+
+    async def _incident(self, request: web.Request) -> View:
+        found = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", payloads.Incident)
+        return View("incident.html", {"incident": found, "page": incident.detail(found, time.time())})
+
+    async def _maintenance(self, _request: web.Request) -> View:
+        windows = await self._read("/v1/maintenance", payloads.Mutes)
+        silences = await self._read("/v1/silences", payloads.Mutes)
+        found = await self._read(f"/v1/services?{_query(limit=200)}", payloads.Services)
+        choices = {
+            "names": sorted(row.name for row in found.services if row.kind == "service"),
+            "zones": await asyncio.to_thread(_time_zones),
+        }
+        return View("maintenance.html", {"windows": windows.maintenance, "silences": silences.silences, **choices})
+
+    async def _monitoring(self, _request: web.Request) -> View:
+        found = await self._read(f"/v1/services?{_query()}", payloads.Services)
+        notices = await self._read(f"/v1/pages?since={_days_ago(7)}", payloads.Pages)
+        values = {"monitoring": found.monitoring, "now": found.at, "notices": notices.pages[:PAGE_SIZE]}
+        return View("monitoring.html", values)
+
+    async def _scopes(self, _request: web.Request) -> View:
+        status = await self._read("/v1/status", payloads.Status, LONG_PATIENCE_SECONDS)
+        groups = budget.build([*status.availability, *status.seen_late])
+        return View("scopes.html", {"groups": groups, "windows": budget.WINDOWS, "now": status.at})
 
 
-def _read(answer: Answer, kind: type[Kind]) -> Kind:
-    """The answer as a value; raises :class:`NotUnderstood` with a sentence for people."""
-    if answer.problem is not None:
-        raise NotUnderstood(answer.problem)
-    if answer.status != 200:
-        raise NotUnderstood(f"The alarm engine answered {answer.status}")
-    try:
-        return msgspec.json.decode(answer.body, type=kind, strict=False)
-    except msgspec.DecodeError as error:
-        logger.warning("judgement not understood: %s", error)
-        raise NotUnderstood(f"The alarm engine's answer is not understood: {error}") from error
+def _query(**values: str | int) -> str:
+    return urlencode({"limit": PAGE_SIZE, **{name: value for name, value in values.items() if value}})
+
+
+def _text(request: web.Request, name: str) -> str:
+    return request.query.get(name, "").strip()[:SEARCH_LENGTH_MAX]
+
+
+def _choice(request: web.Request, name: str, choices: Collection[str]) -> str:
+    """An unknown value is no filter, and the form shows it so."""
+    return request.query[name] if request.query.get(name) in choices else ""
+
+
+def _offset(request: web.Request) -> int:
+    text = _text(request, "offset")
+    return int(text) if text.isdecimal() and len(text) < 8 else 0
+
+
+def _days_ago(days: int) -> int:
+    """To the minute, so that browsers share the answer."""
+    return (int(time.time()) - days * 86400) // 60 * 60
+
+
+@cache
+def _time_zones() -> list[str]:
+    return sorted(zoneinfo.available_timezones())

@@ -84,17 +84,42 @@ class Feed(msgspec.Struct, frozen=True, kw_only=True):
     error: str | None = None
 
 
+class Span(msgspec.Struct, frozen=True, kw_only=True):
+    """One occurrence of a maintenance window."""
+
+    starts_at: float
+    ends_at: float
+
+
 class Mute(msgspec.Struct, frozen=True, kw_only=True):
-    """A silence or a maintenance window in force."""
+    """A silence or a maintenance window; ``next`` is the occurrence in force, or the coming one."""
 
     id: str
     kind: str = "silence"
     scope: dict[str, str] = {}
     operations: list[str] = []
     severity: str = "page"
-    ends_at: float | None = None
+    starts_at: float = 0.0
+    ends_at: float = 0.0
     author: str = ""
     comment: str = ""
+    exclusion: int | None = None
+    repeat: str | None = None
+    time_zone: str | None = None
+    next: Span | None = None
+    in_force: bool = True
+
+    @property
+    def span(self) -> Span:
+        """The occurrence to show."""
+        return self.next or Span(starts_at=self.starts_at, ends_at=self.ends_at)
+
+
+class Mutes(msgspec.Struct, frozen=True, kw_only=True):
+    """``GET /v1/maintenance`` and ``GET /v1/silences``."""
+
+    maintenance: list[Mute] = []
+    silences: list[Mute] = []
 
 
 class Status(msgspec.Struct, frozen=True, kw_only=True):
@@ -115,6 +140,7 @@ class Status(msgspec.Struct, frozen=True, kw_only=True):
     targets: list[Target] = []
     feeds: list[Feed] = []
     incidents_open: int = 0
+    feed_error: str | None = None
     false_pages_per_year: float | None = None
     mutes: list[Mute] = []
 
@@ -158,6 +184,7 @@ class Example(msgspec.Struct, frozen=True, kw_only=True):
     endpoint: str | None = None
     operation: str | None = None
     request_id: str | None = None
+    address: str | None = None
     status: int | None = None
     detail: str | None = None
     asked: str | None = None
@@ -200,6 +227,8 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     state: str = "open"
     severity: str = "watch"
     scope: dict[str, str] = {}
+    services: list[str] = []
+    category: str = "availability"
     finding: str = "unknown"
     connection: str | None = None
     operations: list[str] = []
@@ -227,6 +256,21 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     earlier: list[dict[str, float | str | None]] = []
     timeline: list[Event] = []
 
+    @property
+    def may_go_on(self) -> bool:
+        """Whether it was closed without a sign that the failure has ended."""
+        return bool(self.folded_into) or (self.recovery is not None and not self.recovery.successes)
+
+    @property
+    def main_reason(self) -> str:
+        """The most frequent reason; empty if none was counted."""
+        return max(self.reasons, key=lambda reason: (self.reasons[reason], reason), default="")
+
+    @property
+    def main_example(self) -> Example | None:
+        """A failed attempt, with the most frequent reason if one was kept."""
+        return min(self.examples, key=lambda example: example.reason != self.main_reason, default=None)
+
 
 def title_of(incident: Incident) -> str | None:
     """What the page said first of the user's own service; None of anything else."""
@@ -238,6 +282,7 @@ class Incidents(msgspec.Struct, frozen=True, kw_only=True):
     """``GET /v1/incidents``."""
 
     incidents: list[Incident] = []
+    total: int = 0
 
 
 class Page(msgspec.Struct, frozen=True, kw_only=True):
@@ -257,3 +302,139 @@ class Pages(msgspec.Struct, frozen=True, kw_only=True):
     """``GET /v1/pages``."""
 
     pages: list[Page] = []
+
+
+class Part(msgspec.Struct, frozen=True, kw_only=True):
+    """A check, zone, address or route of a service."""
+
+    vantage: str = "canary"
+    scope: dict[str, str]
+    windows: dict[str, Window] = {}
+
+
+class Service(msgspec.Struct, frozen=True, kw_only=True):
+    """A row of ``GET /v1/services``; ``GET /v1/services/NAME`` adds the last four fields."""
+
+    name: str
+    kind: str = "service"
+    state: str = "unknown"
+    since: float | None = None
+    incidents: list[Incident] = []
+    source: str | None = None
+    objective: float | None = None
+    good: int = 0
+    bad: int = 0
+    availability: float | None = None
+    budget_remaining: float | None = None
+    burn_rate: float | None = None
+    budget_gone_at: float | None = None
+    slow_ms: float | None = None
+    at: float = 0.0
+    windows: dict[str, Window] = {}
+    matrix: list[Cell] = []
+    parts: list[Part] = []
+
+
+class Canaries(msgspec.Struct, frozen=True, kw_only=True):
+    """How many canary hosts report."""
+
+    heard: int = 0
+    known: int = 0
+
+
+class Destination(msgspec.Struct, frozen=True, kw_only=True):
+    """Where notices go."""
+
+    name: str
+    broken: bool = False
+    last_error: str | None = None
+
+
+class Pair(msgspec.Struct, frozen=True, kw_only=True):
+    """Which of two alarm engines this is, and which is active."""
+
+    name: str
+    holder: str | None = None
+    peer_console: str | None = None
+
+
+class Delivery(msgspec.Struct, frozen=True, kw_only=True):
+    """The state of the destinations."""
+
+    destinations: list[Destination] = []
+    pair: Pair | None = None
+
+
+class Monitoring(msgspec.Struct, frozen=True, kw_only=True):
+    """The state of fivenines itself."""
+
+    ready: bool = False
+    reason: str | None = None
+    data_age_seconds: float | None = None
+    canaries: Canaries = Canaries()
+    feed_error: str | None = None
+    services_not_followed: int = 0
+    targets_down: list[Target] = []
+    recused: list[Recused] = []
+    mutes: list[Mute] = []
+    feeds: list[Feed] = []
+    delivery: Delivery = Delivery()
+
+
+class Services(msgspec.Struct, frozen=True, kw_only=True):
+    """``GET /v1/services``: ``counts`` covers all services, ``total`` those that match."""
+
+    at: float
+    region: str = ""
+    counts: dict[str, int] = {}
+    total: int = 0
+    services: list[Service] = []
+    incidents: list[Incident] = []
+    incidents_open: int = 0
+    monitoring: Monitoring = Monitoring()
+
+
+class Spell(msgspec.Struct, frozen=True, kw_only=True):
+    """The time that an incident lasted."""
+
+    severity: str = "page"
+    start: float
+    end: float | None = None
+
+
+class Series(msgspec.Struct, frozen=True, kw_only=True):
+    """One service over time; the first three fields come from its :class:`History`."""
+
+    start: float = 0.0
+    step: float = 1.0
+    is_partial: bool = False
+    good: list[int | None] = []
+    bad: list[int | None] = []
+    p50_ms: list[float | None] = []
+    p99_ms: list[float | None] = []
+    incidents: list[Spell] = []
+
+
+class History(msgspec.Struct, frozen=True, kw_only=True):
+    """``GET /v1/history``."""
+
+    start: float
+    step: float
+    ledgers_missing: list[str] = []
+    services: dict[str, Series] = {}
+
+
+class Report(msgspec.Struct, frozen=True, kw_only=True):
+    """A report that the alarm engine has made."""
+
+    period: str
+    made_at: float | None = None
+    headline: str = ""
+    files: list[str] = []
+
+
+class Reports(msgspec.Struct, frozen=True, kw_only=True):
+    """``GET /v1/reports``."""
+
+    next_at: float | None = None
+    reports: list[Report] = []

@@ -6,6 +6,7 @@ A share is floored to the digits shown: 99.99991 % is never printed as 100 %. Ti
 from collections.abc import Mapping
 from datetime import UTC, datetime
 from decimal import ROUND_FLOOR, Decimal
+from zoneinfo import ZoneInfo
 
 THIN = "\u202f"
 NOTHING = "–"
@@ -129,6 +130,31 @@ def clock(at: float | None) -> str:
 def stamp(at: float | None) -> str:
     """``2026-11-23 09:00:01 UTC``."""
     return NOTHING if at is None else datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%d %H:%M:%S UTC")
+
+
+def minute(at: float | None, time_zone: str | None = None) -> str:
+    """``Mon 23 Nov 2026, 09:00 UTC``, or in ``time_zone``."""
+    if at is None:
+        return NOTHING
+    return datetime.fromtimestamp(at, ZoneInfo(time_zone) if time_zone else UTC).strftime("%a %-d %b %Y, %H:%M %Z")
+
+
+def day(at: float) -> str:
+    """``23 Nov``, UTC."""
+    return datetime.fromtimestamp(at, UTC).strftime("%-d %b")
+
+
+def roughly(seconds: float) -> str:
+    """A length of time in one unit."""
+    for size, unit in ((86400, "days"), (3600, "h"), (60, "min")):
+        if seconds >= 2 * size:
+            return f"{int(seconds // size)}{THIN}{unit}"
+    return f"{max(0, int(seconds))}{THIN}s"
+
+
+def since(at: float, now: float) -> str:
+    """``since 09:00:01 UTC (4 min)``; the day instead of the time when it is long ago."""
+    return f"since {clock(at) + ' UTC' if now - at < 86400 else day(at)} ({roughly(now - at)})"
 
 
 def iso(at: float | None) -> str:

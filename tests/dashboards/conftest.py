@@ -25,10 +25,10 @@ class Running:
 
 
 @contextlib.asynccontextmanager
-async def console(answers: dict[str, Any]) -> AsyncIterator[Running]:
+async def console(answers: dict[str, Any], **settings: Any) -> AsyncIterator[Running]:
     """Both, closed at the end."""
     async with serving(answers) as fake, asyncio.TaskGroup() as group:
-        config = ConsoleConfig(port=free_port(), cfa=fake.url)
+        config = ConsoleConfig(port=free_port(), cfa=fake.url, **settings)
         ready = asyncio.Event()
         task = group.create_task(run(config, ready))
         await ready.wait()

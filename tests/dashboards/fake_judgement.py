@@ -9,26 +9,23 @@ from typing import Any
 
 from aiohttp import web
 
+from tests.dashboards import sample_services, samples
+
 
 @dataclass
 class Fake:
-    """``answers`` is a state of :mod:`samples`; ``hang`` makes it accept and never answer.
-
-    ``turn_after`` (path, count, state): once ``path`` was asked so often, the answers are those of ``state``.
-    """
+    """``answers`` is a state of :mod:`samples`; ``hang`` makes it accept and never answer. ``hang_on``: only at that path."""
 
     answers: dict[str, Any]
     url: str = ""
     hang: bool = False
-    turn_after: tuple[str, int, dict[str, Any]] | None = None
+    hang_on: str = ""
     asked: Counter[str] = field(default_factory=Counter)
 
     async def handle(self, request: web.Request) -> web.Response:
         """Any request."""
         self.asked[request.path] += 1
-        if self.turn_after and self.asked[self.turn_after[0]] > self.turn_after[1]:
-            self.answers = self.turn_after[2]
-        if self.hang:
+        if self.hang or request.path == self.hang_on:
             await asyncio.sleep(60)
         if request.path == "/ready":
             reason = self.answers["ready"]
@@ -45,6 +42,27 @@ class Fake:
         for incident in (*self.answers["open"], *self.answers["closed"]):
             if request.path == f"/v1/incidents/{incident['id']}":
                 return web.json_response(incident)
+        return self._of_services(request)
+
+    def _of_services(self, request: web.Request) -> web.Response:
+        status, query = self.answers["status"], request.query
+        mutes = status.get("mutes", []) + self.answers.get("planned", [])
+        rows = {row["name"]: row for row in sample_services.rows_of(self.answers)}
+        match request.rel_url.parts[2:]:
+            case ["services"]:
+                return web.json_response(sample_services.listing(self.answers, query.get("q", "")))
+            case ["services", name] if name in rows:
+                windows = {"5m": samples.window(60, 240), "1h": samples.window(3_360, 240), "1d": samples.window(0)}
+                parts = [{"scope": {"zone": "az1"}, "windows": windows}]
+                return web.json_response(status | rows[name] | {"windows": windows, "parts": parts})
+            case ["history"]:
+                return web.json_response(sample_services.history(query.getall("service"), query["range"], status["at"]))
+            case ["maintenance" | "silences" as kind]:
+                return web.json_response({kind: [mute for mute in mutes if kind.startswith(mute["kind"])]})
+            case ["reports"]:
+                return web.json_response({"reports": self.answers.get("reports", [])})
+            case ["reports", period, name]:
+                return web.Response(text=f"{name} of {period}", content_type=f"text/{name.rpartition('.')[2]}")
         raise web.HTTPNotFound
 
 

@@ -4,7 +4,6 @@ import asyncio
 import contextlib
 import os
 import shutil
-import signal
 from collections.abc import AsyncIterator
 from pathlib import Path
 
@@ -12,11 +11,6 @@ import aiohttp
 import pytest
 
 from tests.ports import free_port
-
-CHROMIUM_FLAGS = (
-    "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-    "--disable-component-update", "--disable-sync", "--disable-dev-shm-usage", "--hide-scrollbars",
-)  # fmt: skip
 
 
 def program(*names: str) -> str:
@@ -59,19 +53,3 @@ async def _ready(url: str) -> None:
                     if response.status == 200:
                         return
             await asyncio.sleep(0.1)
-
-
-async def dump_dom(url: str, directory: Path, *, milliseconds: int) -> str:
-    """The page's elements after Chromium has run it for so long on its virtual clock, which waits for the network only."""
-    flags = (*CHROMIUM_FLAGS, f"--user-data-dir={directory}", f"--virtual-time-budget={milliseconds}", "--dump-dom")
-    process = await asyncio.create_subprocess_exec(
-        program("chromium", "chromium-browser", "google-chrome"), *flags, url,
-        stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.DEVNULL, start_new_session=True,
-    )  # fmt: skip
-    try:
-        async with asyncio.timeout(120):
-            out, _ = await process.communicate()
-    finally:
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
-    return out.decode()

@@ -1,25 +1,52 @@
 """The console in a real browser."""
 
-from collections.abc import Callable
-from contextlib import AbstractAsyncContextManager
-from pathlib import Path
-
 import pytest
+from playwright.async_api import expect
 
-from tests.dashboards import samples
-from tests.dashboards.conftest import Running
-from tests.dashboards.peers import dump_dom
+from tests.dashboards import sample_services
+from tests.dashboards.browser import browser, violations
+from tests.dashboards.conftest import console
 
-Start = Callable[[str], AbstractAsyncContextManager[Running]]
+pytestmark = pytest.mark.peer("chromium")
 
 
-@pytest.mark.peer("chromium")
-async def test_the_page_turns_by_itself_when_the_region_does(start: Start, tmp_path: Path) -> None:
-    """A page that was opened while all was well shows the incident after polling, and its title says so."""
-    async with start("well") as running:
-        running.fake.turn_after = ("/v1/status", 1, samples.state("zone_down"))
-        dom = await dump_dom(running.url + "/", tmp_path, milliseconds=200_000)
-        assert "<h1>1 incident</h1>" in dom
-        assert "All well" not in dom
-        assert "<title>1 incident" in dom
-        assert "The console does not answer" not in dom
+async def test_updates_keep_focus_and_typed_text() -> None:
+    """Rows change places around a focused link, and an incident ends under a half-written reason."""
+    answers = sample_services.bad_night()
+    async with console(answers) as running, browser() as page:
+        await page.goto(running.url)
+        link = page.get_by_role("link", name="carts", exact=True)
+        await link.focus()
+        answers["services"][:2] = answers["services"][1::-1]
+        await expect(page.locator(".row h2")).to_have_text(["carts", "shop", "invoices"])
+        assert await link.evaluate("link => link === document.activeElement")
+
+        await page.keyboard.type("/ma")
+        await expect(page.locator(".row h2")).to_have_text(["images", "mail", "maps"])
+        await page.keyboard.type("p")
+        await expect(page.locator(".row h2")).to_have_text(["maps"])
+
+        await page.get_by_role("button", name="Silence…").click()
+        await page.get_by_label("Reason").fill("half a")
+        answers |= {"open": [], "services": answers["services"][3:]}
+        await expect(page).to_have_title("All well · fivenines")
+        await page.keyboard.type(" thought")
+        assert await page.get_by_label("Reason").input_value() == "half a thought"
+
+
+@pytest.mark.proof
+async def test_every_page_is_accessible_and_fits_a_phone() -> None:
+    """Axe finds nothing, light and dark, also in a dialog and on a page that has lost its alarm engine."""
+    paths = ("/", "/services/shop", "/incidents", "/maintenance", "/reports", "/monitoring", "/scopes", "/status")
+    found = []
+    async with console(sample_services.bad_night()) as running, browser(expected_errors=1) as page:  # the 404
+        for path in (*paths, "/services/none", f"/incidents/{sample_services.INCIDENT_ID}"):
+            await page.goto(running.url + path)
+            found += await violations(page)
+        await page.get_by_role("button", name="Acknowledge").click()
+        found += await violations(page)
+        await page.goto(running.url)
+        running.fake.hang = True
+        await expect(page.locator("h1")).to_have_text("No alarm engine")
+        found += await violations(page)
+    assert not found, "\n".join(found)

@@ -4,12 +4,14 @@ import asyncio
 import time
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
+from pathlib import Path
+from urllib.parse import quote
 
 import aiohttp
 import pytest
 
 from dashboards.console.upstream import FRESH_SECONDS
-from tests.dashboards import samples
+from tests.dashboards import sample_services, samples
 from tests.dashboards.conftest import Running, console
 
 Start = Callable[[str], AbstractAsyncContextManager[Running]]
@@ -62,18 +64,24 @@ async def test_many_browsers_cost_one_question(start: Start) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "words"),
+    ("name", "path", "words"),
     [
-        ("well", ["All well", "72/72", "99.9992"]),
-        ("zone_down", ["1 incident", "Zone az1", "az1-router-1 and az1-router-2", "control echo failed", "4 attempts: connect refused"]),
-        ("starting", ["Measuring… 48 of 72 cells", "Nothing has been counted yet"]),
-        ("no_data", ["No data for 14\u202fs", "the past: as of 15:59:45 UTC"]),
+        ("well", "/", ["All well", "99.9992", "99\u202f% of budget left"]),
+        ("well", "/scopes", ["99.9992", "Zone × endpoint"]),
+        ("well", "/services/store?range=nonsense", ["dualstack", "30 of 30 attempts good"]),
+        ("zone_down", "/?offset=-1&state=x", ["Zone az1: connect refused", "Since 15:59:38 UTC (21\u202fs)", "100\u202f% of these"]),
+        ("zone_down", "/monitoring", ["az1-router-1 and az1-router-2", "control echo failed", "4 attempts: connect refused"]),
+        ("operated", "/", ["Maintenance: zone az1", "Silence: endpoint fips"]),
+        ("operated", "/maintenance", ["power works", "endpoint fips, writes only"]),
+        ("starting", "/", ["the monitoring is incomplete", "48 of 72 cells"]),
+        ("no_data", "/", ["No data for 14\u202fs", "rows past"]),
+        ("no_data", "/status", ["not fully known"]),
     ],
 )  # fmt: skip
-async def test_the_page_is_complete_without_javascript(start: Start, name: str, words: list[str]) -> None:
+async def test_the_page_is_complete_without_javascript(start: Start, name: str, path: str, words: list[str]) -> None:
     """The first paint holds the verdict and what it rests on."""
     async with start(name) as running:
-        status, page, headers = await get(f"{running.url}/")
+        status, page, headers = await get(running.url + path)
         assert status == 200
         assert [word for word in words if word not in page] == []
         assert "default-src 'none'" in headers["Content-Security-Policy"]
@@ -100,8 +108,17 @@ async def test_everything_is_escaped() -> None:
     ]
     answers["status"]["region"] = evil
     answers["status"]["recused"] = [{"host": evil, "reasons": [evil]}]
+    answers["services"], name = [sample_services.row(evil)], quote(evil, safe="")
+    of_services = (f"/services/{name}", f"/status/badges/{name}/state.svg", "/status", "/maintenance")
     async with console(answers) as running:
-        for path in ("/", "/live", f"/incidents/{samples.INCIDENT_ID}"):
+        for path in (
+            "/",
+            "/live",
+            f"/incidents?q={name}",
+            "/monitoring",
+            *of_services,
+            f"/incidents/{samples.INCIDENT_ID}",
+        ):
             page = (await get(running.url + path))[1]
             assert "<script>alert" not in page
             assert "&lt;script&gt;" in page
@@ -127,3 +144,55 @@ async def test_json_is_passed_on_as_it_is(start: Start) -> None:
         assert (status, samples.INCIDENT_ID in text) == (200, True)
         assert headers["Content-Type"].startswith("application/json")
         assert (await get(f"{running.url}/nowhere"))[0] == 404
+
+
+async def test_a_slow_ledger_does_not_delay_the_state(start: Start) -> None:
+    """The row is there while its graphs still load."""
+    async with start("zone_down") as running:
+        running.fake.hang_on = "/v1/history"
+        page = (await get(running.url))[1]
+    assert 'class="row hurt"' in page
+    assert "Loading…" in page
+
+
+async def test_the_status_page_tells_customers_nothing_internal() -> None:
+    """It has no address, zone, error, person or link into the console, not even when the alarm engine fails."""
+    async with console(sample_services.bad_night()) as running:
+        page = (await get(f"{running.url}/status"))[1]
+        _, badge, headers = await get(f"{running.url}/status/badges/shop/availability.svg")
+    async with console(
+        samples.state("well") | {"status": samples.status(ready="?")}, public_services=["shop"]
+    ) as running:
+        blind = (await get(f"{running.url}/status"))[1]
+    assert all(word in page for word in ("There is a disruption", "Disrupted", "ongoing"))
+    assert "shop: 99.9679" in badge
+    assert headers["Cross-Origin-Resource-Policy"] == "cross-origin"
+    assert "No data" in blind
+    internal = ("10.0.1.5", "az1", "HTTP 500", "/orders", "oncall", "canary", "budget", "engine", "<a ", '"/static')
+    assert [word for word in internal if word in page + blind] == []
+
+
+@pytest.mark.parametrize(("published", "status"), [([], 401), (["shop"], 200)])
+async def test_closed_reading_opens_only_published_services(published: list[str], status: int, tmp_path: Path) -> None:
+    """Nothing is public until it is named; other services and pages stay closed."""
+    token = tmp_path / "token"
+    token.write_text("s3cret")
+    async with console(sample_services.bad_night(), read_token_file=token, public_services=published) as running:
+        for path in ("/status", "/status/static/console.css", "/status/badges/shop/state.svg"):
+            found = await get(running.url + path)
+            assert (found[0], "carts" in found[1]) == (status, False)
+        assert (await get(f"{running.url}/status/badges/carts/state.svg"))[0] == (404 if published else 401)
+        for path in ("/", "/services/shop", "/api/status", "/reports/2025-W47/report.csv"):
+            assert (await get(running.url + path))[0] == 401
+
+
+async def test_reports_are_listed_and_passed_on() -> None:
+    """A period leads to its web page, which may run no script; what is not listed is not found."""
+    async with console(sample_services.bad_night()) as running:
+        assert 'href="/reports/2025-W47/report.csv"' in (await get(f"{running.url}/reports"))[1]
+        _, page, headers = await get(f"{running.url}/reports/2025-W47")
+        assert page == "report.html of 2025-W47"
+        assert headers["Content-Security-Policy"].startswith("default-src 'none'")
+        assert "script-src" not in headers["Content-Security-Policy"]
+        for path in ("2025-W01", "2025-W47/other.csv"):
+            assert (await get(f"{running.url}/reports/{path}"))[0] == 404

@@ -3,36 +3,25 @@
 import aiohttp
 import msgspec
 
-from dashboards.console import views
-from dashboards.console.payloads import Incident, Status
+from dashboards.console import incident
+from dashboards.console.payloads import Incident
 from tests.dashboards import samples
 from tests.dashboards.conftest import console
 
 
-def known(name: str) -> views.Overview:
-    answers = samples.state(name)
-    opened = tuple(msgspec.convert(one, Incident) for one in answers["open"])
-    return views.overview(views.Known(msgspec.convert(answers["status"], Status), opened, (), (), None, samples.NOW))
-
-
-def test_maintenance_and_silences_in_force_stand_under_the_banner() -> None:
-    """What is muted, until when, by whom and why; nothing when nothing is."""
-    muted = known("operated").muted
-    assert [one.title for one in muted] == ["Maintenance: zone az1", "Silence: endpoint fips, writes only"]
-    assert "failures elsewhere page faster" in muted[0].detail
-    assert "power works" in muted[0].detail
-    assert known("zone_down").muted == ()
+def cards(name: str) -> list[incident.Card]:
+    return [incident.card(msgspec.convert(one, Incident), samples.NOW) for one in samples.state(name)["open"]]
 
 
 def test_a_card_says_who_took_it_or_that_nobody_did() -> None:
     """At 3 a.m. the first question after "what" is "does somebody have it?"."""
-    taken, muted = known("operated").open_cards
+    taken, muted = cards("operated")
     assert [chip for card in (taken, muted) for chip in card.chips] == [
-        "taken by bob, 15:59:48",
+        "acknowledged by bob, 15:59:48",
         "opened again 1 time",
         "muted by m-4f1c22aa",
     ]
-    assert known("zone_down").open_cards[0].chips == ("not taken by anyone",)
+    assert cards("zone_down")[0].chips == ("not acknowledged",)
 
 
 async def test_notes_are_shown_as_text_and_parts_as_links() -> None:
@@ -57,8 +46,8 @@ async def test_an_incident_that_another_one_explains_says_so_and_leads_there() -
     async with console(answers) as running, aiohttp.ClientSession() as session:
         async with session.get(f"{running.url}/incidents/{held_back['id']}") as answer:
             page = await answer.text()
-        async with session.get(running.url) as answer:
+        async with session.get(f"{running.url}/incidents") as answer:
             overview = await answer.text()
     assert "another incident explains it" in page
     assert 'Explained by</dt><dd><a href="/incidents/i-1-zone-az1"' in page
-    assert "<small>page, muted</small>" in overview
+    assert ">page, muted<" in overview

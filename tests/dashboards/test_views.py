@@ -1,5 +1,6 @@
 """The main page and the incident's page as values."""
 
+from types import SimpleNamespace
 from typing import Any
 
 import msgspec
@@ -7,23 +8,24 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from dashboards.console import advice, banner, budget, incident, matrix, payloads, views
+from dashboards.console import advice, banner, budget, incident, matrix, payloads
 from fivenines.commands.views import seen_late
 from tests.dashboards import samples
 
 
-def known(name: str, *, problem: str | None = None, **changes: Any) -> views.Known:
+def known(name: str, **changes: Any) -> SimpleNamespace:
     """What a console knows in a state of :mod:`samples`."""
     answers = samples.state(name)
     answers["status"] |= changes
-    return views.Known(
+    return SimpleNamespace(
         status=msgspec.convert(answers["status"], payloads.Status),
         open_incidents=msgspec.convert(answers["open"], list[payloads.Incident]),
         closed_incidents=msgspec.convert(answers["closed"], list[payloads.Incident]),
-        pages=msgspec.convert(answers["pages"], list[payloads.Page]),
-        problem=problem,
-        now=samples.NOW,
     )
+
+
+def judged(state: SimpleNamespace, problem: str | None = None) -> banner.Banner:
+    return banner.judge(state.status, problem, state.open_incidents, state.closed_incidents)
 
 
 @pytest.mark.parametrize(
@@ -37,28 +39,20 @@ def known(name: str, *, problem: str | None = None, **changes: Any) -> views.Kno
 )
 def test_the_banner_says_the_state(name: str, mood: str, title: str) -> None:
     """Each state has its own sentence."""
-    told = views.overview(known(name)).banner
+    told = judged(known(name))
     assert (told.mood, told.title) == (mood, title)
 
 
 def test_an_unreachable_judgement_makes_everything_the_past() -> None:
     """What was well is not shown as well when nobody says so any more."""
-    page = views.overview(known("well", problem="cannot be reached"))
-    assert page.past
-    assert page.banner.mood == "blind"
-    assert "cannot be reached" in page.banner.detail
-
-
-def test_nothing_known_at_all_can_be_shown() -> None:
-    """The first page before the first answer."""
-    page = views.overview(views.Known(None, (), (), (), "The judgement cannot be reached", samples.NOW))
-    assert page.banner.mood == "blind"
-    assert page.matrix.rows == ()
+    told = judged(known("well"), "cannot be reached")
+    assert told.mood == "blind"
+    assert "cannot be reached" in told.detail
 
 
 def test_blind_cells_are_not_all_well() -> None:
     """A region of which a third is not seen is not called well."""
-    told = views.overview(known("well", matrix=samples.matrix({"az1": (0, 0)}))).banner
+    told = judged(known("well", matrix=samples.matrix({"az1": (0, 0)})))
     assert told.mood == "warn"
     assert "24 of 72" in told.detail
 
@@ -83,7 +77,7 @@ def test_cells_that_are_asked_seldom_are_waited_for_and_not_missed() -> None:
     cells = samples.matrix({})
     nothing = {"good": 0, "bad": 0, "verdict": "unobserved"}
     waiting = [cell | nothing | {"due_in_seconds": due} for cell, due in zip(cells, (40.0, 40.0, 55.0), strict=False)]
-    told = views.overview(known("well", matrix=[*waiting, *cells[3:]])).banner
+    told = judged(known("well", matrix=[*waiting, *cells[3:]]))
     assert told.mood == "well"
     assert "69 of 72 cells" in told.detail
     assert "3 that are asked seldom have their turn within 55 s" in told.detail
@@ -91,7 +85,7 @@ def test_cells_that_are_asked_seldom_are_waited_for_and_not_missed() -> None:
 
 def test_failures_without_incident_are_told() -> None:
     """A few failures are neither hidden nor called an incident."""
-    told = views.overview(known("well", matrix=samples.matrix({"az3": (29, 1)}))).banner
+    told = judged(known("well", matrix=samples.matrix({"az3": (29, 1)})))
     assert (told.mood, told.title) == ("warn", "No incident, a few failures")
 
 
@@ -111,7 +105,7 @@ def test_failures_of_an_incident_that_has_just_closed_are_told_as_its_own() -> N
 
 def test_a_calm_minute_after_a_bad_one_says_so() -> None:
     """All well now, and the last five minutes were not."""
-    told = views.overview(known("well", availability=samples.availability(96))).banner
+    told = judged(known("well", availability=samples.availability(96)))
     assert told.mood == "well"
     assert told.detail.endswith("Over the last 5 minutes, reads and writes are below the objective.")
 
@@ -186,7 +180,8 @@ def test_what_is_asked_seldom_says_how_late_an_outage_is_seen() -> None:
     seldom = well | {"scope": {"service": "shop"}, "outage_seen_after_seconds": 3_600}
     counted = well | {"scope": {"table": "orders"}, "outage_seen_after_seconds": 18_000}
     status = samples.status(availability=[well | {"outage_seen_after_seconds": 2}, seldom], seen_late=[counted])
-    groups = views.overview(known("well", **status)).groups
+    read = known("well", **status).status
+    groups = budget.build([*read.availability, *read.seen_late])
     said = {row.scope: row.late for group in groups for row in group.rows}
     after = "an outage is seen after"
     assert said == {"local": "", "shop": f"{after} 1\u202fh 00\u202fmin", "orders": f"{after} 5\u202fh 00\u202fmin"}
@@ -201,20 +196,6 @@ def test_windows_say_n_and_what_is_missing() -> None:
     assert budget.figure(payloads.Window()).value == "no data"
 
 
-def test_silent_servers_are_named() -> None:
-    """Who does not answer, by role, in one sentence."""
-    servers = {group.role: group for group in views.overview(known("zone_down")).servers}
-    assert (servers["routers"].up, servers["routers"].total) == (4, 6)
-    assert servers["routers"].silent == "az1-router-1 and az1-router-2"
-    assert servers["canaries"].silent == ""
-
-
-def test_an_undelivered_page_stands_out() -> None:
-    """A page that nobody got says why."""
-    moods = [(d.destination, d.mood) for d in views.overview(known("zone_down")).deliveries]
-    assert moods == [("log", "ok"), ("alertmanager", "bad")]
-
-
 def test_the_incident_answers_what_one_asks_at_three_in_the_morning() -> None:
     """What, since when, how much, how sure, by whom and by whom not, what the servers say, what to do."""
     page = incident.detail(known("zone_down").open_incidents[0], samples.NOW)
@@ -222,7 +203,7 @@ def test_the_incident_answers_what_one_asks_at_three_in_the_morning() -> None:
     assert answers["What is hurt"] == "Reads and writes"
     assert answers["Since"] == "15:59:38"
     assert answers["How much fails"] == "100\u202f%"
-    assert answers["How sure"] == "Once in > 1000 billion years"
+    assert page.sure.answer == "Once in > 1000 billion years"
     assert (page.good, page.recused) == ("az3-canary-2", "az1-canary-1")
     assert page.servers == "The servers are silent"
     assert page.next_steps[0].startswith("Shift traffic away from az1")
@@ -239,7 +220,8 @@ def test_the_incident_answers_what_one_asks_at_three_in_the_morning() -> None:
 def test_every_scope_has_advice(scope: dict[str, str]) -> None:
     """Nobody who was woken reads an empty list, or a placeholder."""
     for server_verdict in ("ok", "bad", "silent", "unknown", ""):
-        steps = advice.steps(scope, reasons={"dns_empty": 3}, server_verdict=server_verdict, is_open=True)
+        failure = samples.incident(scope=scope, reasons={"dns_empty": 3}, servers={"verdict": server_verdict})
+        steps = advice.steps(msgspec.convert(failure, payloads.Incident))
         assert len(steps) >= 3
         assert "does not resolve" in steps[0]
         assert not any("{" in step for step in steps)
@@ -248,19 +230,6 @@ def test_every_scope_has_advice(scope: dict[str, str]) -> None:
 def test_a_closed_incident_asks_for_nothing() -> None:
     """It is over, and says how long it lasted."""
     page = incident.detail(known("well").closed_incidents[0], samples.NOW)
-    assert page.card.mood == "over"
-    assert "lasted" in page.card.facts[1].support
+    assert page.card.state == "over"
+    assert "lasted" in page.card.facts[0].support
     assert page.next_steps[0].startswith("Nothing now")
-
-
-def test_a_collector_that_does_not_feed_the_judgement_is_named() -> None:
-    """How many do, and which one does not, since when and why; an older judgement, which does not say, shows no such figure."""
-    feeds = [
-        {"url": "http://one:8081", "ok": True, "since": samples.NOW - 900, "error": None},
-        {"url": "http://two:8081", "ok": False, "since": samples.NOW - 60, "error": "no answer within 15 s"},
-    ]
-    (gauge,) = (one for one in views.overview(known("well", feeds=feeds)).gauges if one.name == "Collectors")
-    assert (gauge.value, gauge.mood) == ("1/2", "warn")
-    assert "http://two:8081 since " in gauge.title
-    assert "no answer within 15 s" in gauge.title
-    assert "Collectors" not in {one.name for one in views.overview(known("well")).gauges}

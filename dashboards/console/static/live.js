@@ -1,86 +1,105 @@
-// Replaces the parts of the page that changed, once a second. The server renders; this only carries.
-const root = document.getElementById("live");
-const EVERY_MS = 1000;
+// Keeps the page current. The server renders; this changes only the nodes that differ, so focus and scrolling stay.
 const PATIENCE_MS = 4000;
-const served = new Map();
+const HIDDEN_EVERY_MS = 15000;
+const TYPING_PAUSE_MS = 80;
+const root = document.getElementById("live");
+const lost = document.getElementById("lost");
+const icon = document.getElementById("icon");
 let heardAt = Date.now();
+let latest = 0;
+let timer;
 
-function held(part) {
-  // Someone is copying from it: do not pull it away.
-  const selection = window.getSelection();
-  return Boolean(selection && !selection.isCollapsed && part.contains(selection.anchorNode));
+function patch(old, next) {
+  if (old.nodeName === "FORM" || old.isEqualNode(next)) return; // a form holds what the user typed
+  if (old.nodeType !== Node.ELEMENT_NODE) {
+    const selection = getSelection();
+    if (selection.isCollapsed || !selection.containsNode(old, true)) old.nodeValue = next.nodeValue;
+    return;
+  }
+  for (const name of old.getAttributeNames()) if (!next.hasAttribute(name)) old.removeAttribute(name);
+  for (const { name, value } of next.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  patchChildren(old, next);
 }
 
-function keepState(from, to) {
-  for (const old of from.querySelectorAll("details[id]")) {
-    const next = to.querySelector(`#${CSS.escape(old.id)}`);
-    if (next) next.open = old.open;
+function patchChildren(old, next) {
+  const unused = [...old.childNodes];
+  const children = [...next.childNodes].map((wanted) => {
+    const index = unused.findIndex((node) => node.nodeName === wanted.nodeName && node.id === wanted.id);
+    if (index < 0) return wanted;
+    const [kept] = unused.splice(index, 1);
+    patch(kept, wanted);
+    return kept;
+  });
+  for (const node of unused) node.remove();
+  // A node loses the focus when it moves, so the others move around the one that has it.
+  let place = old.firstChild;
+  for (const child of children) {
+    if (child === place || child.contains(document.activeElement)) place = child.nextSibling;
+    else old.insertBefore(child, place);
   }
 }
 
-function replace(old, next) {
-  const scrolled = [...old.querySelectorAll(".scroll[id]")].map((box) => [box.id, box.scrollLeft]);
-  const focused = old.contains(document.activeElement) ? document.activeElement : null;
-  const place = focused ? [...old.querySelectorAll("a,summary")].indexOf(focused) : -1;
-  keepState(old, next);
-  old.replaceWith(next);
-  for (const [id, left] of scrolled) {
-    const box = document.getElementById(id);
-    if (box) box.scrollLeft = left;
-  }
-  if (place >= 0) next.querySelectorAll("a,summary")[place]?.focus({ preventScroll: true });
+function show(page) {
+  patch(root, page.getElementById("live"));
+  document.title = page.title;
+  patch(icon, page.getElementById("icon"));
+  heardAt = Date.now();
+  lost.hidden = true;
 }
 
-function show(text) {
-  const page = new DOMParser().parseFromString(text, "text/html");
-  for (const next of page.querySelectorAll("[data-part]")) {
-    const name = next.dataset.part;
-    const old = root.querySelector(`[data-part="${CSS.escape(name)}"]`);
-    const html = next.outerHTML;
-    if (!old || served.get(name) === html || held(old)) continue;
-    served.set(name, html);
-    if (next.dataset.title) document.title = next.dataset.title;
-    if (next.dataset.icon) document.getElementById("icon").href = `/static/icon-${next.dataset.icon}.svg`;
-    replace(old, document.adoptNode(next));
-  }
+function showAsOld(why) {
+  const text = `${why}. This page is from ${new Date(heardAt).toISOString().slice(11, 19)} UTC.`;
+  if (lost.textContent !== text) lost.textContent = text;
+  lost.hidden = false;
+  document.title = why;
+  icon.href = new URL("icon-blind.svg", import.meta.url);
 }
 
-function lost() {
-  // The console itself does not answer: what is shown is the past, and says so.
-  const seconds = Math.round((Date.now() - heardAt) / 1000);
-  document.body.classList.add("lost");
-  document.title = "No console · fivenines";
-  document.getElementById("icon").href = "/static/icon-blind.svg";
-  let note = document.getElementById("lost");
-  if (!note) {
-    note = document.createElement("p");
-    note.id = "lost";
-    note.setAttribute("role", "alert");
-    document.body.prepend(note);
-  }
-  note.textContent = `The console does not answer. What you see is ${seconds} s old.`;
-  served.clear();
-}
-
-async function tick() {
-  if (document.visibilityState === "hidden") return;
+async function load() {
   try {
-    const answer = await fetch(root.dataset.live, { cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) });
-    if (answer.status !== 200) throw new Error(`status ${answer.status}`);
-    show(await answer.text());
-    heardAt = Date.now();
-    document.body.classList.remove("lost");
-    document.getElementById("lost")?.remove();
+    const address = location.origin + location.pathname + location.search; // fetch refuses a login in the address
+    const answer = await fetch(address, { signal: AbortSignal.timeout(PATIENCE_MS) });
+    const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+    if (answer.ok && page.getElementById("live")) return { page };
+    return { problem: page.querySelector("#live h1")?.textContent ?? `The server answers ${answer.status}` };
   } catch {
-    lost();
+    return { problem: "No connection" };
   }
 }
 
-async function run() {
-  for (;;) {
-    await tick();
-    await new Promise((resolve) => setTimeout(resolve, EVERY_MS));
-  }
+export async function refresh() {
+  const number = ++latest;
+  const began = performance.now();
+  const { page, problem } = await load();
+  if (number !== latest) return;
+  schedule(Math.max(100, interval() - (performance.now() - began)));
+  if (page) show(page);
+  else showAsOld(problem);
 }
 
-if (root) run();
+function interval() {
+  return Math.max(root.dataset.every * 1000, document.hidden ? HIDDEN_EVERY_MS : 0);
+}
+
+function schedule(milliseconds) {
+  clearTimeout(timer);
+  if (root.dataset.every > 0) timer = setTimeout(refresh, milliseconds);
+}
+
+document.addEventListener("input", ({ target: { form } }) => {
+  if (form?.id !== "search") return;
+  const query = new URLSearchParams([...new FormData(form)].filter(([, value]) => value)).toString();
+  history.replaceState(null, "", location.pathname + (query && `?${query}`));
+  latest++; // an answer under way is for the old search
+  schedule(TYPING_PAUSE_MS);
+});
+
+document.addEventListener("keydown", (event) => {
+  const search = document.querySelector("[type=search]");
+  if (event.key !== "/" || !search || event.target.closest("form")) return;
+  event.preventDefault();
+  search.focus();
+});
+
+document.addEventListener("visibilitychange", () => schedule(0));
+schedule(Math.min(interval(), 1000));

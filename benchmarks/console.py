@@ -1,0 +1,70 @@
+"""The console in front of a real alarm engine with 10,000 services, each in its own process: time until the whole HTML is there."""
+
+import contextlib
+import json
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.request import urlopen
+
+from benchmarks.figures import Result
+from tests.ports import free_port
+
+SERVICES = 10_000
+ROUNDS = 15
+PAUSE_SECONDS = 0.6
+"""Longer than the console and the alarm engine keep an answer."""
+PAGES = {
+    "first_screen": ("/", "row hurt"),
+    "search": ("/?q=099", "of 120"),
+    "service": ("/services/service-00042", "Over time"),
+}
+"""Each path, and words that only the right answer has."""
+
+
+@contextlib.contextmanager
+def running(*command: str | Path) -> Iterator[None]:
+    """A process, until the block ends."""
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        try:
+            yield
+        finally:
+            process.send_signal(signal.SIGINT)
+
+
+def milliseconds(port: int, path: str, words: str) -> float:
+    """Of one request; raises ValueError for a wrong answer."""
+    time.sleep(PAUSE_SECONDS)
+    began = time.perf_counter()
+    with urlopen(f"http://127.0.0.1:{port}{path}", timeout=60) as answer:
+        page = answer.read().decode()
+    if words not in page or "No alarm engine" in page:
+        raise ValueError(f"{path} does not show '{words}'")
+    return 1000 * (time.perf_counter() - began)
+
+
+def run() -> Result:
+    """Measures once the failing services have their incident."""
+    engine, port, figures = free_port(), free_port(), {}
+    with tempfile.TemporaryDirectory() as folder:
+        config = Path(folder, "fivenines.yaml")
+        config.write_text(json.dumps({"console": {"port": port, "cfa": f"http://127.0.0.1:{engine}"}}))
+        with (
+            running(sys.executable, "-m", "benchmarks.many_services", f"--services={SERVICES}", f"--serve={engine}"),
+            running(Path(sys.executable).with_name("fivenines"), "console", "run", "--config", config),
+        ):
+            for _ in range(200):
+                with contextlib.suppress(OSError, ValueError):
+                    milliseconds(port, *PAGES["first_screen"])
+                    break
+            for name, page in PAGES.items():
+                times = [milliseconds(port, *page) for _ in range(ROUNDS)]
+                figures |= {f"{name}_median_ms": statistics.median(times), f"{name}_most_ms": max(times)}
+    return Result(
+        name="console", figures=figures, ratio=None, against="300 ms for the first screen, 200 ms for a search"
+    )

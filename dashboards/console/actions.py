@@ -1,0 +1,81 @@
+"""Operators' actions, passed on to the alarm engine, which checks the operator's token (shell).
+
+The console has no right to write, and no cookie or login gives one. So another site has nothing to borrow.
+"""
+
+from collections.abc import Callable
+from urllib.parse import urlencode
+
+import msgspec
+from aiohttp import web
+
+from collector.contract.answers import Refused, json_body
+from dashboards.console.mute_form import MuteForm, request_of
+from dashboards.console.rendering import segment
+from dashboards.console.upstream import Judgement, Unavailable
+
+
+class Remark(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Who acts, and what they have to say."""
+
+    by: str
+    text: str = ""
+
+
+class Actions:
+    """The routes that change something; ``on_change`` is called when one has."""
+
+    def __init__(self, judgement: Judgement, on_change: Callable[[], None]) -> None:
+        self._judgement = judgement
+        self._on_change = on_change
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Adds every action."""
+        router.add_post("/api/incidents/{id:[^/]+}/{action:acknowledge|note|resolve}", self._on_incident)
+        router.add_post("/api/{kind:silences|maintenance}", self._mute)
+        router.add_post("/api/{kind:silences|maintenance}/{id:[^/]+}/end", self._end)
+
+    async def _on_incident(self, request: web.Request) -> web.Response:
+        token, remark = _authorization(request), await json_body(request, Remark)
+        path = f"/v1/incidents/{segment(request.match_info['id'])}/{request.match_info['action']}"
+        return await self._pass_on("POST", path, msgspec.to_builtins(remark), token)
+
+    async def _mute(self, request: web.Request) -> web.Response:
+        token, form = _authorization(request), await json_body(request, MuteForm)
+        try:
+            body = request_of(form)
+        except ValueError as error:
+            raise Refused(422, "bad_value", str(error)) from error
+        return await self._pass_on("POST", f"/v1/{request.match_info['kind']}", body, token)
+
+    async def _end(self, request: web.Request) -> web.Response:
+        token, remark = _authorization(request), await json_body(request, Remark)
+        path = f"/v1/{request.match_info['kind']}/{segment(request.match_info['id'])}?{urlencode({'by': remark.by})}"
+        return await self._pass_on("DELETE", path, None, token)
+
+    async def _pass_on(self, method: str, path: str, body: object, authorization: str) -> web.Response:
+        try:
+            answer = await self._judgement.act(method, path, body, authorization)
+        except Unavailable as error:
+            raise Refused(503, "no_alarm_engine", str(error)) from error
+        if answer.status == 401:
+            raise Refused(401, "unauthorized", "this is not the token of cfa.operator_token_file")
+        if answer.status < 300:
+            self._on_change()
+        return web.Response(body=answer.body, status=answer.status, content_type="application/json")
+
+
+def _authorization(request: web.Request) -> str:
+    """The header with the bearer token; raises :class:`Refused`.
+
+    Browsers name the sender in ``Sec-Fetch-Site`` (W3C Fetch Metadata), but only over HTTPS and on loopback. Elsewhere another
+    site still cannot send ``Authorization``, because the console grants no CORS preflight.
+    """
+    if request.headers.get("Sec-Fetch-Site", "same-origin") != "same-origin":
+        raise Refused(403, "not_from_here", "other sites may not write")
+    header = request.headers.get("Authorization", "")
+    if not header.lower().startswith("bearer ") or not header.isprintable():
+        raise Refused(
+            401, "unauthorized", "send the token of cfa.operator_token_file, in UTF-8, as Authorization: Bearer TOKEN"
+        )
+    return header

@@ -1,0 +1,44 @@
+"""A silence or a maintenance window as an operator types it, turned into the alarm engine's request (pure)."""
+
+from datetime import datetime
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+
+import msgspec
+
+from collector.contract.quantities import seconds_of
+
+
+class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """``starts`` is a local time in ``time_zone``; empty means now."""
+
+    by: str
+    scope: dict[str, str]
+    duration: str
+    text: str = ""
+    starts: str = ""
+    time_zone: str = ""
+    repeat: str = ""
+
+
+def request_of(form: MuteForm) -> dict[str, object]:
+    """The body for the alarm engine; raises ValueError with the remedy."""
+    name = form.time_zone.strip()
+    try:
+        zone = ZoneInfo(name or "UTC")
+    except (ZoneInfoNotFoundError, ValueError, OSError) as error:
+        raise ValueError(f"'{name}' is not a time zone; write it like Europe/Berlin") from error
+    body = {"by": form.by, "scope": form.scope, "for_seconds": seconds_of(form.duration), "comment": form.text}
+    optional = {"starts_at": form.starts and _moment(form.starts, zone), "repeat": form.repeat, "time_zone": name}
+    return {**body, **{key: value for key, value in optional.items() if value != ""}}
+
+
+def _moment(text: str, zone: ZoneInfo) -> float:
+    """Of a time that a change of clocks repeats, the first."""
+    try:
+        local = datetime.strptime(text, "%Y-%m-%dT%H:%M").replace(tzinfo=zone)
+        exists = datetime.fromtimestamp(local.timestamp(), zone).time() == local.time()
+    except (ValueError, OverflowError) as error:
+        raise ValueError(f"'{text}' is not a time; write it like 2027-01-31T22:00") from error
+    if not exists:
+        raise ValueError(f"the clocks in {zone.key} skip {local:%H:%M} on that day; choose another start")
+    return local.timestamp()

@@ -1,0 +1,113 @@
+"""Templates to HTTP answers, rendered and compressed once for all browsers that show the same address (shell)."""
+
+import asyncio
+import gzip
+import re
+import time
+from collections.abc import Awaitable, Callable, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property, partial
+from pathlib import Path
+from urllib.parse import quote
+
+import jinja2
+from aiohttp import web
+from aiohttp.typedefs import Handler
+
+from dashboards.console import graphs, incident, overview, wording
+from dashboards.console.upstream import NotFound, Standby, Unavailable
+
+SHARED_SECONDS = 0.25
+TAKES_GZIP = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
+"""RFC 9110 §12.5.3: ``gzip;q=0`` refuses it."""
+
+segment = partial(quote, safe="")
+"""A name as one segment of a path."""
+
+
+@dataclass(frozen=True, slots=True)
+class View:
+    """A template and its values."""
+
+    template: str
+    values: Mapping[str, object]
+    status: int = 200
+
+
+Viewer = Callable[[web.Request], Awaitable[View]]
+
+
+@dataclass(frozen=True)
+class _Rendered:
+    status: int
+    body: bytes
+    at: float = field(default_factory=time.monotonic)
+
+    @cached_property
+    def compressed(self) -> bytes:
+        return gzip.compress(self.body, compresslevel=6)
+
+
+class Renderer:
+    """The templates, and what was rendered from them a moment ago."""
+
+    def __init__(self) -> None:
+        self._recent: dict[str, asyncio.Task[_Rendered]] = {}
+        self._templates = jinja2.Environment(
+            loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
+            autoescape=True,
+            undefined=jinja2.StrictUndefined,
+            trim_blocks=True,
+            lstrip_blocks=True,
+            auto_reload=False,
+        )
+        self._templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
+        self._templates.filters["segment"] = segment
+
+    def text(self, view: View) -> str:
+        """The view, rendered."""
+        return self._templates.get_template(view.template).render(view.values)
+
+    def handler(self, viewer: Viewer) -> Handler:
+        """A handler that shows a view, which must depend on nothing of the request but its address."""
+
+        async def handle(request: web.Request) -> web.Response:
+            self._recent = {address: task for address, task in self._recent.items() if _is_fresh(task)}
+            if request.raw_path not in self._recent:
+                self._recent[request.raw_path] = asyncio.create_task(self._render(viewer, request))
+            page = await asyncio.shield(self._recent[request.raw_path])
+            headers = {"Content-Type": "text/html; charset=utf-8", "Vary": "Accept-Encoding"}
+            if TAKES_GZIP.search(request.headers.get("Accept-Encoding", "")):
+                headers["Content-Encoding"] = "gzip"
+                return web.Response(body=page.compressed, status=page.status, headers=headers)
+            return web.Response(body=page.body, status=page.status, headers=headers)
+
+        return handle
+
+    def forget(self) -> None:
+        """Renders every page anew, because an operator has changed something."""
+        self._recent.clear()
+
+    async def _render(self, viewer: Viewer, request: web.Request) -> _Rendered:
+        try:
+            view = await viewer(request)
+        except Unavailable as error:
+            view = problem(error, request)
+        values = {"url": request.rel_url, "now": time.time(), **view.values}
+        return _Rendered(view.status, self.text(View(view.template, values)).encode())
+
+
+def problem(error: Unavailable, request: web.Request) -> View:
+    """The page that says why there is nothing to show."""
+    title, status = ("Not found", 404) if isinstance(error, NotFound) else ("No alarm engine", 503)
+    link = None
+    if isinstance(error, Standby):
+        title, status = "This is the standby", 200
+        link = error.active_console and f"{error.active_console.rstrip('/')}{request.rel_url}"
+    return View("problem.html", {"title": title, "detail": str(error), "link": link, "now": time.time()}, status)
+
+
+def _is_fresh(task: asyncio.Task[_Rendered]) -> bool:
+    if not task.done():
+        return True
+    return not task.cancelled() and not task.exception() and time.monotonic() - task.result().at < SHARED_SECONDS

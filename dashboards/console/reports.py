@@ -1,0 +1,61 @@
+"""The list of reports, and their files passed on from the alarm engine (shell)."""
+
+from aiohttp import web
+
+from dashboards.console.payloads import Reports
+from dashboards.console.rendering import Renderer, View, problem, segment
+from dashboards.console.upstream import Judgement, NotFound, Unavailable
+
+DOWNLOAD_SECONDS = 300.0
+POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+"""A report is one file with its styles inside. It runs no script."""
+
+
+class ReportPages:
+    """``/reports`` and everything below it."""
+
+    def __init__(self, judgement: Judgement, renderer: Renderer) -> None:
+        self._judgement = judgement
+        self._renderer = renderer
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Adds the list, a report's page and its files."""
+        router.add_get("/reports", self._renderer.handler(self._list))
+        router.add_get("/reports/{period}", self._file, allow_head=False)
+        router.add_get("/reports/{period}/{name}", self._file, allow_head=False)
+
+    async def _list(self, _request: web.Request) -> View:
+        return View("reports.html", {"found": await self._judgement.read("/v1/reports", Reports)})
+
+    async def _file(self, request: web.Request) -> web.StreamResponse:
+        response = web.StreamResponse(headers={"Content-Security-Policy": POLICY})
+        try:
+            path = await self._path(request.match_info["period"], request.match_info.get("name"))
+            if "name" not in request.match_info:
+                return web.Response(status=302, headers={"Location": path})
+            async with self._judgement.stream(f"/v1{path}", DOWNLOAD_SECONDS) as source:
+                response.set_status(source.status)
+                for header in ("Content-Type", "Content-Disposition"):
+                    if header in source.headers:
+                        response.headers[header] = source.headers[header]
+                await response.prepare(request)
+                async for chunk in source.content.iter_any():
+                    await response.write(chunk)
+        except Unavailable as error:
+            if not response.prepared:
+                view = problem(error, request)
+                return web.Response(text=self._renderer.text(view), status=view.status, content_type="text/html")
+            if request.transport:
+                request.transport.abort()  # half a file must not look whole
+        return response
+
+    async def _path(self, period: str, name: str | None) -> str:
+        """Of a listed file; without a name, of the report's web page."""
+        listed = await self._judgement.read("/v1/reports", Reports)
+        files = [file for report in listed.reports if report.period == period for file in report.files]
+        name = name or min(files, key=lambda file: (not file.endswith(".html"), len(file)), default="")
+        if name not in files:
+            raise NotFound(
+                f"The report for {period} has no file {name}" if files else f"There is no report for {period}"
+            )
+        return f"/reports/{segment(period)}/{segment(name)}"

@@ -1,0 +1,110 @@
+// The operator's buttons. The token stays in this browser and travels in a header, never in a cookie or an address.
+import { refresh } from "./live.js";
+
+const KEY = "fivenines.operator";
+const TOAST_MS = 8000;
+const element = (id) => document.getElementById(id);
+const fields = (form) => Object.fromEntries(new FormData(form));
+const operator = () => JSON.parse(sessionStorage.getItem(KEY) ?? localStorage.getItem(KEY));
+let chosen; // the data of the button that opened a dialog; the button itself may be gone by now
+let busy = false;
+let toastTimer;
+
+function remember(who) {
+  sessionStorage.removeItem(KEY);
+  localStorage.removeItem(KEY);
+  if (who) (who.remember ? localStorage : sessionStorage).setItem(KEY, JSON.stringify(who));
+  element("sign-out").hidden = !who;
+}
+
+function toast(text) {
+  element("toast").textContent = text;
+  clearTimeout(toastTimer);
+  if (text) toastTimer = setTimeout(toast, TOAST_MS, "");
+}
+
+function open(dialog, about, error) {
+  dialog.querySelector(".about").textContent = about;
+  dialog.querySelector(".error").textContent = error;
+  dialog.returnValue = "";
+  dialog.showModal();
+}
+
+async function signIn(error) {
+  const dialog = element("sign-in");
+  const form = dialog.querySelector("form");
+  open(dialog, "Your name is recorded with what you do.", error);
+  await new Promise((resolve) => dialog.addEventListener("close", resolve, { once: true }));
+  const who = dialog.returnValue ? fields(form) : null;
+  form.elements.token.value = "";
+  return who;
+}
+
+// Whether it was done: false if the user did not sign in. Throws the reason of a refusal.
+async function post(path, body, error = "") {
+  const who = operator() ?? (await signIn(error));
+  if (!who) return false;
+  const token = String.fromCharCode(...new TextEncoder().encode(who.token.trim())); // a header takes bytes
+  const answer = await fetch(location.origin + path, {
+    method: "POST",
+    headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
+    body: JSON.stringify({ ...body, by: who.by.trim() }),
+  });
+  if (answer.status === 401) {
+    remember(null);
+    return post(path, body, "The alarm engine does not accept this token.");
+  }
+  remember(who);
+  if (answer.ok) return true;
+  const refusal = await answer.json().catch(() => ({}));
+  throw new Error(refusal.detail ?? refusal.error ?? `the console answers ${answer.status}`);
+}
+
+// One action at a time. A form keeps its text until the action has succeeded.
+async function act(action, done, form) {
+  if (busy) return;
+  busy = true;
+  const complain = form ? (text) => (form.querySelector(".error").textContent = text) : toast;
+  try {
+    complain("");
+    if (!(await action())) return;
+    form?.reset();
+    form?.closest("dialog")?.close();
+    toast(done);
+    refresh();
+  } catch (error) {
+    complain(error instanceof TypeError ? "The console did not answer. Try again." : `Not done: ${error.message}`);
+  } finally {
+    busy = false;
+  }
+}
+
+async function plan({ kind, name, ...rest }) {
+  name = name.trim();
+  if (kind === "service" && !/[*?[]/.test(name)) {
+    const answer = await fetch(`${location.origin}/services/${encodeURIComponent(name)}`, { method: "HEAD" });
+    if (answer.status === 404) throw new Error(`there is no service "${name}"`);
+  }
+  return post("/api/maintenance", { ...rest, scope: { [kind]: name } });
+}
+
+document.addEventListener("click", ({ target }) => {
+  const data = { ...target.closest("button")?.dataset };
+  if ("cancel" in data) target.closest("dialog").close();
+  else if (data.dialog) {
+    chosen = data;
+    open(element(data.dialog), data.about, "");
+  } else if (data.post) act(() => post(data.post, {}), data.done);
+});
+
+document.addEventListener("submit", (event) => {
+  const form = event.target;
+  if (form.closest("#search, #sign-in")) return;
+  event.preventDefault();
+  if (form.id === "plan") act(() => plan(fields(form)), "Maintenance added", form);
+  else act(() => post(chosen.post, { ...fields(form), scope: chosen.scope && JSON.parse(chosen.scope) }), chosen.done, form);
+});
+
+element("sign-out").hidden = !operator();
+element("sign-out").addEventListener("click", () => remember(null));
+element("plan")?.elements.time_zone.setAttribute("value", Intl.DateTimeFormat().resolvedOptions().timeZone);

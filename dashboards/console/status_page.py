@@ -1,0 +1,78 @@
+"""The customers' status page and its badges: names, states, availability and times of disruptions, and nothing else (shell).
+
+Everything it needs lies under ``/status``, so a proxy can publish that path alone.
+"""
+
+from collections.abc import Sequence
+from urllib.parse import urlencode
+
+from aiohttp import web
+from msgspec.structs import replace
+
+from dashboards.config import ConsoleConfig
+from dashboards.console import overview, wording
+from dashboards.console.histories import Histories
+from dashboards.console.payloads import Service, Services
+from dashboards.console.rendering import Renderer, View
+from dashboards.console.upstream import PATIENCE_SECONDS, Judgement, Unavailable
+
+SERVICES_MAX = 100
+DISRUPTIONS_MAX = 10
+BADGE_HEADERS = {"Cross-Origin-Resource-Policy": "cross-origin", "Cache-Control": "private, max-age=30"}
+
+
+class StatusPage:
+    """Shows ``console.public_services``, or all services if it is empty."""
+
+    def __init__(self, config: ConsoleConfig, judgement: Judgement, histories: Histories, renderer: Renderer) -> None:
+        self._config = config
+        self._judgement = judgement
+        self._histories = histories
+        self._renderer = renderer
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Adds the page and the badges."""
+        for path in ("/status", "/status/"):
+            router.add_get(path, self._renderer.handler(self._page))
+        router.add_get("/status/badges/{name:[^/]+}/{kind:state|availability}.svg", self._badge)
+
+    async def _page(self, _request: web.Request) -> View:
+        services, total = await self._services(self._config.public_services)
+        days = await self._histories.of([service.name for service in services], "90d", PATIENCE_SECONDS)
+        states = {overview.state(service) for service in services}
+        paged = [(name, spell) for name, one in days.items() for spell in one.incidents if spell.severity == "page"]
+        values = {
+            "title": self._config.status_title,
+            "worst": next((one for one in overview.STATES.values() if one in states), overview.STATES["unknown"]),
+            "services": services,
+            "total": total,
+            "days": days,
+            "disruptions": sorted(paged, key=lambda one: -one[1].start)[:DISRUPTIONS_MAX],
+        }
+        return View("status.html", values)
+
+    async def _badge(self, request: web.Request) -> web.Response:
+        name = request.match_info["name"]
+        if self._config.public_services and name not in self._config.public_services:
+            raise web.HTTPNotFound
+        (service,), _ = await self._services([name])
+        state = overview.state(service)
+        if request.match_info["kind"] == "state":
+            mood, value = state.mood, state.public.lower()
+        elif service.availability is None:
+            mood, value = "blind", "no data"
+        else:
+            mood = "well" if service.availability >= (service.objective or 0.0) else "hurt"
+            value = wording.percent(service.availability)
+        text = self._renderer.text(View("badge.svg", {"name": name, "mood": mood, "value": value}))
+        return web.Response(text=text, content_type="image/svg+xml", headers=BADGE_HEADERS)
+
+    async def _services(self, names: Sequence[str]) -> tuple[list[Service], int]:
+        """The named services, or the worst of all, and their number. Customers get "no data" instead of an error message."""
+        query = urlencode({"service": names, "limit": SERVICES_MAX}, doseq=True)
+        try:
+            found = await self._judgement.read(f"/v1/services?{query}", Services)
+        except Unavailable:
+            found = Services(at=0.0)
+        known = {one.name: replace(one, state=overview.public_state(one, found)) for one in found.services}
+        return [known.get(name, Service(name=name)) for name in names or known], len(names) or found.total

@@ -1,0 +1,91 @@
+"""Made-up services in the alarm engine's words, one in each state, for tests and pictures."""
+
+import math
+import random
+from collections import Counter
+from typing import Any
+
+from dashboards.console.wording import clock
+from tests.dashboards import samples
+
+INCIDENT_ID = "i-service-shop-zone-az1"
+RANGES = {"1h": (12, 300), "1d": (96, 900), "30d": (120, 21_600), "90d": (90, 86_400)}
+OUTAGES = {"shop": {30: 240, 50_000: 90, 16 * 86_400: 500, 61 * 86_400: 3_000}, "carts": {23 * 86_400: 400}}
+"""Failed attempts, by the seconds that have passed since."""
+
+
+def row(name: str, bad: int = 0, **changes: Any) -> dict[str, Any]:
+    """A well service that was asked every second for 30 days, with changes."""
+    total = 30 * 86_400
+    return {
+        "name": name, "state": "ok", "since": None, "incidents": [], "source": "canaries", "objective": 0.999, "slow_ms": 200,
+        "good": total - bad, "bad": bad, "availability": 1 - bad / total, "budget_remaining": 1 - bad / total / 0.001,
+    } | changes  # fmt: skip
+
+
+def outage(now: float, **changes: Any) -> dict[str, Any]:
+    """The shop has answered 500 in one zone for four minutes."""
+    first, hosts = now - 250, [f"{zone}-canary-1" for zone in samples.ZONES]
+    example = {"reason": "unexpected_status", "status": 500, "address": "10.0.1.5:443", "asked": "POST https://shop.example/orders", "detail": "status 500, expected 200"}  # fmt: skip
+    return samples.incident(
+        id=INCIDENT_ID, scope={"service": "shop", "zone": "az1"}, services=["shop"], first_failure_at=first, opened_at=first + 2,
+        paged_at=first + 3, told={"oncall": first + 3, "chat": first + 4}, reasons={"unexpected_status": 240},
+        summary=f"shop, az1 (10.0.1.5): HTTP 500 on POST /orders, 100 % since {clock(first)}; 240 of 240 attempts failed",
+        evidence=samples.incident()["evidence"] | {"failures": 240, "attempts": 240, "share_low": 0.99, "budget_burned": 0.092},
+        examples=[example | {"at": first + n, "host": host} for n, host in enumerate(hosts)], witnesses={"bad": hosts},
+        servers={"verdict": "unknown"}, blast_radius={"endpoints": ["shop-orders"], "operations": ["check"], "tables": ["shop"]},
+        timeline=[{"at": first + 2, "event": "opened", "severity": "page", "reason": "evidence_and_sustained_failure"}, {"at": first + 3, "event": "paged"}],
+    ) | changes  # fmt: skip
+
+
+def bad_night(now: float = samples.NOW) -> dict[str, Any]:
+    """A state like those of :mod:`samples`, with services, a maintenance window and a report."""
+    down = outage(now)
+    slow = outage(now - 3_000, id="i-carts", scope={"service": "carts"}, severity="ticket", category="latency", summary="carts: answers are slower than 200 ms")  # fmt: skip
+    over = outage(now - 50_000, id="i-earlier", state="closed", closed_at=now - 50_160)
+    services = [
+        row("shop", 830, state="failing", since=now - 250, incidents=[down], budget_gone_at=now + 26_400),
+        row("carts", 400, state="degraded", since=now - 3_250, incidents=[slow]),
+        row("invoices", state="unknown", good=0, availability=None, budget_remaining=None),
+        *(
+            row(name, 11 * (6 - n))
+            for n, name in enumerate(("search", "login", "images", "mail", "api", "maps", "docs"))
+        ),
+    ]
+    window = {"id": "m-1", "kind": "maintenance", "scope": {"service": "mail"}, "starts_at": now + 36_000, "ends_at": now + 39_600, "author": "ops", "comment": "updates", "repeat": "weekly", "time_zone": "Europe/Berlin", "in_force": False}  # fmt: skip
+    report = {"period": "2025-W47", "made_at": now, "headline": "Every service met its objective", "files": ["report.csv", "report.html"]}  # fmt: skip
+    more = {"services": services, "planned": [window], "reports": [report]}
+    return samples.state("well") | {"status": samples.status(at=now), "open": [down, slow], "closed": [over], **more}
+
+
+def rows_of(answers: dict[str, Any]) -> list[dict[str, Any]]:
+    """A state that names no services has the store."""
+    return answers.get("services", [row("store", 20, state="failing" if answers["open"] else "ok")])
+
+
+def listing(answers: dict[str, Any], search: str) -> dict[str, Any]:
+    """``GET /v1/services``."""
+    status, rows = answers["status"], rows_of(answers)
+    found = [one for one in rows if search in one["name"]]
+    down = [one for one in status.get("targets", []) if not one["up"]]
+    return {
+        "at": status["at"], "region": status.get("region"), "counts": Counter(one["state"] for one in rows), "total": len(found),
+        "services": found, "incidents": answers["open"], "incidents_open": len(answers["open"]),
+        "monitoring": status | {"reason": answers["ready"], "canaries": {"heard": 3, "known": 3}, "targets_down": down},
+    }  # fmt: skip
+
+
+def history(names: list[str], span: str, now: float) -> dict[str, Any]:
+    """``GET /v1/history``."""
+    count, step = RANGES[span]
+    start = (now // step - count + 1) * step
+    found: dict[str, Any] = {}
+    for name in names:
+        outages, noise = OUTAGES.get(name, {}), random.Random(name)
+        bad = [sum(n for ago, n in outages.items() if (now - ago - start) // step == i) for i in range(count)]
+        p50 = [34 + 8 * math.sin(i / 13) + noise.uniform(0, 4) for i in range(count)]
+        p99 = [2 * ms + noise.uniform(0, 25) + 180 * (name == "carts" and start + i * step > now - 4_000) for i, ms in enumerate(p50)]  # fmt: skip
+        series = {"good": [step - n for n in bad], "bad": bad, "p50_ms": p50, "p99_ms": p99}
+        spells = [{"start": now - ago - n, "end": now - ago if ago > 60 else None} for ago, n in outages.items()]
+        found[name] = dict.fromkeys(series, [None] * count) if name == "invoices" else series | {"incidents": spells}
+    return {"start": start, "step": step, "services": found}

@@ -1,0 +1,143 @@
+"""What the console makes of services: folding, budgets, graphs, advice and typed times."""
+
+from datetime import datetime
+from fnmatch import fnmatchcase
+from typing import Any
+
+import pytest
+from msgspec import convert
+
+from dashboards.console import advice, graphs, incident, overview
+from dashboards.console.mute_form import MuteForm, request_of
+from dashboards.console.payloads import Incident, Monitoring, Series, Service, Services, Spell
+from tests.dashboards.sample_services import listing, outage, row
+from tests.dashboards.samples import NOW, state
+
+
+def listed(rows: list[Any], *incidents: Any) -> Services:
+    return convert(listing(state("well") | {"services": rows, "open": incidents}, ""), Services)
+
+
+@pytest.mark.parametrize(("troubled", "well", "rows"), [(0, 1, 1), (1, 2, 3), (0, 9, 4), (2, 9, 2), (7, 1, 7)])
+def test_only_well_services_fold(troubled: int, well: int, rows: int) -> None:
+    """And the screen is never left without a row."""
+    shown, folded = overview.fold([Service(name="a")] * troubled + [Service(name="b", state="ok")] * well)
+    assert (len(shown), len(folded)) == (rows, troubled + well - rows)
+
+
+def test_the_headline_is_the_page_that_nobody_attends_to() -> None:
+    """Without an incident, a service without data is named instead of "All well"."""
+    others = outage(NOW, acknowledged_by="ops"), outage(NOW, severity="ticket")
+    assert overview.headline(listed([], *others, outage(NOW, id="new")), None).incident.id == "new"
+    assert overview.headline(listed([row("a", state="unknown"), row("b")]), None).title == "a: no data"
+    assert overview.headline(listed([row("b")]), "Cannot reach it").mood == "blind"
+
+
+def test_the_headline_says_why_there_is_no_data() -> None:
+    """In the alarm engine's own words."""
+    answers = state("no_data")
+    answers["status"]["feed_error"] = "the disk is full"
+    assert "the disk is full" in overview.headline(convert(listing(answers, ""), Services), None).detail
+
+
+def test_customers_do_not_see_a_certificate_that_is_to_be_renewed() -> None:
+    """They do see a ticket about failed requests."""
+    for changes, public in (({"operations": [], "evidence": {}}, "ok"), ({}, "degraded")):
+        ticket = outage(NOW, severity="ticket", **changes)
+        found = listed([row("shop", state="degraded", incidents=[ticket])], ticket)
+        assert overview.public_state(found.services[0], found) == public
+
+
+def test_a_collector_that_does_not_answer_is_named() -> None:
+    """With its reason; one that answers is not."""
+    feeds = [{"url": "http://one", "ok": True}, {"url": "http://two", "error": "disk full"}]
+    found = overview.problems(convert({"ready": True, "feeds": feeds}, Monitoring))
+    assert found == ["Collector http://two does not answer: disk full"]
+
+
+@pytest.mark.parametrize(
+    ("left", "words"),
+    [(0.29, "29 %"), (0.9999, "99 %"), (0.001, "<1 %"), (0.0, "used up"), (-1.5, "2.5× used"), (None, "unknown")],
+)
+def test_the_budget_is_never_rounded_up(left: float | None, words: str) -> None:
+    """Nor is a rest shown as nothing."""
+    assert words in overview.budget(Service(name="a", budget_remaining=left), NOW).replace("\u202f", " ")
+
+
+def test_a_graph_leaves_gaps_and_shades_incidents() -> None:
+    """The line stops where nothing was measured, and an incident of no length still shows."""
+    spells = [Spell(start=10, end=10, severity="ticket"), Spell(start=75), Spell(start=-9, end=-1)]
+    graph = graphs.availability(Series(step=25, good=[4, None, 4, 1], bad=[0, None, 0, 3], incidents=spells), 0.99)
+    assert graph.lines == {"availability": "M0.0,0 12.5,0H25.0M50.0,0 62.5,0 87.5,75H100.0"}
+    assert graph.bands == [graphs.Band("blind", 25, 25), graphs.Band("warn", 9.6, 0.8), graphs.Band("hurt", 75, 25)]
+    assert graph.limit == 1
+
+
+def test_a_day_is_green_only_if_it_met_the_objective() -> None:
+    """Exactly at the objective counts as met; a day without data does not."""
+    days = graphs.days(Series(good=[999, 998, 900, None], bad=[1, 2, 100, None]), 0.999)
+    assert [mood for mood, _ in days] == ["well", "warn", "hurt", "blind"]
+
+
+@pytest.mark.parametrize(
+    ("reason", "status", "phase", "words"),
+    [
+        ("unexpected_status", 500, "answer", "read its log"),
+        ("unexpected_status", 502, "answer", "backends"),
+        ("unexpected_status", 401, "answer", "credentials"),
+        ("json_mismatch", 200, "answer", "not what the check expects"),
+        ("connect_refused", None, "connecting", "Nothing listens"),
+        ("deadline", None, "waiting for the answer", "overload"),
+        ("certificate_expired", None, "TLS handshake", "renew"),
+        ("dns_nxdomain", None, "name lookup", "DNS records"),
+    ],
+)
+def test_advice_fits_the_failure(reason: str, status: int | None, phase: str, words: str) -> None:
+    """It follows the most frequent reason, not the first example."""
+    examples = [{"at": NOW, "reason": "tls_error"}, {"at": NOW, "reason": reason, "status": status}]
+    found = convert(outage(NOW, reasons={reason: 9, "tls_error": 1}, examples=examples), Incident)
+    assert words in advice.steps(found)[0]
+    assert ("Phase", phase) in incident.detail(found, NOW).came_back
+
+
+def test_a_silence_matches_an_address_with_brackets() -> None:
+    """The scope of a silence is a pattern, and an IPv6 address looks like one."""
+    assert fnmatchcase("[::1]:80", incident.silence_scope(Incident(id="i", scope={"router": "[::1]:80"}))["router"])
+
+
+@pytest.mark.parametrize(("starts", "offset"), [("2027-01-10T02:30", "+01"), ("2027-07-10T02:30", "+02")])
+def test_a_start_is_read_in_its_time_zone(starts: str, offset: str) -> None:
+    """In winter and in summer."""
+    body = request_of(MuteForm("ops", {}, "1h 30 min", starts=starts, time_zone=" Europe/Berlin"))
+    assert (body["starts_at"], body["for_seconds"]) == (datetime.fromisoformat(starts + offset).timestamp(), 5400)
+
+
+@pytest.mark.parametrize(
+    ("typed", "words"),
+    [
+        ({"time_zone": "Berlin"}, "like Europe/Berlin"),
+        ({"time_zone": "Europe"}, "like Europe/Berlin"),
+        ({"time_zone": "Europe/Berlin", "starts": "2027-03-28T02:30"}, "skip 02:30"),
+        ({"starts": "tomorrow"}, "not a time"),
+        ({"duration": "2"}, "not a duration"),
+    ],
+)
+def test_a_mistake_in_the_form_is_named(typed: dict[str, str], words: str) -> None:
+    """Nothing is guessed."""
+    with pytest.raises(ValueError, match=words):
+        request_of(convert({"by": "ops", "scope": {}, "duration": "1h"} | typed, MuteForm))
+
+
+@pytest.mark.parametrize(
+    ("end", "mood", "words"),
+    [
+        ({"recovery": {"successes": 46}}, "well", "it is over"),
+        ({"recovery": {"successes": 0}}, "blind", "before any request succeeded"),
+        ({"folded_into": "i-region"}, "blind", "broader incident"),
+    ],
+)
+def test_a_closed_incident_is_not_always_a_recovery(end: dict[str, Any], mood: str, words: str) -> None:
+    """One that was folded, or closed while it still failed, is not green."""
+    page = incident.detail(convert(outage(NOW, state="closed", **end), Incident), NOW)
+    assert page.card.mood == mood
+    assert words in page.next_steps[0]

@@ -1,0 +1,58 @@
+"""``make pictures``: draws ``docs/pictures`` from sample data. Name some to draw only those: ``python -m tests.pictures report``."""
+
+import asyncio
+import sys
+import time
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+from PIL import Image
+from playwright.async_api import expect
+
+from tests.cfa import sample_report
+from tests.dashboards.browser import DESKTOP, PHONE, browser
+from tests.dashboards.conftest import console
+from tests.dashboards.sample_services import INCIDENT_ID, bad_night
+
+FOLDER = Path(__file__).parents[1] / "docs" / "pictures"
+
+
+def draw_console(address: str, file: Path, **options: Any) -> None:
+    """One screen of the console."""
+
+    async def draw() -> None:
+        async with browser(**options) as page, console(bad_night(time.time())) as running:
+            await page.goto(running.url + address)
+            await expect(page.locator(".missing")).to_have_count(0)
+            await page.screenshot(path=file)
+            await page.close()
+
+    asyncio.run(draw())
+
+
+PICTURES: dict[str, Callable[[Path], None]] = {
+    "console": partial(draw_console, "/", viewport=DESKTOP),
+    "console-phone": partial(draw_console, "/", viewport=PHONE, color_scheme="dark", device_scale_factor=2),
+    "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 820}),
+    "report": sample_report.draw,
+}
+
+
+def main(names: list[str]) -> None:
+    """Draws each, and reduces it to 256 colours."""
+    if set(names) - set(PICTURES):
+        sys.exit(f"the pictures are: {', '.join(PICTURES)}")
+    FOLDER.mkdir(exist_ok=True)
+    for name in names or PICTURES:
+        file = FOLDER / f"{name}.png"
+        PICTURES[name](file)
+        with Image.open(file) as image:
+            small = image.convert("RGB").quantize(method=Image.Quantize.MAXCOVERAGE, kmeans=1)
+        small.save(file, optimize=True)
+        print(f"{file.name}: {file.stat().st_size // 1024} KiB", flush=True)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
