@@ -179,7 +179,7 @@ def _columns(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
 
 def _added(counts: Counts, owners: Counts, size: int) -> Counts:
     found = np.zeros((len(counts), size, 2), np.int64)
-    np.add.at(found, (slice(None), owners), counts)
+    np.add.at(found.swapaxes(0, 1), owners, counts.swapaxes(0, 1))
     return np.maximum(found, 0)
 
 

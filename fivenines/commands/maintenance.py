@@ -149,7 +149,7 @@ def _excluded(config: Path | None, wanted: dict[str, Any], place: dict[str, str]
 
 def _where(place: dict[str, str]) -> dict[str, str]:
     """Whose counts the ledger leaves out for maintenance of ``place``: a service's, a zone's, or one server's."""
-    own = {key: place[key] for key in ("service", "zone") if key in place}
+    own: dict[str, str] = {key: place[key] for key in ("service", "zone") if key in place}
     return own or {"host": place.get("router") or place.get("node") or ""}
 
 
