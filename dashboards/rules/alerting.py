@@ -3,7 +3,7 @@
 from decimal import Decimal
 from typing import Any
 
-from dashboards.rules.policy import ALERT_LEVELS, BURNS, EVALUATION_INTERVAL, FAILURES_MIN, LEVELS, Burn
+from dashboards.rules.policy import ALERT_LEVELS, BURNS, CAUSE_FACTOR, EVALUATION_INTERVAL, FAILURES_MIN, LEVELS, Burn
 from dashboards.rules.recording import Rule, bad, valid
 
 
@@ -24,9 +24,14 @@ def _burn(objective: str, level: str, burn: Burn) -> Rule:
     limit = threshold(objective, burn.factor)
     shares = [f"({bad(level, window)} / {valid(level, window)}) > {limit}" for window in (burn.long, burn.short)]
     where = {"region": "region {{ $labels.region }}"}.get(level, f"{level} {{{{ $labels.{level} }}}}")
+    burns = f"{shares[0]} and {shares[1]} and {bad(level, burn.long)} >= {FAILURES_MIN}"
+    if level != "region":
+        place = f"on (region, {level})"
+        cause = f"{burns} and {place} ({_stands_out(level, burn.short, limit)})"
+        burns = f'label_replace({cause}, "cause", "true", "", "") or {place} ({burns})'
     return {
         "alert": f"Fivenines{level.capitalize()}BudgetBurn",
-        "expr": f"{shares[0]} and {shares[1]} and {bad(level, burn.long)} >= {FAILURES_MIN}",
+        "expr": burns,
         "labels": {"severity": burn.severity, "objective": objective, "long_window": burn.long, "scope": level},
         "annotations": {
             "summary": f"{where}: {burn.factor:g} times the error budget of {objective} % for {burn.long}",
@@ -36,6 +41,19 @@ def _burn(objective: str, level: str, burn: Burn) -> Rule:
             ),
         },
     }
+
+
+def _stands_out(level: str, window: str, limit: str) -> str:
+    """Zones or endpoints that fail beside a healthy peer. Their alerts inhibit the others (``provisioning/alertmanager.yml``).
+
+    A dead zone burns the budget of every endpoint, and a dead endpoint that of every zone. So a zone is a cause if an endpoint
+    fails from there and works from another zone. An endpoint is a cause if it fails from all zones and another endpoint works.
+    """
+    failed, asked = (f"sum by (region, zone, endpoint) ({count('cell', window)})" for count in (bad, valid))
+    share, peers = f"{failed} / ({asked} > 0)", "region, endpoint"
+    if level == "endpoint":
+        share, peers = f"min by (region, endpoint) ({share})", "region"
+    return f"({share} > {limit}) > on ({peers}) group_left () {CAUSE_FACTOR} * (min by ({peers}) ({share}) <= {limit})"
 
 
 def _unobserved(objective: str) -> Rule:

@@ -50,6 +50,9 @@ FAILURES_MIN = 3
 """Failures in the long window below which nobody is told. The workbook's chapter has a section on low-traffic services: at 99.999 % a
 single failed probe of a thousand in an hour burns a hundred budgets. The figure is ours; the judgement (`cfa`) weighs evidence instead."""
 
+CAUSE_FACTOR = 2
+"""A cause fails this many times as often as its best peer. Without a margin, chance would name one when all are near the limit."""
+
 ALERT_LEVELS = ("region", "zone", "endpoint")
 """Cells are left to the judgement: a hundred cells with two windows each would page a hundred times."""
 EVALUATION_INTERVAL = "30s"

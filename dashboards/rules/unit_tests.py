@@ -93,24 +93,24 @@ def _expected(objective: str, level: str, long_window: str) -> Case:
     return {"exp_labels": {**found["labels"], **{name: _CELL[name] for name in LEVELS[level]}}}
 
 
-def _fires(objective: str, level: str, long_windows: tuple[str, ...]) -> list[str]:
+def _fires(objective: str, level: str, long_windows: tuple[str, ...], *, cause: bool) -> list[str]:
     """The alerts that fire, as an expression's samples: annotations with a share in them are not compared."""
     found = []
     for window in long_windows:
         labels = {
             "alertname": f"Fivenines{level.capitalize()}BudgetBurn", "alertstate": "firing",
-            **_expected(objective, level, window)["exp_labels"],
+            **_expected(objective, level, window)["exp_labels"], **({"cause": "true"} if cause else {}),
         }  # fmt: skip
         found.append("ALERTS{" + ", ".join(f'{name}="{labels[name]}"' for name in sorted(labels)) + "}")
     return found
 
 
-def _firing(objective: str, level: str, at: str, *long_windows: str) -> Case:
+def _firing(objective: str, level: str, at: str, *long_windows: str, cause: bool = False) -> Case:
     name = f"Fivenines{level.capitalize()}BudgetBurn"
     return _asked(
         f'ALERTS{{alertname="{name}", alertstate="firing"}}',
         at,
-        [{"labels": labels, "value": 1} for labels in _fires(objective, level, long_windows)],
+        [{"labels": labels, "value": 1} for labels in _fires(objective, level, long_windows, cause=cause)],
     )
 
 
@@ -126,12 +126,12 @@ def _zone_down(objective: str) -> Case:
         ],
         "promql_expr_test": [
             _firing(objective, "zone", "59m"),
-            _firing(objective, "zone", "63m", "1h"),
+            _firing(objective, "zone", "63m", "1h", cause=True),
             _firing(objective, "region", "63m", "1h"),
             _firing(objective, "endpoint", "63m", "1h"),
-            _firing(objective, "zone", "67m", "1h", "6h"),
-            _firing(objective, "zone", "100m", "6h"),
-            _firing(objective, "zone", "125m", "3d"),
+            _firing(objective, "zone", "67m", "1h", "6h", cause=True),
+            _firing(objective, "zone", "100m", "6h", cause=True),
+            _firing(objective, "zone", "125m", "3d", cause=True),
         ],
     }
 

@@ -37,8 +37,11 @@ groups:
       summary: 'region {{ $labels.region }}: 1 times the error budget of 99.99 % for 3d'
       description: 'More than 0.0001 of what canaries asked has failed over 3d and over 6h: 10 % of a 30-day budget in 3d. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesZoneBudgetBurn
-    expr: (zone:canary_probe_bad:increase1h / zone:canary_probe_valid:increase1h) > 0.00144 and (zone:canary_probe_bad:increase5m / zone:canary_probe_valid:increase5m) > 0.00144 and zone:canary_probe_bad:increase1h
-      >= 3
+    expr: label_replace((zone:canary_probe_bad:increase1h / zone:canary_probe_valid:increase1h) > 0.00144 and (zone:canary_probe_bad:increase5m / zone:canary_probe_valid:increase5m) > 0.00144 and zone:canary_probe_bad:increase1h
+      >= 3 and on (region, zone) ((sum by (region, zone, endpoint) (cell:canary_probe_bad:increase5m) / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase5m) > 0) > 0.00144) > on (region,
+      endpoint) group_left () 2 * (min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase5m) / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase5m) >
+      0)) <= 0.00144)), "cause", "true", "", "") or on (region, zone) ((zone:canary_probe_bad:increase1h / zone:canary_probe_valid:increase1h) > 0.00144 and (zone:canary_probe_bad:increase5m / zone:canary_probe_valid:increase5m)
+      > 0.00144 and zone:canary_probe_bad:increase1h >= 3)
     labels:
       severity: page
       objective: '99.99'
@@ -48,8 +51,11 @@ groups:
       summary: 'zone {{ $labels.zone }}: 14.4 times the error budget of 99.99 % for 1h'
       description: 'More than 0.00144 of what canaries asked has failed over 1h and over 5m: 2 % of a 30-day budget in 1h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesZoneBudgetBurn
-    expr: (zone:canary_probe_bad:increase6h / zone:canary_probe_valid:increase6h) > 0.0006 and (zone:canary_probe_bad:increase30m / zone:canary_probe_valid:increase30m) > 0.0006 and zone:canary_probe_bad:increase6h
-      >= 3
+    expr: label_replace((zone:canary_probe_bad:increase6h / zone:canary_probe_valid:increase6h) > 0.0006 and (zone:canary_probe_bad:increase30m / zone:canary_probe_valid:increase30m) > 0.0006 and zone:canary_probe_bad:increase6h
+      >= 3 and on (region, zone) ((sum by (region, zone, endpoint) (cell:canary_probe_bad:increase30m) / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase30m) > 0) > 0.0006) > on (region,
+      endpoint) group_left () 2 * (min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase30m) / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase30m)
+      > 0)) <= 0.0006)), "cause", "true", "", "") or on (region, zone) ((zone:canary_probe_bad:increase6h / zone:canary_probe_valid:increase6h) > 0.0006 and (zone:canary_probe_bad:increase30m / zone:canary_probe_valid:increase30m)
+      > 0.0006 and zone:canary_probe_bad:increase6h >= 3)
     labels:
       severity: page
       objective: '99.99'
@@ -59,8 +65,11 @@ groups:
       summary: 'zone {{ $labels.zone }}: 6 times the error budget of 99.99 % for 6h'
       description: 'More than 0.0006 of what canaries asked has failed over 6h and over 30m: 5 % of a 30-day budget in 6h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesZoneBudgetBurn
-    expr: (zone:canary_probe_bad:increase3d / zone:canary_probe_valid:increase3d) > 0.0001 and (zone:canary_probe_bad:increase6h / zone:canary_probe_valid:increase6h) > 0.0001 and zone:canary_probe_bad:increase3d
-      >= 3
+    expr: label_replace((zone:canary_probe_bad:increase3d / zone:canary_probe_valid:increase3d) > 0.0001 and (zone:canary_probe_bad:increase6h / zone:canary_probe_valid:increase6h) > 0.0001 and zone:canary_probe_bad:increase3d
+      >= 3 and on (region, zone) ((sum by (region, zone, endpoint) (cell:canary_probe_bad:increase6h) / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase6h) > 0) > 0.0001) > on (region,
+      endpoint) group_left () 2 * (min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase6h) / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase6h) >
+      0)) <= 0.0001)), "cause", "true", "", "") or on (region, zone) ((zone:canary_probe_bad:increase3d / zone:canary_probe_valid:increase3d) > 0.0001 and (zone:canary_probe_bad:increase6h / zone:canary_probe_valid:increase6h)
+      > 0.0001 and zone:canary_probe_bad:increase3d >= 3)
     labels:
       severity: ticket
       objective: '99.99'
@@ -70,8 +79,11 @@ groups:
       summary: 'zone {{ $labels.zone }}: 1 times the error budget of 99.99 % for 3d'
       description: 'More than 0.0001 of what canaries asked has failed over 3d and over 6h: 10 % of a 30-day budget in 3d. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesEndpointBudgetBurn
-    expr: (endpoint:canary_probe_bad:increase1h / endpoint:canary_probe_valid:increase1h) > 0.00144 and (endpoint:canary_probe_bad:increase5m / endpoint:canary_probe_valid:increase5m) > 0.00144 and endpoint:canary_probe_bad:increase1h
-      >= 3
+    expr: label_replace((endpoint:canary_probe_bad:increase1h / endpoint:canary_probe_valid:increase1h) > 0.00144 and (endpoint:canary_probe_bad:increase5m / endpoint:canary_probe_valid:increase5m) > 0.00144
+      and endpoint:canary_probe_bad:increase1h >= 3 and on (region, endpoint) ((min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase5m) / (sum by (region, zone, endpoint)
+      (cell:canary_probe_valid:increase5m) > 0)) > 0.00144) > on (region) group_left () 2 * (min by (region) (min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase5m)
+      / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase5m) > 0))) <= 0.00144)), "cause", "true", "", "") or on (region, endpoint) ((endpoint:canary_probe_bad:increase1h / endpoint:canary_probe_valid:increase1h)
+      > 0.00144 and (endpoint:canary_probe_bad:increase5m / endpoint:canary_probe_valid:increase5m) > 0.00144 and endpoint:canary_probe_bad:increase1h >= 3)
     labels:
       severity: page
       objective: '99.99'
@@ -81,8 +93,11 @@ groups:
       summary: 'endpoint {{ $labels.endpoint }}: 14.4 times the error budget of 99.99 % for 1h'
       description: 'More than 0.00144 of what canaries asked has failed over 1h and over 5m: 2 % of a 30-day budget in 1h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesEndpointBudgetBurn
-    expr: (endpoint:canary_probe_bad:increase6h / endpoint:canary_probe_valid:increase6h) > 0.0006 and (endpoint:canary_probe_bad:increase30m / endpoint:canary_probe_valid:increase30m) > 0.0006 and endpoint:canary_probe_bad:increase6h
-      >= 3
+    expr: label_replace((endpoint:canary_probe_bad:increase6h / endpoint:canary_probe_valid:increase6h) > 0.0006 and (endpoint:canary_probe_bad:increase30m / endpoint:canary_probe_valid:increase30m) > 0.0006
+      and endpoint:canary_probe_bad:increase6h >= 3 and on (region, endpoint) ((min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase30m) / (sum by (region, zone, endpoint)
+      (cell:canary_probe_valid:increase30m) > 0)) > 0.0006) > on (region) group_left () 2 * (min by (region) (min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase30m)
+      / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase30m) > 0))) <= 0.0006)), "cause", "true", "", "") or on (region, endpoint) ((endpoint:canary_probe_bad:increase6h / endpoint:canary_probe_valid:increase6h)
+      > 0.0006 and (endpoint:canary_probe_bad:increase30m / endpoint:canary_probe_valid:increase30m) > 0.0006 and endpoint:canary_probe_bad:increase6h >= 3)
     labels:
       severity: page
       objective: '99.99'
@@ -92,8 +107,11 @@ groups:
       summary: 'endpoint {{ $labels.endpoint }}: 6 times the error budget of 99.99 % for 6h'
       description: 'More than 0.0006 of what canaries asked has failed over 6h and over 30m: 5 % of a 30-day budget in 6h. Share now: {{ $value | humanizePercentage }}.'
   - alert: FiveninesEndpointBudgetBurn
-    expr: (endpoint:canary_probe_bad:increase3d / endpoint:canary_probe_valid:increase3d) > 0.0001 and (endpoint:canary_probe_bad:increase6h / endpoint:canary_probe_valid:increase6h) > 0.0001 and endpoint:canary_probe_bad:increase3d
-      >= 3
+    expr: label_replace((endpoint:canary_probe_bad:increase3d / endpoint:canary_probe_valid:increase3d) > 0.0001 and (endpoint:canary_probe_bad:increase6h / endpoint:canary_probe_valid:increase6h) > 0.0001
+      and endpoint:canary_probe_bad:increase3d >= 3 and on (region, endpoint) ((min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase6h) / (sum by (region, zone, endpoint)
+      (cell:canary_probe_valid:increase6h) > 0)) > 0.0001) > on (region) group_left () 2 * (min by (region) (min by (region, endpoint) (sum by (region, zone, endpoint) (cell:canary_probe_bad:increase6h)
+      / (sum by (region, zone, endpoint) (cell:canary_probe_valid:increase6h) > 0))) <= 0.0001)), "cause", "true", "", "") or on (region, endpoint) ((endpoint:canary_probe_bad:increase3d / endpoint:canary_probe_valid:increase3d)
+      > 0.0001 and (endpoint:canary_probe_bad:increase6h / endpoint:canary_probe_valid:increase6h) > 0.0001 and endpoint:canary_probe_bad:increase3d >= 3)
     labels:
       severity: ticket
       objective: '99.99'

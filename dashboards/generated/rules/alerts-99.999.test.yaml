@@ -78,7 +78,7 @@ tests:
   - expr: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing"}
     eval_time: 63m
     exp_samples:
-    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", long_window="1h", objective="99.999", region="eu", scope="zone", severity="page", zone="az1"}
+    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", cause="true", long_window="1h", objective="99.999", region="eu", scope="zone", severity="page", zone="az1"}
       value: 1
   - expr: ALERTS{alertname="FiveninesRegionBudgetBurn", alertstate="firing"}
     eval_time: 63m
@@ -93,19 +93,19 @@ tests:
   - expr: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing"}
     eval_time: 67m
     exp_samples:
-    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", long_window="1h", objective="99.999", region="eu", scope="zone", severity="page", zone="az1"}
+    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", cause="true", long_window="1h", objective="99.999", region="eu", scope="zone", severity="page", zone="az1"}
       value: 1
-    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", long_window="6h", objective="99.999", region="eu", scope="zone", severity="page", zone="az1"}
+    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", cause="true", long_window="6h", objective="99.999", region="eu", scope="zone", severity="page", zone="az1"}
       value: 1
   - expr: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing"}
     eval_time: 100m
     exp_samples:
-    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", long_window="6h", objective="99.999", region="eu", scope="zone", severity="page", zone="az1"}
+    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", cause="true", long_window="6h", objective="99.999", region="eu", scope="zone", severity="page", zone="az1"}
       value: 1
   - expr: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing"}
     eval_time: 125m
     exp_samples:
-    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", long_window="3d", objective="99.999", region="eu", scope="zone", severity="ticket", zone="az1"}
+    - labels: ALERTS{alertname="FiveninesZoneBudgetBurn", alertstate="firing", cause="true", long_window="3d", objective="99.999", region="eu", scope="zone", severity="ticket", zone="az1"}
       value: 1
 - name: '99.999 %: a single failure'
   interval: 1m
