@@ -1,22 +1,33 @@
-"""Writes the dashboards as files (shell)."""
+"""Writes the dashboards and their provisioning files (shell)."""
 
+import json
 from pathlib import Path
 
-from dashboards.boards.model import Board
-from dashboards.boards.region_now import BOARD as REGION_NOW
-from dashboards.boards.render import to_text
+from dashboards.boards import alarms, fleet, region_now, service, services, store, vantages
+from dashboards.boards.board import Json
 
-BOARDS: dict[str, Board] = {"region-now": REGION_NOW}
+BOARDS: dict[str, Json] = {
+    module.BOARD["uid"].removeprefix("fivenines-"): module.BOARD
+    for module in (services, service, region_now, vantages, fleet, store, alarms)
+}
 """File name without its ending → board."""
 GENERATED = Path(__file__).parent / "generated"
+PROVISIONING = Path(__file__).parent / "provisioning"
+
+
+def to_text(board: Json) -> str:
+    """The file's content. The same board gives the same bytes."""
+    return json.dumps(board, indent=2, sort_keys=True, ensure_ascii=False) + "\n"
 
 
 def build(out_dir: Path = GENERATED) -> list[Path]:
-    """Write every board as ``NAME.json`` into ``out_dir``; the same code writes the same bytes. Raises OSError."""
-    out_dir.mkdir(parents=True, exist_ok=True)
-    written = []
-    for name, board in BOARDS.items():
-        path = out_dir / f"{name}.json"
-        path.write_text(to_text(board), encoding="utf-8")
-        written.append(path)
-    return written
+    """Write every board as ``NAME.json``, and the provisioning files that are missing: users edit those. Raises OSError."""
+    files = {out_dir / f"{name}.json": to_text(board) for name, board in BOARDS.items()}
+    if out_dir.resolve() != GENERATED.resolve():
+        for source in sorted(PROVISIONING.iterdir()):
+            if not (copy := out_dir / "provisioning" / source.name).exists():
+                files[copy] = source.read_text(encoding="utf-8")
+    for path, text in files.items():
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text, encoding="utf-8")
+    return list(files)

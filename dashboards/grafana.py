@@ -15,7 +15,7 @@ from grafana_api.grafana_api import GrafanaClientError, GrafanaException, Grafan
 from grafana_api.grafana_face import GrafanaFace
 
 from collector.contract.secret_file import token_in
-from dashboards.boards.render import Json, to_json
+from dashboards.boards.board import Json
 from dashboards.build import BOARDS
 from dashboards.config import GrafanaConfig
 
@@ -80,7 +80,7 @@ def push(config: GrafanaConfig, face: Face | None = None) -> list[str]:
     try:
         face = face or connect(config)
         folder = _folder_uid(face, config.folder)
-        return [_upsert(face, config, folder, to_json(board)) for board in BOARDS.values()]
+        return [_upsert(face, config, folder, board) for board in BOARDS.values()]
     except GrafanaUnauthorizedError as error:
         raise GrafanaRefused(f"{config.url} does not accept the token; is grafana.token_file current?") from error
     except GrafanaClientError as error:

@@ -3,12 +3,12 @@
 import re
 from typing import Any, get_args
 
-from dashboards.boards.model import Unit
+from dashboards.boards.panels import GRAY, Unit
 
 Json = dict[str, Any]
 COUNTER_READERS = ("rate(", "increase(", "irate(")
-AGGREGATIONS = ("sum", "max", "min", "count", "histogram_quantile", "avg")
-RANGE = re.compile(r"\[([^\]]+)\]")
+AGGREGATION = re.compile(r"\b(sum|max|min|count|avg)( by )?\(")
+COUNTER_RANGE = re.compile(r"(?:_total|_bucket)(?:\{[^}]*\})?\[([^\]]+)\]")
 COUNTER = re.compile(r"\b[a-z_]+(?:_total|_bucket)\b")
 
 
@@ -45,7 +45,7 @@ def _panel(panel: Json) -> list[str]:
         f"unknown unit {unit}": unit in get_args(Unit),
         "no query": bool(panel.get("targets")),
         "a data source is baked in": panel["datasource"]["uid"] == "${datasource}",
-        "no colour for the lowest value": panel["fieldConfig"]["defaults"]["thresholds"]["steps"][0]["value"] is None,
+        "a missing value is not gray": panel["fieldConfig"]["defaults"]["thresholds"]["steps"][0]["color"] == GRAY,
     }
     problems = [problem for problem, kept in rules.items() if not kept]
     return problems + [problem for target in panel.get("targets", []) for problem in expression(target["expr"])]
@@ -53,11 +53,13 @@ def _panel(panel: Json) -> list[str]:
 
 def expression(promql: str) -> list[str]:
     """Rules for one expression that need no parser."""
-    problems = [f"range [{r}] is not $__rate_interval" for r in RANGE.findall(promql) if r != "$__rate_interval"]
+    problems = [
+        f"range [{r}] is not $__rate_interval" for r in COUNTER_RANGE.findall(promql) if r != "$__rate_interval"
+    ]
     if COUNTER.search(promql):
         if not any(reader in promql for reader in COUNTER_READERS):
             problems.append("a counter is not read through rate or increase")
-        if not promql.lstrip("1 -").startswith(AGGREGATIONS):
+        if not AGGREGATION.search(promql):
             problems.append("a counter is not aggregated")
     if not re.search(r'region=~"\$region"', promql):
         problems.append("it does not filter by region")

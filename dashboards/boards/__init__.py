@@ -1,1 +1,1 @@
-"""Grafana dashboards as typed values."""
+"""Grafana dashboards, built with the Grafana Foundation SDK."""

@@ -12,9 +12,9 @@ app = typer.Typer(help="Grafana dashboards as code.\n\nExample: fivenines dashbo
 
 @app.command()
 def build(out: Annotated[Path, typer.Option("--out", help="Output folder.")] = Path("dashboards/generated")) -> None:
-    """Write the dashboards as JSON; dashboards/provisioning has the files that let Grafana and Prometheus find them.
+    """Write the dashboards as JSON, and provisioning/ with files for Grafana, Prometheus and Alertmanager.
 
-    Example: fivenines dashboards build --out dashboards/generated
+    Example: fivenines dashboards build --out /var/lib/grafana/dashboards/fivenines
     """
     from dashboards.build import build as build_boards  # noqa: PLC0415
 

@@ -11,15 +11,13 @@ import yaml
 
 from cluster.config import ClusterConfig
 from cluster.config.topology import build as topology
-from dashboards.boards import queries
-from dashboards.boards.region_now import BOARD
-from dashboards.boards.render import to_json, to_text
-from dashboards.build import GENERATED, build
+from dashboards.build import BOARDS, GENERATED, build
 from dashboards.check import check
 from dashboards.lint import expression, lint
 from dashboards.prometheus import default_targets, prometheus_config
 
 ROOT = Path(__file__).resolve().parents[2]
+BOARD = BOARDS["region-now"]
 
 
 def test_the_dashboards_are_in_order() -> None:
@@ -27,11 +25,14 @@ def test_the_dashboards_are_in_order() -> None:
     assert check() == []
 
 
-def test_building_twice_gives_the_same_bytes(tmp_path: Path) -> None:
-    """And those are the bytes that are checked in."""
-    first = [path.read_bytes() for path in build(tmp_path)]
-    assert first == [path.read_bytes() for path in build(tmp_path)]
-    assert first == [(GENERATED / "region-now.json").read_bytes()]
+def test_a_build_writes_boards_and_provisioning_and_keeps_the_users_edits(tmp_path: Path) -> None:
+    """The seven boards are those that are checked in; a second build leaves an edited data source alone."""
+    written = {path.name: path.read_bytes() for path in build(tmp_path) if path.suffix == ".json"}
+    assert written == {path.name: path.read_bytes() for path in GENERATED.glob("*.json")}
+    source = tmp_path / "provisioning/datasources.yaml"
+    source.write_text(source.read_text().replace("127.0.0.1", "prometheus.example"))
+    assert len(build(tmp_path)) == 7
+    assert "prometheus.example" in source.read_text()
 
 
 def test_a_stale_file_is_found(tmp_path: Path) -> None:
@@ -39,26 +40,18 @@ def test_a_stale_file_is_found(tmp_path: Path) -> None:
     assert any("fivenines dashboards build" in problem for problem in check(tmp_path))
 
 
-@pytest.mark.filterwarnings("ignore:Prefer using dashboardv2:DeprecationWarning")
-def test_grafanas_own_schema_reads_it() -> None:
-    """Grafana's typed model keeps every panel, query, threshold and variable of it."""
-    from grafana_foundation_sdk.models import dashboard as schema
-
-    ours = to_json(BOARD)
-    theirs = schema.Dashboard.from_json(copy.deepcopy(ours)).to_json()
-    assert theirs["schemaVersion"] == ours["schemaVersion"] == 42
-    kept = json.loads(json.dumps(theirs, default=lambda value: value.to_json()))
-    titles = [panel["title"] for panel in ours["panels"]]
-    assert [panel["title"] for panel in kept["panels"]] == titles
-    assert [v["name"] for v in kept["templating"]["list"]] == ["datasource", "region", "zone"]
-    for mine, read in zip(ours["panels"], kept["panels"], strict=True):
-        assert [t["expr"] for t in mine.get("targets", [])] == [t["expr"] for t in read.get("targets", [])]
-        assert mine["gridPos"].items() <= read["gridPos"].items()
+@pytest.mark.parametrize("name", BOARDS)
+def test_links_lead_to_boards_and_queries_use_the_boards_variables(name: str) -> None:
+    """Each board links to all others, and names no variable that Grafana would leave unfilled."""
+    board, text = BOARDS[name], json.dumps(BOARDS[name])
+    assert all(set(board["links"][0]["tags"]) <= set(other["tags"]) for other in BOARDS.values())
+    assert set(re.findall(r"/d/([\w-]+)", text)) <= {other["uid"] for other in BOARDS.values()}
+    assert set(re.findall(r"\$\{?([a-z]+)", text)) == {one["name"] for one in board["templating"]["list"]}
 
 
 def broken(**changes: Any) -> dict[str, Any]:
-    """The board with its first real panel changed."""
-    dashboard: dict[str, Any] = json.loads(to_text(BOARD))
+    """The board with its second panel changed."""
+    dashboard: dict[str, Any] = copy.deepcopy(BOARD)
     dashboard["panels"][1] |= changes
     return dashboard
 
@@ -67,11 +60,12 @@ def broken(**changes: Any) -> dict[str, Any]:
     ("dashboard", "problem"),
     [
         (broken(description=""), "no description"),
+        (broken(fieldConfig={"defaults": {"thresholds": {"steps": [{"color": "green"}]}}}), "not gray"),
         (broken(title=""), "no title"),
         (broken(targets=[]), "no query"),
         (broken(datasource={"type": "prometheus", "uid": "mine"}), "baked in"),
         (broken(gridPos={"x": 1, "y": 1, "w": 24, "h": 5}), "wider than the page"),
-        (json.loads(to_text(BOARD)) | {"editable": True}, "edited by hand"),
+        (copy.deepcopy(BOARD) | {"editable": True}, "edited by hand"),
     ],
 )
 def test_a_badly_made_dashboard_is_named(dashboard: dict[str, Any], problem: str) -> None:
@@ -95,7 +89,7 @@ def test_a_bad_expression_is_named(promql: str, problem: str) -> None:
 
 def test_the_judgements_metrics_are_documented() -> None:
     """Every cfa metric that a query names stands in docs/metrics.md."""
-    text = " ".join(value for name, value in vars(queries).items() if name.isupper() and isinstance(value, str))
+    text = json.dumps(BOARDS)
     named = set(re.findall(r"\bcfa_[a-z_]+", text))
     documented = set(re.findall(r"`(cfa_[a-z_]+)`", (ROOT / "docs/metrics.md").read_text()))
     assert named

@@ -25,7 +25,8 @@ async def test_a_push_creates_folder_and_dashboard(tmp_path: Path) -> None:
     """The dashboard stands in its folder, and the line says where to look."""
     async with grafana() as fake:
         lines = await push(config(fake, tmp_path))
-        assert lines == [f"Region now: created, {fake.url}d/fivenines-region-now"]
+        assert f"Region now: created, {fake.url}d/fivenines-region-now" in lines
+        assert len(lines) == len(fake.dashboards) == 7
         assert list(fake.folders.values()) == ["On call: fivenines"]
         assert fake.dashboards["fivenines-region-now"]["meta"]["folderUid"] in fake.folders
 
@@ -36,9 +37,9 @@ async def test_a_second_push_changes_nothing(tmp_path: Path) -> None:
         settings = config(fake, tmp_path)
         await push(settings)
         assert "unchanged" in (await push(settings))[0]
-        assert (fake.writes, len(fake.folders)) == (1, 1)
+        assert (fake.writes, len(fake.folders)) == (7, 1)
         fake.dashboards["fivenines-region-now"]["dashboard"]["title"] = "Changed by hand"
-        assert "updated" in (await push(settings))[0]
+        assert [line.split(":")[0] for line in await push(settings) if "updated" in line] == ["Region now"]
         assert fake.dashboards["fivenines-region-now"]["dashboard"]["title"] == "Region now"
 
 

@@ -1,25 +1,115 @@
-"""Every query of every dashboard, asked of a real Prometheus that scrapes pages of the real metrics."""
+"""The boards' figures, computed by a real Prometheus from samples with known answers."""
 
-import asyncio
-from pathlib import Path
+from collections.abc import AsyncIterator
 
 import pytest
+import pytest_asyncio
 
-from dashboards.check import query_all
-from dashboards.prometheus import prometheus_config
-from tests.dashboards.exporter import exporters
+from dashboards.boards import queries as q
+from tests.dashboards.board_reader import Reader, backfill, panel
 from tests.dashboards.peers import prometheus
 
+pytestmark = pytest.mark.peer("prometheus")
+NOW = 1_700_003_000
+TIMES = range(NOW - 300, NOW + 1, 5)
+SERVICES = {"a.b": (0.9999996, 0.996), "a-b": (0.9993, -0.001), "a": (1, 1), "store": (0.5, -40)}
+"""Availability and budget."""
 
-@pytest.mark.peer("prometheus")
-async def test_every_panel_returns_data(tmp_path: Path) -> None:
-    """No panel is empty once two scrapes have been made: names, labels and functions are right."""
-    async with exporters() as targets:
-        config = prometheus_config(targets, scrape_interval="500ms")
-        async with prometheus(config, tmp_path) as url, asyncio.timeout(90):
-            while True:
-                counts = await query_all(url, rate_interval="10s")
-                if all(counts.values()):
-                    break
-                await asyncio.sleep(0.5)
-    assert len(counts) >= 25
+
+def samples() -> dict[str, dict[int, float]]:
+    gauges: dict[str, float] = {}
+    for engine, active in (('region="eu",instance="one"', 1), ('region="eu",instance="two"', 0)):
+        gauges |= {f"cfa_active{{{engine}}}": active, f'cfa_incidents_open{{{engine},severity="ticket"}}': 1}
+        for name, (availability, budget) in SERVICES.items():
+            labels = f'{engine},service="{name}"'
+            gauges[f"cfa_service_state{{{labels}}}"] = q.OK if active else q.UNKNOWN
+            gauges[f'cfa_service_availability_ratio{{{labels},window="30d"}}'] = availability
+            gauges[f"cfa_service_error_budget_remaining_ratio{{{labels}}}"] = budget
+    series = {name: dict.fromkeys(TIMES, value) for name, value in gauges.items()}
+    for metric, table, operation, bad in (
+        ("canary_probe_attempts", "a.b", "check", 10),
+        ("canary_probe_attempts", "a-b", "check", 20),
+        ("canary_probe_attempts", "a/canary", "write", 30),
+        ("canary_probe_attempts", "a", "write", 40),
+        ("server_requests", "a.b/orders", "check", 0),
+        ("server_requests", "a", "write", 0),
+        ("server_requests", "a", 'write",endpoint="standard', 40),
+    ):
+        labels = f'region="eu",vantage="some",recused="false",table="{table}",operation="{operation}"'
+        for outcome, count in (("success", 100 - bad), ("timeout", bad), ("throttled", 50)):
+            if count:
+                series[f'{metric}_total{{{labels},outcome="{outcome}"}}'] = {
+                    at: count * i for i, at in enumerate(TIMES)
+                }
+    return series | {
+        'cfa_pages_total{region="eu",instance="one",event="trigger"}': dict.fromkeys(TIMES[-2:], 1),
+        'shop_build_info{job="shop",instance="old",version="1"}': dict.fromkeys(TIMES[:30], 1),
+        'shop_build_info{job="shop",instance="new",version="2"}': dict.fromkeys(TIMES[40:], 1),
+        'mail_build_info{job="mail",instance="old",version="1"}': dict.fromkeys(TIMES, 1),
+        'mail_build_info{job="mail",instance="new",version="1"}': dict.fromkeys(TIMES[20:], 1),
+        'library_build_info{job="mail",instance="old",version="7"}': dict.fromkeys(TIMES, 1),
+    }
+
+
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def url(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[str]:
+    folder = tmp_path_factory.mktemp("prometheus")
+    backfill(folder, samples())
+    async with prometheus("{}", folder) as address:
+        yield address
+
+
+def test_nothing_is_green_without_data_or_with_old_data(url: str) -> None:
+    """Two minutes after the last scrape Prometheus still returns its samples, and the boards say "No data"."""
+    assert {"services: OK", "services: Services, worst first", "service: State"} <= Reader(url, NOW).green()
+    empty, stale = Reader(url, NOW - 86400), Reader(url, NOW + 120)
+    assert empty.green() == stale.green() == set()
+    assert stale.values("cfa_active")
+    assert stale.shown("services", "No data") == [4]
+    assert stale.shown("alarms", "Active engines") == [0]
+
+
+@pytest.mark.parametrize(
+    ("service", "availability", "budget"), [("a.b", 0.999999, 0.99), ("a-b", 0.9993, -1), ("a", 1, 1)]
+)
+def test_figures_are_rounded_down(url: str, service: str, availability: float, budget: float) -> None:
+    """99.99996 % is not 100 %, an exact figure stays, and a budget just below zero is overspent."""
+    reader = Reader(url, NOW, service)
+    assert reader.shown("service", "Last 30 days") == [availability]
+    assert reader.shown("service", "Budget left") == [budget]
+
+
+@pytest.mark.parametrize(
+    ("service", "seen"), [("a.b", [0.9]), ("a-b", [0.8]), ("a", [0.7]), ("store", [0.6]), (".*", [])]
+)
+def test_a_services_name_is_text(url: str, service: str, seen: list[float]) -> None:
+    """It matches no similar name, no longer name, and no table of the store with the same name."""
+    assert Reader(url, NOW, service).shown("three-vantages", "Canaries") == seen
+
+
+def test_vantages_disagree_only_where_both_have_counted(url: str) -> None:
+    """Servers that count no failure miss the canaries' 10 %; without servers' counts there is no figure."""
+    assert Reader(url, NOW, "a.b").shown("three-vantages", "Failures that servers do not see") == [0.1]
+    assert Reader(url, NOW, "a-b").shown("three-vantages", "Failures that servers do not see") == []
+
+
+def test_a_request_counts_at_the_router_alone(url: str) -> None:
+    """The storage nodes' counts would halve the failed share."""
+    assert Reader(url, NOW).shown("three-vantages", "Servers") == [0.6]
+
+
+def test_a_standby_does_not_count(url: str) -> None:
+    """A pair of engines shows each incident and each service once."""
+    assert Reader(url, NOW).shown("region-now", "Open tickets") == [1]
+    assert Reader(url, NOW).shown("services", "OK") == [4]
+
+
+def test_the_first_page_is_drawn(url: str) -> None:
+    """Its counter begins at 1."""
+    (pages,) = (one["expr"] for one in panel("alarms", "Notices")["targets"] if one["legendFormat"] == "page")
+    assert [Reader(url, at).values(pages) for at in (NOW - 60, NOW)] == [[0], [1]]
+
+
+def test_only_a_change_of_version_is_a_deployment(url: str) -> None:
+    """The first scrape is none, nor is one more instance, nor a library with a version of its own."""
+    assert [at for at in TIMES if Reader(url, at).values(q.deployments())] == [TIMES[40]]

@@ -1,56 +1,105 @@
-"""The Grafana dashboard's queries against a real Prometheus that scrapes the running stack."""
+"""The Grafana boards against a real Prometheus that scrapes running processes."""
 
 import asyncio
-import os
-import shutil
+import contextlib
+import json
+import re
 import subprocess
 import time
-import urllib.error
-import urllib.request
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from dashboards.check import query_all
-from dashboards.prometheus import default_targets, prometheus_config
+from dashboards.boards import queries as q
+from dashboards.build import BOARDS
+from dashboards.prometheus import ScrapeTarget, default_targets, prometheus_config
+from tests.dashboards.board_reader import Reader
+from tests.dashboards.peers import prometheus
+from tests.end_to_end.conftest import FIVENINES
 from tests.ports import free_port
+from tests.site import site
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.peer("prometheus")]
-PATIENCE_SECONDS = 120.0
+PATIENCE_SECONDS = 150.0
+MAY_BE_ABSENT = {
+    "canary_unobserved_probes_total",
+    "cfa_heartbeat_age_seconds",
+    "cfa_outbox_pending",
+    "cfa_second_route_notices_total",
+    "cfa_service_budget_gone_timestamp_seconds",
+    "server_request_duration_seconds_bucket",
+    "store_refused_total",
+}
+"""Metrics that need not have a sample in this run. Their queries have a fallback, which would hide a misspelt name of any other."""
 
 
-def test_every_panel_returns_data_from_the_running_stack(stack: Any, tmp_path: Path) -> None:
-    """With the provisioned scrape configuration, each panel of *Region now* has at least one series.
-
-    But for the heartbeat's: this stack sends none, and the panel must not look as if it did.
-    """
-    binary = shutil.which("prometheus")
-    if binary is None:
-        if os.environ.get("FIVENINES_REQUIRE_PEERS") == "1":
-            pytest.fail("prometheus is not installed")
-        pytest.skip("prometheus is not installed")
-    (tmp_path / "prometheus.yml").write_text(prometheus_config(default_targets(), scrape_interval="1s"))
-    port = free_port()
-    arguments = [f"--config.file={tmp_path / 'prometheus.yml'}", f"--storage.tsdb.path={tmp_path / 'data'}"]
-    process = subprocess.Popen([binary, *arguments, f"--web.listen-address=127.0.0.1:{port}", "--log.level=error"])
-    try:
-        assert empty_panels(f"http://127.0.0.1:{port}") == []
-    finally:
-        process.terminate()
-        process.wait()
-
-
-def empty_panels(url: str) -> list[str]:
-    """Titles of panels that still have no series when patience ends; it ends early when all have some."""
+async def until(url: str, read: Callable[[Reader], object], wanted: object, service: str = "store") -> None:
+    """Wait until the boards show what is wanted: Prometheus scrapes in real time."""
     deadline = time.monotonic() + PATIENCE_SECONDS
-    empty = ["Prometheus does not answer"]
-    while empty and time.monotonic() < deadline:
-        time.sleep(1.0)  # Prometheus scrapes in real time
+    while (found := read(Reader(url, time.time(), service))) != wanted and time.monotonic() < deadline:
+        await asyncio.sleep(1)
+    assert found == wanted, str(found)
+
+
+async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_path: Path) -> None:
+    """Each panel, annotation and variable has data, and the boards show the fault."""
+    token = str(stack.folder / ".fivenines/secrets/collector_token")
+    async with prometheus(
+        prometheus_config(default_targets(), scrape_interval="3s", token_file=token), tmp_path
+    ) as url:
+        await until(url, lambda now: now.values("sum(up)"), [len(default_targets())])
+        began = time.time()
+        fault = stack.command(
+            "fault", "add", "version", "router=az3-router-1", "version=9.9.9", "probability=0.5", "--for", "8m"
+        )
+        assert fault.returncode == 0, fault.stderr
         try:
-            with urllib.request.urlopen(f"{url}/-/ready", timeout=2):
-                series = asyncio.run(query_all(url, rate_interval="10s"))
-            empty = [title for title, count in series.items() if count == 0 and title != "Heartbeat age"]
-        except (urllib.error.URLError, OSError):
-            continue
-    return empty
+            await until(url, lambda now: now.shown("service", "State"), [q.FAILING])
+            await until(url, lambda now: list(now.without_data(began)), [])
+            assert Reader(url, time.time()).green() == set()
+            await until(url, lambda now: now.shown("store", "Versions running"), [2])
+            await until(url, lambda now: max(now.shown("three-vantages", "Servers"), default=1) < 1, True)
+            named = set(re.findall(r"(\w+)\{region", json.dumps(BOARDS))) - MAY_BE_ABSENT
+            await until(url, lambda now: named - set(now.get("label/__name__/values")), set())
+        finally:
+            stack.command("fault", "clear")
+
+
+@pytest.mark.proof
+async def test_nothing_is_green_while_the_engine_hears_no_canary(tmp_path: Path) -> None:
+    """Before the canary starts and after it dies, no board says "OK", "0 pages" or "100 % in the last five minutes"."""
+    collector, cfa = free_port(), free_port()
+    targets = [ScrapeTarget(job="cfa", component="cfa", address=f"127.0.0.1:{cfa}")]
+
+    def verdicts(now: Reader) -> tuple[list[float], set[str]]:
+        good_news = {
+            "0 pages": now.shown("region-now", "Open pages") == [0],
+            "100 %": now.shown("region-now", "Last 5 minutes") == [1],
+        }
+        return now.shown("service", "State"), now.green() | {news for news, is_shown in good_news.items() if is_shown}
+
+    with site() as shop, contextlib.ExitStack() as processes:
+
+        def run(*command: str) -> subprocess.Popen[bytes]:
+            process = processes.enter_context(subprocess.Popen([*FIVENINES, *command], cwd=tmp_path))
+            processes.callback(process.kill)
+            return process
+
+        config = {
+            "services": {"shop": shop.url()},
+            "collector": {"port": collector},
+            "cfa": {"port": cfa, "collector": f"http://127.0.0.1:{collector}"},
+            "canary": {"admin_ports": {"local": free_port()}, "collectors": [f"http://127.0.0.1:{collector}"]},
+        }
+        (tmp_path / "fivenines.yaml").write_text(json.dumps(config))
+        run("collector", "run")
+        run("cfa", "run")
+        async with prometheus(prometheus_config(targets, scrape_interval="1s"), tmp_path) as url:
+            await until(url, verdicts, ([q.UNKNOWN], set()), "shop")
+            canary = run("canary", "run", "--zone", "local")
+            await until(url, lambda now: {"service: State", "0 pages", "100 %"} <= verdicts(now)[1], True, "shop")
+            canary.kill()
+            await until(url, verdicts, ([q.UNKNOWN], set()), "shop")
+            await until(url, lambda now: now.shown("alarms", "Active engines"), [1])

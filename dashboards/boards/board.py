@@ -1,0 +1,78 @@
+"""What every board has: variables, links to the others, annotations and a layout (pure)."""
+
+import json
+from collections.abc import Sequence
+from typing import Any
+
+from grafana_foundation_sdk.builders import dashboard
+from grafana_foundation_sdk.cog.encoder import JSONEncoder
+from grafana_foundation_sdk.models import dashboard as model
+
+from dashboards.boards import queries as q
+from dashboards.boards.panels import SOURCE, Panel
+
+Json = dict[str, Any]
+COLUMNS = 24
+_TAG = "fivenines"
+_VARIABLES = {
+    "region": "label_values(up, region)",
+    "zone": f"label_values({q.select('canary_probe_attempts_total')}, zone)",
+    "service": f"label_values({q.select('cfa_service_state')}, service)",
+}
+
+
+def board(name: str, title: str, about: str, *lines: str | Sequence[Panel], choose: str | None = None) -> Json:
+    """The dashboard's JSON. A line is a heading, or panels of equal width. ``name`` is in its address and must not change."""
+    others = dashboard.DashboardLink("Boards").type(model.DashboardLinkType.DASHBOARDS).tags([_TAG])
+    built = (
+        dashboard.Dashboard(title)
+        .uid(f"fivenines-{name}")
+        .description(about)
+        .tags([_TAG, "availability"])
+        .readonly()
+        .tooltip(model.DashboardCursorSync.CROSSHAIR)
+        .refresh("10s")
+        .time("now-30m", "now")
+        .link(others.keep_time(True).include_vars(True))
+        .with_variable(dashboard.DatasourceVariable("datasource").label("Data source").type("prometheus"))
+        .with_variable(_variable("region"))
+    )
+    if choose:
+        built.with_variable(_variable(choose))
+    incidents = q.incidents('severity!="watch"', *([q.SERVICE] if choose == "service" else []))
+    built.annotation(_annotation("Incidents", "red", incidents, "{{service}}: {{severity}} {{incident}}"))
+    built.annotation(_annotation("Deployments", "purple", q.deployments(), "{{job}} runs {{version}}"))
+    for line in lines:
+        if isinstance(line, str):
+            built.with_row(dashboard.Row(line))
+        else:
+            for panel in line:
+                built.with_panel(panel.span(COLUMNS // len(line)))
+    result: Json = json.loads(JSONEncoder().encode(built.build()))
+    for number, placed in enumerate(result["panels"], start=1):
+        placed["id"] = number
+    return result
+
+
+def _variable(name: str) -> dashboard.QueryVariable:
+    """A label's values. The reader chooses one service, and any number of regions and zones."""
+    variable = (
+        dashboard.QueryVariable(name)
+        .label(name.capitalize())
+        .datasource(SOURCE)
+        .query(_VARIABLES[name])
+        .refresh(model.VariableRefresh.ON_TIME_RANGE_CHANGED)
+        .sort(model.VariableSort.ALPHABETICAL_ASC)
+        .allow_custom_value(False)
+    )
+    if name == "service":
+        return variable
+    return (
+        variable.multi(True).include_all(True).all_value(".*").current(model.VariableOption(True, ["All"], ["$__all"]))
+    )
+
+
+def _annotation(name: str, color: str, expression: str, title: str) -> dashboard.AnnotationQuery:
+    """Grafana marks the time in which a series has a value. Its default step of a minute would miss short incidents."""
+    annotation = dashboard.AnnotationQuery().name(name).datasource(SOURCE).icon_color(color)
+    return annotation.expr(expression).title_format(title).step("5s")

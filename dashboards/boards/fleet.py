@@ -1,0 +1,52 @@
+"""The board *Canary fleet*: whether canaries probe on time and their results arrive (pure)."""
+
+from dashboards.boards import panels as p
+from dashboards.boards import queries as q
+from dashboards.boards.board import board
+
+_RECUSED = q.fresh("canary_recused", q.ZONE)
+_QUEUE = q.fresh("canary_queue_length", q.ZONE)
+_OWN = ("canary_probe_attempts_total", q.ZONE, 'vantage=""')
+_HOSTS = (
+    f"max by (region, host) ({_RECUSED})"
+    f" or 2 * group by (region, host) (last_over_time({q.select('canary_recused', q.ZONE)}[1h]))"
+)
+_HOST = p.Scale(colors={0: "blue", 1: "orange", 2: "red"}, words={0: "probing", 1: "recused", 2: "silent"})
+
+BOARD = board(
+    "canary-fleet", "Canary fleet", "Whether canaries probe on time and their results arrive.",
+    [
+        p.figure("Hosts probing", "Canary hosts that are fit to measure.", p.Scale(colors={0: "red", 1: "blue"}), f"sum(({_HOSTS}) == bool 0)"),
+        p.figure("Hosts recused", "They found themselves unfit. Their results are stored but not used.", p.WARNINGS, f"sum({_RECUSED})"),
+        p.figure("Hosts silent", "Prometheus reached them in the last hour and does not now.", p.FAULTS, f"sum(({_HOSTS}) == bool 2)"),
+        p.figure(
+            "Ledger", "If a collector cannot write, check its disk.",
+            p.Scale(colors=p.UP.colors, words={0: "not writable", 1: "writable"}), f"min({q.fresh('collector_ledger_writable')})",
+        ),
+    ],
+    [
+        p.timeline("Hosts", "The state of each canary host.", _HOST, _HOSTS, "{{host}}"),
+        p.graph("Probes by outcome", "Canaries keep their rate when a service fails.", p.RATE, {"{{outcome}}": q.rate(*_OWN, by="outcome")}),
+    ],
+    [
+        p.graph(
+            "Late starts, p99", "From the planned to the real start. Late canaries lack CPU.",
+            p.SECONDS, {"{{zone}}": q.p99("canary_probe_lateness_seconds", q.ZONE, by="zone")},
+        ),
+        p.graph(
+            "Probes without a result", "They count as neither good nor bad.",
+            p.RATE, {"{{zone}}": f"{q.rate('canary_unobserved_probes_total', q.ZONE, by='zone')} or 0 * {q.rate(*_OWN, by='zone')}"},
+        ),
+        p.graph("Batches waiting", "A queue grows while its canary cannot reach a collector.", p.COUNT, {"{{host}}": f"max by (host) ({_QUEUE})"}).axis_soft_max(10),
+    ],
+    "Collectors",
+    [
+        p.graph("Batches received", "Duplicates are harmless repeats.", p.RATE, {"{{result}}": q.rate("collector_batches_total", by="result")}),
+        p.graph("Commit time, p99", "The time to write batches to disk.", p.SECONDS, {"p99": q.p99("collector_commit_seconds", by="job")}),
+        p.graph(
+            "Unread entries", "Feed entries that the alarm engine has not fetched.",
+            p.COUNT, {"entries": f"max({q.fresh('collector_feed_lag_entries')})"},
+        ),
+    ],
+    choose="zone",
+)  # fmt: skip

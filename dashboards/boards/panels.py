@@ -1,0 +1,184 @@
+"""The kinds of panels that the boards use, as builders of the Grafana Foundation SDK (pure).
+
+Green means that recent results show a service to be well. A part of the monitoring that works is blue.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Literal, TypeVar
+
+from grafana_foundation_sdk.builders import common, dashboard, prometheus, stat, statetimeline, table, timeseries
+from grafana_foundation_sdk.models import common as style
+from grafana_foundation_sdk.models import dashboard as model
+from grafana_foundation_sdk.models.prometheus import PromQueryFormat, QueryEditorMode
+
+from dashboards.boards import queries as q
+
+Unit = Literal["none", "short", "percentunit", "s", "reqps", "suffix:×", "dateTimeFromNow"]
+Panel = stat.Panel | timeseries.Panel | table.Panel | statetimeline.Panel
+_Kind = TypeVar("_Kind", stat.Panel, timeseries.Panel, table.Panel, statetimeline.Panel)
+
+SOURCE = style.DataSourceRef(type_val="prometheus", uid="${datasource}")
+GRAY = "#808590"
+_SERIES_COLORS = {
+    "blue": "success|accepted|canaries|availability|p50|5m|store|resolve|entries|local|az1",
+    "red": "server_fault|page|failed",
+    "orange": "timeout|servers|ticket|1h|az2",
+    "purple": "unreachable|customers|p99|6h|az3",
+    "yellow": "wrong_answer|refused",
+    GRAY: "customer_fault|throttled|duplicate|watch|objective",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Scale:
+    """How values are shown. Each of ``colors`` holds from its value upwards; ``words`` replace values."""
+
+    unit: Unit = "none"
+    decimals: int | None = None
+    colors: Mapping[float, str] = field(default_factory=dict)
+    words: Mapping[int, str] = field(default_factory=dict)
+    round_up: bool = False
+
+    def thresholds(self) -> dashboard.ThresholdsConfig:
+        """Grafana paints a missing value in the base color, so that is always gray."""
+        steps = [model.Threshold(value, color) for value, color in (self.colors or {0: "text"}).items()]
+        return (
+            dashboard.ThresholdsConfig()
+            .mode(model.ThresholdsMode.ABSOLUTE)
+            .steps([model.Threshold(None, GRAY), *steps])
+        )
+
+    def mappings(self) -> list[model.ValueMapping]:
+        """The words, each in the color of its value."""
+        words = {
+            str(value): model.ValueMappingResult(text, self.colors.get(value)) for value, text in self.words.items()
+        }
+        return [model.ValueMap(words)] if words else []
+
+    def query(self, expression: str, name: str) -> prometheus.Dataquery:
+        """A query whose percentages never look better than they are."""
+        if self.unit == "percentunit":
+            expression = q.rounded(expression, self.decimals or 0, up=self.round_up)
+        return prometheus.Dataquery().datasource(SOURCE).editor_mode(QueryEditorMode.CODE).ref_id(name).expr(expression)
+
+
+COUNT = Scale("none", 0)
+RATE = Scale("reqps")
+SECONDS = Scale("s")
+MOMENT = Scale("dateTimeFromNow")
+AVAILABILITY = Scale("percentunit", 4)
+FAILED_SHARE = Scale("percentunit", 4, round_up=True)
+BUDGET = Scale("percentunit", 0, {-1: "red", 0.1: "orange", 0.5: "blue"}, {-1: "overspent"})
+BURN = Scale("suffix:×", 1, {0: "text", 1: "orange", 14.4: "red"})
+FAULTS = Scale("none", 0, {0: "blue", 1: "red"})
+WARNINGS = Scale("none", 0, {0: "blue", 1: "orange"})
+UP = Scale(colors={0: "red", 1: "blue"}, words={0: "down", 1: "up"})
+STATE = Scale(
+    colors={q.OK: "green", q.MAINTENANCE: "blue", q.UNKNOWN: GRAY, q.DEGRADED: "orange", q.FAILING: "red"},
+    words={
+        q.OK: "OK",
+        q.MAINTENANCE: "Maintenance",
+        q.UNKNOWN: "No data",
+        q.DEGRADED: "Degraded",
+        q.FAILING: "Failing",
+    },
+)
+
+
+def _described(panel: _Kind, title: str, about: str, scale: Scale) -> _Kind:
+    panel.title(title).description(about).datasource(SOURCE).no_value("no data")
+    panel.unit(scale.unit).thresholds(scale.thresholds()).mappings(scale.mappings())
+    panel.color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.THRESHOLDS))
+    return panel if scale.decimals is None else panel.decimals(scale.decimals)
+
+
+def _settings(settings: Mapping[str, object]) -> list[model.DynamicConfigValue]:
+    return [model.DynamicConfigValue(name, value) for name, value in settings.items() if value is not None]
+
+
+def _transformation(name: str, **options: object) -> model.DataTransformerConfig:
+    return model.DataTransformerConfig(name, options=options)
+
+
+def figure(title: str, about: str, scale: Scale, expression: str) -> stat.Panel:
+    """The present value. It is an instant query, because a range would keep showing its last known value."""
+    return (
+        _described(stat.Panel(), title, about, scale)
+        .with_target(scale.query(expression, "A").legend_format("__auto").instant())
+        .reduce_options(common.ReduceDataOptions().calcs(["last"]))
+        .graph_mode(style.BigValueGraphMode.NONE)
+        .text(common.VizTextDisplayOptions().value_size(20 if scale.unit == "dateTimeFromNow" else 28))
+        .height(3)
+    )
+
+
+def graph(title: str, about: str, scale: Scale, lines: Mapping[str, str]) -> timeseries.Panel:
+    """Lines over time, given as legend → expression. Missing data leaves a gap."""
+    panel = (
+        _described(timeseries.Panel(), title, about, scale)
+        .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.PALETTE_CLASSIC))
+        .legend(common.VizLegendOptions().show_legend(True).display_mode(style.LegendDisplayMode.LIST))
+        .tooltip(common.VizTooltipOptions().mode(style.TooltipDisplayMode.MULTI).sort(style.SortOrder.DESCENDING))
+        .draw_style(style.GraphDrawStyle.LINE)
+        .line_width(2)
+        .show_points(style.VisibilityMode.NEVER)
+        .span_nulls(False)
+        .height(7)
+    )
+    for index, (legend, expression) in enumerate(lines.items()):
+        panel.with_target(scale.query(expression, chr(ord("A") + index)).legend_format(legend).range())
+        if legend == "objective":
+            panel.override_by_name(legend, _settings({"custom.lineStyle": {"fill": "dash", "dash": [8, 8]}}))
+    for color, names in _SERIES_COLORS.items():
+        panel.override_by_regexp(f"/^({names})$/", _settings({"color": {"mode": "fixed", "fixedColor": color}}))
+    if scale is AVAILABILITY:
+        return panel.max(1).axis_soft_min(0.999)
+    return panel.min(0).axis_soft_max(0.001 if scale.unit in ("s", "percentunit") else 1)
+
+
+def timeline(title: str, about: str, scale: Scale, expression: str, legend: str) -> statetimeline.Panel:
+    """States over time, one lane a series. Colors come from the words: with thresholds Grafana would show ranges of numbers."""
+    return (
+        _described(statetimeline.Panel(), title, about, scale)
+        .with_target(scale.query(expression, "A").legend_format(legend).range())
+        .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.FIXED).fixed_color(GRAY))
+        .merge_values(True)
+        .show_value(style.VisibilityMode.AUTO)
+        .height(7)
+    )
+
+
+def listing(
+    title: str, about: str, labels: tuple[str, ...], columns: Mapping[str, tuple[Scale, str]], order: tuple[str, ...]
+) -> table.Panel:
+    """A table of present values with a row for each set of ``labels``. ``order`` names columns; ``-`` sorts downwards."""
+    panel = _described(table.Panel(), title, about, Scale()).no_value("–").min_width(90).height(7)
+    panel.align(style.FieldTextAlignment.LEFT)
+    names = {label: label.capitalize() for label in labels}
+    for index, (heading, (scale, expression)) in enumerate(columns.items()):
+        name = chr(ord("A") + index)
+        panel.with_target(scale.query(expression, name).format(PromQueryFormat.TABLE).instant())
+        names[f"Value #{name}" if len(columns) > 1 else "Value"] = heading
+        cell = {"type": "color-background", "mode": "basic"} if scale is STATE else {"type": "color-text"}
+        shown = {"unit": scale.unit, "decimals": scale.decimals, "mappings": scale.mappings()}
+        colored = {"thresholds": scale.thresholds().build(), "custom.cellOptions": cell}
+        panel.override_by_name(heading, _settings(shown | colored))
+    for label in labels:
+        panel.override_by_name(names[label], _settings({"unit": "string"}))  # or the name 007 is shown as 7
+    if "service" in labels:
+        kept = "${datasource:queryparam}&${region:queryparam}&${__url_time_range}"
+        link = {
+            "title": "Open the service",
+            "url": f"/d/fivenines-service?var-service=${{__value.raw:percentencode}}&{kept}",
+        }
+        panel.override_by_name("Service", _settings({"links": [link], "custom.filterable": True}))
+    places = {name: place for place, name in enumerate(names)}
+    return panel.transformations(
+        [
+            _transformation("filterFieldsByName", exclude={"names": ["Time"]}),
+            _transformation("merge"),
+            _transformation("organize", indexByName=places, renameByName=names, excludeByName={}),
+            *(_transformation("sortBy", sort=[{"field": by.lstrip("-"), "desc": by[0] == "-"}]) for by in order[::-1]),
+        ]
+    )

@@ -1,0 +1,64 @@
+"""The board *Services*: what is broken, since when and how badly (pure)."""
+
+from dashboards.boards import panels as p
+from dashboards.boards import queries as q
+from dashboards.boards.board import board
+
+
+def figures(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
+    """The main figures of each service, by heading. Of several regions, each figure is the worst."""
+
+    def worst(metric: str, *more: str, end: str = "min") -> str:
+        return f"{end} by (service) ({q.engine(metric, *matchers, *more)})"
+
+    budget = worst("cfa_service_error_budget_remaining_ratio")
+    return {
+        "State": (p.STATE, q.service_state(*matchers)),
+        "Since": (p.MOMENT, f"1000 * {worst('cfa_service_state_since_timestamp_seconds', end='max')}"),
+        "Last 5 minutes": (p.AVAILABILITY, q.if_watched(worst("cfa_service_availability_ratio", 'window="5m"'), on="service")),
+        "Last 30 days": (p.AVAILABILITY, worst("cfa_service_availability_ratio", 'window="30d"')),
+        "Objective": (p.AVAILABILITY, worst("cfa_service_objective_ratio", end="max")),
+        "Budget left": (p.BUDGET, q.budget_left(budget)),
+        "Budget gone": (
+            p.Scale("dateTimeFromNow", colors={0: "red", 1: "orange"}, words={0: "already", q.NONE: "not at this rate"}),
+            f"1000 * {worst('cfa_service_budget_gone_timestamp_seconds')} or 0 - ({q.if_watched(budget, on='service')} > bool 0)",
+        ),
+        "Requests": (p.Scale("short"), f"sum by (service) ({q.engine('cfa_service_attempts', *matchers)})"),
+    }  # fmt: skip
+
+
+def _count(state: int, about: str) -> p.Panel:
+    scale = p.Scale(colors={1: "orange" if state == q.UNKNOWN else p.STATE.colors[state]})
+    return p.figure(p.STATE.words[state], about, scale, f"sum({q.service_state()} == bool {state})")
+
+
+_WORST = f"topk(10, max by (service) (max_over_time({q.select('cfa_service_state')}[$__range] @ end())))"
+_AVAILABILITY = figures()["Last 5 minutes"][1]
+_DURATIONS = q.service_rate("canary_probe_duration_seconds_bucket", by="le, service", services=_WORST)
+
+BOARD = board(
+    "services", "Services", "What is broken, since when and how badly.",
+    [
+        _count(q.FAILING, "Services with an open page."),
+        _count(q.DEGRADED, "Services that are slow, have a ticket, or have just begun to fail."),
+        _count(q.UNKNOWN, "Services without recent results. Look at Canary fleet."),
+        _count(q.OK, "Services with recent results and no incident."),
+    ],
+    [
+        p.listing(
+            "Services, worst first", "Budget and requests cover 30 days. The forecast uses the last hour's rate. Click a name for details.",
+            ("service",), figures(), ("-State", "Budget left", "Service"),
+        ).height(8),
+    ],
+    [
+        p.graph(
+            "Availability", "Rolling five minutes, for the ten services with the worst state in this time range.",
+            p.AVAILABILITY, {"{{service}}": f"{_AVAILABILITY} and on (service) {_WORST}"},
+        ),
+        p.graph(
+            "Latency, p99", "Good answers to canaries, for the same ten services.",
+            p.SECONDS, {"{{service}}": f"histogram_quantile(0.99, {_DURATIONS})"},
+        ).no_value("No data. Does Prometheus have the collector's token?"),
+    ],
+    [p.timeline("State over time", "The same ten services.", p.STATE, f"{q.service_state()} and on (service) {_WORST}", "{{service}}").height(6)],
+)  # fmt: skip

@@ -1,0 +1,88 @@
+"""Asks a real Prometheus what Grafana would ask for the boards."""
+
+import json
+import re
+import subprocess
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlencode
+from urllib.request import urlopen
+
+from dashboards.boards.queries import filled
+from dashboards.build import BOARDS
+from dashboards.check import expressions
+from tests.dashboards.peers import program
+
+
+def backfill(directory: Path, series: Mapping[str, Mapping[int, float]]) -> None:
+    """Store values by time for the Prometheus that will run in ``directory``."""
+    lines = [f"{name} {value} {at}\n" for name, values in series.items() for at, value in values.items()]
+    (directory / "samples").write_text("".join(lines) + "# EOF\n")
+    command = [program("promtool"), "tsdb", "create-blocks-from", "openmetrics", "samples", "data"]
+    subprocess.run(command, cwd=directory, check=True, capture_output=True)
+
+
+def panel(board: str, title: str) -> dict[str, Any]:
+    return next(one for one in BOARDS[board]["panels"] if one["title"] == title)
+
+
+@dataclass
+class Reader:
+    """The boards at the time ``at``, with one service chosen."""
+
+    url: str
+    at: float
+    service: str = "store"
+
+    def get(self, path: str, **parameters: object) -> Any:
+        """The data of an answer of the HTTP API."""
+        with urlopen(f"{self.url}/api/v1/{path}?{urlencode(parameters)}", timeout=60) as answer:
+            return json.load(answer)["data"]
+
+    def values(self, expression: str, *, since: float | None = None) -> list[float]:
+        """The present values, or all since then; NaN is no value."""
+        query = filled(expression, service=self.service, rate_interval="20s")
+        found = self.get("query_range", query=query, start=since or self.at, end=self.at, step=2)["result"]
+        return [float(value) for series in found for _, value in series["values"] if value != "NaN"]
+
+    def shown(self, board: str, title: str) -> list[float]:
+        """The present values of a panel's first query."""
+        return self.values(panel(board, title)["targets"][0]["expr"])
+
+    def without_data(self, since: float) -> Iterator[str]:
+        """Panels with an empty query now, annotations that marked nothing since then, and variables without a choice."""
+        midnight = Reader(self.url, self.at // 86400 * 86400, self.service)  # Grafana aligns a query to its step
+        for name, board in BOARDS.items():
+            daily = {one["title"] for one in board["panels"] if one.get("interval") == "1d"}
+            marks = {one["expr"] for one in board["annotations"]["list"]}
+            for title, expression in expressions(board):
+                reader = midnight if title in daily else self
+                if not reader.values(expression, since=since if expression in marks else None):
+                    yield f"{name}: {title}"
+            for variable in (one for one in board["templating"]["list"] if one["type"] == "query"):
+                ((series, label),) = re.findall(r"label_values\((.+), (\w+)\)", filled(variable["query"]))
+                if not self.get(f"label/{label}/values", **{"match[]": series}):
+                    yield f"{name}: ${label}"
+
+    def green(self) -> set[str]:
+        """Panels with a value in a green threshold. As in Grafana, a missing value takes the base color."""
+        found = set()
+        for name, board in BOARDS.items():
+            for one in board["panels"]:
+                for index, target in enumerate(one.get("targets", [])):
+                    base, *steps = _steps(one, index)
+                    if "green" in json.dumps([base, steps]):
+                        for value in self.values(target["expr"]) or [float("-inf")]:
+                            if "green" in [base, *(step for step in steps if step["value"] <= value)][-1]["color"]:
+                                found.add(f"{name}: {one['title']}")
+        return found
+
+
+def _steps(one: dict[str, Any], index: int) -> Any:
+    """The thresholds of a query. A table has an override for each, in the same order."""
+    if one["type"] != "table":
+        return one["fieldConfig"]["defaults"]["thresholds"]["steps"]
+    settings = one["fieldConfig"]["overrides"][index]["properties"]
+    return next(setting["value"]["steps"] for setting in settings if setting["id"] == "thresholds")
