@@ -51,6 +51,7 @@ def _filled(template: str, report: Report, **values: Any) -> str:
         "local": report.span.when,
         "day": lambda text: f"{dt.date.fromisoformat(text):%a}",
         "number": lambda value: f"{value:,}",
+        "what": wording.what,
         "in_time": wording.in_time,
         "facts": lambda page: layout.facts(page, report.span),
         "story": lambda page: layout.story(page, report),

@@ -1,5 +1,6 @@
 """Figures as people read them (pure)."""
 
+import re
 from collections import Counter
 from collections.abc import Sequence
 from math import ceil, floor, log10
@@ -98,13 +99,16 @@ def in_time(line: LatencyLine) -> str:
     return f"{against(line.ratio, line.objective)} of the answers came within {line.limit_ms:,} ms (promised {percent(line.objective)})."
 
 
+def what(incident: Interruption) -> str:
+    """Its summary without the evidence and the time in UTC; the annex has all of it."""
+    return re.split(r", [\d.]+ % since \d\d:", incident.summary)[0]
+
+
 def felt(incident: Interruption) -> str:
-    """Who felt it: ``33 % of 3,600 requests, zone az1``."""
+    """Who felt it: ``33 % of requests, zone az1``. Its counts include extra probes, which are in no figure."""
     places = [f"{key} {value}" for key, value in incident.scope.items() if key != "service"]
     if incident.attempts:
-        places.insert(
-            0, f"{incident.failures / incident.attempts * 100:.3g} % of {counted(incident.attempts, 'request')}"
-        )
+        places.insert(0, f"{incident.failures / incident.attempts * 100:.3g} % of requests")
     return ", ".join(places) or "not known"
 
 

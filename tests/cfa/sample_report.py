@@ -70,7 +70,7 @@ def outage(began: int, seconds: int, failures: int, summary: str, note: str, **s
         paged_at=began + 2.4 * seconds / failures,
         closed_at=began + seconds + 40,
         reason="failing",
-        summary=summary,
+        summary=f"{summary}, {100 * failures // seconds} % since 12:00:00; {failures} of {seconds} attempts",
         evidence=Evidence(failures=failures, attempts=seconds),
         recovery=Recovery(last_failure_at=began + seconds, quiet_seconds=40, successes=40),
         timeline=(noted,),

@@ -51,8 +51,9 @@ def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
         "Nobody watched": "25 min",
     }
     assert [one.notes for one in payments.incidents] == [("Renewal is automatic now. (on-call)",)]
+    assert "POST /orders\n" in mail_body(report, "")[0]
     for text in (render(report), *mail_body(report, "")):
-        assert all(said in text for said in ("Tue 14:40", "33.3 % of 720 requests, zone az1", "rolled back"))
+        assert all(said in text for said in ("Tue 14:40", "33.3 % of requests, zone az1", "rolled back"))
 
 
 def test_the_subject_admits_what_nobody_watched() -> None:
