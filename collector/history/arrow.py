@@ -196,10 +196,17 @@ def _finished(arrays: dict[str, pa.Array], ledger: str, rows: _Rows, counts: Seq
 def encode(table: pa.Table, *, group_rows: int) -> bytes:
     """As a Parquet file."""
     sink = pa.BufferOutputStream()
-    pq.write_table(
-        table, sink, compression="zstd", compression_level=1, row_group_size=group_rows, write_statistics=True
-    )
+    with pq.ParquetWriter(sink, table.schema, compression="zstd", compression_level=1) as writer:
+        for first in range(0, table.num_rows or 1, group_rows):
+            columns = [_own_dictionary(one, group_rows) for one in table.slice(first, group_rows).columns]
+            writer.write_table(pa.Table.from_arrays(columns, schema=table.schema))
     return bytes(sink.getvalue())
+
+
+def _own_dictionary(column: pa.ChunkedArray, group_rows: int) -> pa.ChunkedArray:
+    """Each row group stores its column's whole dictionary: of a large one, keep only the names that its rows use."""
+    is_large = pa.types.is_dictionary(column.type) and any(len(one.dictionary) > group_rows for one in column.chunks)
+    return column.cast(pa.string()).dictionary_encode() if is_large else column
 
 
 def sums(table: pa.Table) -> dict[str, int]:

@@ -1,7 +1,5 @@
 """Rows of a roll-up as totals, and what they say of each subject that can be asked about (pure)."""
 
-import itertools
-
 import msgspec
 import numpy as np
 import pyarrow as pa
@@ -44,7 +42,7 @@ def totals_of(kind: str, table: pa.Table) -> Totals:
         combined = combined * len(known) + codes
         values.append(known)
     distinct, key = np.unique(combined, return_inverse=True)
-    keys = tuple(_key(names, values, int(number)) for number in distinct)
+    keys = _keys(names, values, distinct)
     counts = np.array([numbers(table[name]) for name in KINDS[kind]], dtype=np.int64)
     return Totals(
         kind, keys, key.astype(np.int64), starts_of(table), numbers(table["version"]).astype(np.int64), counts
@@ -59,9 +57,7 @@ def _codes(column: pa.ChunkedArray) -> tuple[Ints, list[object]]:
     return codes, [*known, None]
 
 
-def _key(names: tuple[str, ...], values: list[list[object]], number: int) -> TotalKey:
-    found: dict[str, object] = {}
-    for name, known in reversed(list(itertools.zip_longest(names, values))):
-        number, code = divmod(number, len(known))
-        found[name] = known[code]
-    return msgspec.convert(found, TotalKey)
+def _keys(names: tuple[str, ...], values: list[list[object]], combined: Ints) -> tuple[TotalKey, ...]:
+    codes = np.unravel_index(combined, [len(known) for known in values])
+    columns = [[known[code] for code in its.tolist()] for known, its in zip(values, codes, strict=True)]
+    return tuple(msgspec.convert(dict(zip(names, row, strict=True)), TotalKey) for row in zip(*columns, strict=True))

@@ -7,6 +7,8 @@ from pathlib import Path
 import duckdb
 import numpy as np
 import pandas as pd
+import pyarrow as pa
+import pyarrow.parquet as pq
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -14,7 +16,7 @@ from hypothesis import strategies as st
 from collector.contract.counts import Tally
 from collector.contract.observation import Outcome, Vantage
 from collector.contract.totals import Totals, merged
-from collector.history import layout, manifest
+from collector.history import arrow, layout, manifest
 from collector.history.manifest import ManifestError
 from collector.history.reading import History
 from collector.history.store import open_store
@@ -201,3 +203,15 @@ def test_zones_have_a_folder_each_whatever_their_names() -> None:
         assert layout.zone_of(path) == zone
         assert path.count("/") == 3
     assert Outcome.SUCCESS.value == layout.OUTCOME_COLUMNS[0]
+
+
+def test_many_names_are_stored_once_and_read_back() -> None:
+    """A file with more names than a row group has rows does not repeat all of them in each group."""
+    names = [None, *(f"table-{number}" for number in range(999))]
+    data = arrow.encode(pa.table({"table": pa.array(names).dictionary_encode()}), group_rows=100)
+    file = pq.ParquetFile(pa.BufferReader(data))
+    assert max(len(file.read_row_group(group)["table"].chunk(0).dictionary) for group in range(10)) == 100
+    codes, known = arrow.codes_of(arrow.pick(file.read(), np.ones(1000, bool))["table"])
+    assert [[*known, None][code] for code in codes] == names
+    codes, known = arrow.codes_of(file.read()["table"])
+    assert [[*known, None][code] for code in codes] == names
