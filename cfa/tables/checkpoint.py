@@ -24,7 +24,8 @@ from collector.contract.durable_files import replace_durably
 
 logger = logging.getLogger("cfa.tables")
 
-VERSION = 1
+VERSION = 2
+"""Version 1 has no maintenance that repeats, and is read as it is."""
 MANIFEST = "manifest.bin"
 BLOCKS = ("tables", "rollups")
 
@@ -101,8 +102,8 @@ class Checkpoints:
         if not (self._folder / MANIFEST).exists():
             return None
         manifest, _ = read_arrays(self._folder / MANIFEST)
-        if manifest.get("version") != VERSION:
-            raise ValueError(f"a checkpoint of version {VERSION} is needed")
+        if manifest.get("version") not in (1, VERSION):
+            raise ValueError(f"a checkpoint of version 1 or {VERSION} is needed")
         (tables, vantages), (rows,) = read_arrays(self._folder / manifest["names"])
         fleet.roster.restore(tables, vantages, rows)
         fleet.reserve()
