@@ -185,8 +185,8 @@ VERDICT_ALPHA = 1e-4
 CELL_ATTEMPTS_AT_LEAST = 5
 """A matrix cell with fewer attempts in a minute says nothing."""
 
-MAX_NODES = 20_000
-"""More nodes of the cube than this are not followed: a bound on memory against runaway labels."""
+MAX_NODES = 32_000
+"""More nodes of the cube than this are not followed: a bound on memory against runaway labels. 10,000 services with a check and an address each fit."""
 
 
 @dataclass(frozen=True, slots=True)
