@@ -65,7 +65,7 @@ BOARD = board(
             p.FAILED_SHARE, {who: _missed("servers", who) for who in ("canaries", "customers")},
         ),
         p.graph(
-            "Failures that canaries do not see", "The others' failed share minus the canaries'. Look for a route or table without a check.",
+            "Failures that canaries do not see", "The others' failed share minus the canaries'. Look for a route or table without a check. Servers also count the extra probes that confirm a failure.",
             p.FAILED_SHARE, {who: _missed("canaries", who) for who in ("customers", "servers")},
         ),
     ],
