@@ -46,7 +46,7 @@ def _filled(template: str, report: Report, **values: Any) -> str:
         undefined=jinja2.StrictUndefined,
     )
     names = ("against", "availability", "budget", "coverage", "duration", "felt", "interval", "percent", "within")
-    environment.filters |= {name: getattr(wording, name) for name in names} | {
+    filters: dict[str, Any] = {
         "utc": lambda at: f"{dt.datetime.fromtimestamp(at, tz=dt.UTC):%Y-%m-%d %H:%M:%S}",
         "local": report.span.when,
         "day": lambda text: f"{dt.date.fromisoformat(text):%a}",
@@ -56,6 +56,7 @@ def _filled(template: str, report: Report, **values: Any) -> str:
         "facts": lambda page: layout.facts(page, report.span),
         "story": lambda page: layout.story(page, report),
     }
+    environment.filters |= filters | {name: getattr(wording, name) for name in names}
     environment.globals |= {"wording": wording, "strip": strip, "shade": shade, "SHADES": SHADES}
     return environment.get_template(template).render(
         report=report,

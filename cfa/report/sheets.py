@@ -5,7 +5,7 @@ import datetime as dt
 import io
 import re
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import MISSING, dataclass, fields
 from pathlib import Path
 from typing import Any, get_args, get_type_hints
 
@@ -43,10 +43,12 @@ class Column:
 
 
 def _tables(report: Report) -> Iterator[tuple[str, list[Column]]]:
-    """The columns are there even when there are no rows."""
+    """The columns are there even when there are no rows. Fields with a default follow the others."""
     for table, attribute in TABLES.items():
         columns, times, last = [], [], []
-        for name, hint in get_type_hints(get_args(get_type_hints(Report)[attribute])[0]).items():
+        row_type = get_args(get_type_hints(Report)[attribute])[0]
+        for field in sorted(fields(row_type), key=lambda one: one.default is not MISSING):
+            name, hint = field.name, field.type
             values = [getattr(row, name) for row in getattr(report, attribute)]
             kind = next((one for one in (bool, int, float) if hint in (one, one | None)), str)
             column = Column(name, kind, [_text(one) for one in values] if kind is str else values)

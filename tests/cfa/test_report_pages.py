@@ -117,3 +117,18 @@ def test_the_pdf_has_a_page_a_service_and_keeps_other_scripts(tmp_path: Path) ->
     assert "promised 99.95 %: missed" in payments
     assert all(said in shop for said in ("99.95 %", "73 % left", "注文", "заказы", "Ελλάδα"))
     assert annex.startswith("Annex")
+
+
+def test_csv_columns_keep_their_positions(tmp_path: Path) -> None:
+    """Programs may read them by position: new columns go to the end."""
+    headers = {
+        "coverage": "zone,endpoint,intervals,observed_intervals,unobserved_minutes,attempts,unobserved,reasons",
+        "days": "vantage,level,scope_kind,scope,day,good,bad,ratio,coverage",
+        "figures": "vantage,scope_kind,scope,view,n,bad,excluded,ratio,objective,verdict,intervals,empty_intervals,failing_intervals,level,low,high,lost_seconds,credit_percent,note,coverage,of_service",
+        "incidents": "id,severity,state,scope,operations,side,began_at,paged_at,closed_at,duration_seconds,summary,episodes,began_at_utc,paged_at_utc,closed_at_utc",
+        "intervals": "vantage,start,processed,errors,attempted,good,bad,excluded,version,level,start_utc",
+        "latency": "vantage,level,scope,limit_ms,n,slow,ratio,low,high,objective,verdict",
+    }
+    write_report(tables([]), ["csv"], tmp_path)
+    for table, header in headers.items():
+        assert (tmp_path / f"fivenines-2026-W50-{table}.csv").read_text(encoding="utf-8-sig").startswith(header)
