@@ -43,6 +43,8 @@ def _is_strong(parameters: dict[str, Any]) -> bool:
 
 _WRITE: Shape = EXPRESSION_FIELDS | {
     "ConditionExpression": str,
+    "Expected": dict,
+    "ConditionalOperator": str,
     "ReturnValues": str,
     "ReturnValuesOnConditionCheckFailure": str,
     "ReturnItemCollectionMetrics": str,
@@ -50,6 +52,8 @@ _WRITE: Shape = EXPRESSION_FIELDS | {
 _PAGE: Shape = EXPRESSION_FIELDS | {
     "FilterExpression": str,
     "ProjectionExpression": str,
+    "AttributesToGet": list,
+    "ConditionalOperator": str,
     "IndexName": str,
     "Select": str,
     "Limit": int,
@@ -68,17 +72,28 @@ _CREATE: Shape = _TABLE | {
     "DeletionProtectionEnabled": bool,
 }
 _BATCH: Shape = {"RequestItems": dict, "ReturnConsumedCapacity": str, "ReturnItemCollectionMetrics": str}
-_GET: Shape = EXPRESSION_FIELDS | {"Key": dict, "ConsistentRead": bool, "ProjectionExpression": str}
+_GET: Shape = EXPRESSION_FIELDS | {
+    "Key": dict,
+    "ConsistentRead": bool,
+    "ProjectionExpression": str,
+    "AttributesToGet": list,
+}
+_UPDATE: Shape = _WRITE | {"Key": dict, "UpdateExpression": str, "AttributeUpdates": dict}
+_QUERY: Shape = _PAGE | {
+    "KeyConditionExpression": str,
+    "KeyConditions": dict,
+    "QueryFilter": dict,
+    "ScanIndexForward": bool,
+}
+_SCAN: Shape = _PAGE | {"ScanFilter": dict, "Segment": int, "TotalSegments": int}
 
 OPERATIONS: dict[str, Operation] = {
     "GetItem": Operation(items.get_item, _GET, "eventual_read", "read", get=True),
     "PutItem": Operation(items.put_item, _WRITE | {"Item": dict}, "write", "write"),
-    "UpdateItem": Operation(items.update_item, _WRITE | {"Key": dict, "UpdateExpression": str}, "write", "write"),
+    "UpdateItem": Operation(items.update_item, _UPDATE, "write", "write"),
     "DeleteItem": Operation(items.delete_item, _WRITE | {"Key": dict}, "write", "write"),
-    "Query": Operation(
-        ranges.query, _PAGE | {"KeyConditionExpression": str, "ScanIndexForward": bool}, "query", "read"
-    ),
-    "Scan": Operation(ranges.scan, _PAGE | {"Segment": int, "TotalSegments": int}, "query", "read"),
+    "Query": Operation(ranges.query, _QUERY, "query", "read"),
+    "Scan": Operation(ranges.scan, _SCAN, "query", "read"),
     "BatchGetItem": Operation(
         batches.batch_get_item, _BATCH, "eventual_read", "read", get=True, max_body_bytes=MAX_BODY_BYTES
     ),

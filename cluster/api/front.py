@@ -18,12 +18,13 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST
 from cluster.api.catalogue import OPERATIONS, SMALL_BODY_BYTES, Operation, operation_name
 from cluster.api.connection import Request, Response
 from cluster.api.deadlines import Deadlines
+from cluster.api.expressions import legacy
 from cluster.api.fast_path import FastPath
 from cluster.api.injection import FrontFaults
 from cluster.api.metrics import RouterMetrics
 from cluster.api.model.call import Call
 from cluster.api.model.errors import KINDS, MEANINGS, ApiError, Outcome, Unreadable, by_status
-from cluster.api.model.shapes import check_shape
+from cluster.api.model.shapes import check_shape, refuse_foreign_tables
 from cluster.api.seen import IDS_MAX, SeenRequests
 from cluster.api.signature import Keyring, read_claim
 from cluster.config import ClusterConfig
@@ -210,7 +211,7 @@ class Front:
             self._deadlines.end(task)
 
     def _read(self, request: Request, operation: Operation | None) -> dict[str, Any]:
-        """The parameters of a request that is readable, known, signed and well shaped."""
+        """The parameters of a request that is readable, known, signed and well shaped; legacy ones as expressions."""
         try:
             parameters = _decode(request.body)
         except (msgspec.MsgspecError, ValueError, RecursionError) as error:
@@ -224,7 +225,8 @@ class Front:
         elif self._config.signatures == "parse":
             read_claim(request.headers)
         check_shape(parameters, operation.shape)
-        return parameters
+        refuse_foreign_tables(parameters, operation.shape, self._config.region, self._config.account)
+        return legacy.rewrite(parameters, operation.shape)
 
     def _inject(self, endpoint: str, operation: Operation, parameters: dict[str, Any], call: Call) -> None:
         """Raise the error that an installed fault wants; it is counted as one of the table that was asked for."""

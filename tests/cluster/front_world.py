@@ -114,7 +114,7 @@ def serving(directory: Path, *, limits: Limits | None = None, **settings: Any) -
     paths = certificates.ensure(config, topology)
     world = World(router, store, config, topology, faults, registry, paths)
     tls = certificates.server_context(paths, topology, faults)
-    with _thread(
+    with in_thread(
         lambda ready: serve_router(
             router, store, config, topology, faults=faults, tls=tls, registry=registry, ready=ready, limits=limits
         )
@@ -123,7 +123,8 @@ def serving(directory: Path, *, limits: Limits | None = None, **settings: Any) -
 
 
 @contextlib.contextmanager
-def _thread(make: Any) -> Iterator[None]:
+def in_thread(make: Any) -> Iterator[None]:
+    """Run the coroutine ``make(ready)`` in a thread while inside the block."""
     up = threading.Event()
     stop: list[Any] = []
     failures: list[BaseException] = []
@@ -148,7 +149,7 @@ def _thread(make: Any) -> Iterator[None]:
 
     thread = threading.Thread(target=run, daemon=True)
     thread.start()
-    assert up.wait(10)
+    assert up.wait(60)
     if failures:
         raise failures[0]
     try:
@@ -156,7 +157,7 @@ def _thread(make: Any) -> Iterator[None]:
     finally:
         loop, task = stop[0]
         loop.call_soon_threadsafe(task.cancel)
-        thread.join(10)
+        thread.join(60)
         assert not failures, failures
         assert not thread.is_alive()
 

@@ -453,10 +453,24 @@ def test_no_text_breaks_the_parser(kind, words):
         assert error.message.startswith(f"Invalid {kind}: ")  # noqa: PT017  # parsing is as good an outcome
 
 
-@given(st.integers(min_value=1, max_value=12))
-def test_depth_is_limited(depth):
-    """Nesting is allowed up to the limit."""
-    text = "NOT (" * depth + "a = :v" + ")" * depth
-    assert binding.parse("ConditionExpression", text).values == {":v"}
-    with pytest.raises(Invalid, match="nesting"):
-        binding.parse("ConditionExpression", "NOT (" * 40 + "a = :v" + ")" * 40)
+def test_only_the_number_of_operators_limits_the_depth_of_a_condition():
+    """300 operators may all be nested; one more is refused."""
+    assert holds("NOT (" * 299 + "n = :nine" + ")" * 299)
+    assert not holds("NOT (" * 298 + "n = :nine" + ")" * 298)
+    assert holds("(" * 149 + "n = :ten" + " OR n = :nine)" * 149)
+    with pytest.raises(Invalid, match="too many operators"):
+        holds("NOT (" * 300 + "n = :nine" + ")" * 300)
+
+
+@given(
+    st.recursive(
+        st.sampled_from(["True", "False"]),
+        lambda inner: st.builds(
+            str.format, st.sampled_from(["not {}", "{} and {}", "{} or {}", "({} and {})", "({} or {})"]), inner, inner
+        ),
+        max_leaves=20,
+    )
+)
+def test_not_and_or_bind_as_in_python(text):
+    """NOT binds before AND, and AND before OR, with any parentheses."""
+    assert holds(text.replace("True", "n = :ten").replace("False", "n = :nine")) is eval(text)

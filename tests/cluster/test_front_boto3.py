@@ -265,6 +265,9 @@ def test_batches(client, world):
     found = client.batch_get_item(RequestItems=wanted)
     assert found["UnprocessedKeys"] == {"orders": {"Keys": [item("b3")], "ProjectionExpression": "pk"}}
     assert found["ResponseMetadata"]["HTTPHeaders"]["x-replica"] == "az2-node-1"  # whoever refused, not who answered
+    arn, legacy = "arn:aws:dynamodb:local:000000000001:table/orders", {"AttributesToGet": ["pk"]}
+    found = client.batch_get_item(RequestItems={arn: {"Keys": [item("b2"), item("b3")], **legacy}})
+    assert found["UnprocessedKeys"] == {arn: {"Keys": [item("b3")], **legacy}}
     left = client.batch_write_item(RequestItems={"orders": writes[:5]})["UnprocessedItems"]
     assert left == {"orders": [writes[3]]}
     world.store.failing_keys = set()
@@ -350,7 +353,6 @@ def test_validation(client):
     for _ in range(MAX_DEPTH + 1):
         deep = {"L": [deep]}
     assert "Nesting Levels" in message(put, TableName="orders", Item=item("a", d=deep))
-    assert "legacy" in message(get, TableName="orders", Key=item("a"), AttributesToGet=["pk"])
     assert "part of the key" in message(
         client.update_item, **update | {"UpdateExpression": "SET sk = :b"}, ExpressionAttributeValues={":b": {"S": "x"}}
     )
@@ -394,5 +396,7 @@ def test_small_things(client, world):
     assert client.describe_limits()["TableMaxReadCapacityUnits"] == 40000
     put = client.put_item(TableName="orders", Item=item("a", b={"S": "x" * 3000}), ReturnConsumedCapacity="INDEXES")
     assert put["ConsumedCapacity"] == {"TableName": "orders", "CapacityUnits": 3.0, "Table": {"CapacityUnits": 3.0}}
-    got = client.get_item(TableName="arn:aws:dynamodb:x:1:table/orders", Key=item("a"), ReturnConsumedCapacity="TOTAL")
+    got = client.get_item(
+        TableName="arn:aws:dynamodb:local:000000000001:table/orders", Key=item("a"), ReturnConsumedCapacity="TOTAL"
+    )
     assert got["ConsumedCapacity"]["CapacityUnits"] == 0.5

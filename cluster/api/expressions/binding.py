@@ -15,7 +15,7 @@ from cluster.api.expressions.paths import EMPTY_SCOPE, Path, Scope, Steps, refus
 from cluster.api.expressions.projections import ProjectionParser
 from cluster.api.expressions.update_parser import UpdateParser
 from cluster.api.expressions.updates import Update
-from cluster.api.model.attributes import check_value
+from cluster.api.model.attributes import check_name, check_value
 from cluster.api.model.errors import Invalid, Unreadable
 
 CONDITION = "ConditionExpression"
@@ -41,14 +41,22 @@ class Parsed(msgspec.Struct, frozen=True):
     tops: frozenset[str]
 
 
-def _parse(kind: str, text: str) -> Parsed:
+class Rewritten(dict[str, Any]):
+    """A request with expressions that were made of legacy parameters. The limits of expressions do not apply to those."""
+
+    def __init__(self, parameters: dict[str, Any], generated: dict[str, str]) -> None:
+        super().__init__(parameters | generated)
+        self.generated = frozenset(generated)
+
+
+def _parse(kind: str, text: str, limited: bool) -> Parsed:
     parser: ConditionParser | UpdateParser | ProjectionParser
     if kind == UPDATE:
-        parser = UpdateParser(kind, text)
+        parser = UpdateParser(kind, text, limited=limited)
     elif kind == PROJECTION:
-        parser = ProjectionParser(kind, text)
+        parser = ProjectionParser(kind, text, limited=limited)
     else:
-        parser = ConditionParser(kind, text)
+        parser = ConditionParser(kind, text, limited=limited)
     tree = parser.parse()
     return Parsed(tree, frozenset(parser.names), frozenset(parser.values), frozenset(parser.tops))
 
@@ -56,9 +64,12 @@ def _parse(kind: str, text: str) -> Parsed:
 _remembered = lru_cache(maxsize=_REMEMBERED_EXPRESSIONS)(_parse)
 
 
-def parse(kind: str, text: str) -> Parsed:
-    """Parse an expression; long ones are not remembered, so that nobody can fill the memory with them."""
-    return _remembered(kind, text) if len(text) <= _REMEMBERED_LENGTH else _parse(kind, text)
+def parse(kind: str, text: str, *, limited: bool = True) -> Parsed:
+    """Parse an expression; long ones are not remembered, so that nobody can fill the memory with them.
+
+    ``limited``: enforce the limits on size, operators and IN. An expression that has passed :func:`bind` needs none.
+    """
+    return (_remembered if len(text) <= _REMEMBERED_LENGTH else _parse)(kind, text, limited)
 
 
 class Bound(msgspec.Struct, frozen=True):
@@ -96,7 +107,12 @@ def scope_of(parameters: dict[str, Any]) -> Scope:
 
 def bind(parameters: dict[str, Any], *kinds: str) -> Bound:
     """The request's expressions of ``kinds``, checked against its names and values; raises Invalid or Unreadable."""
-    parsed = {kind: parse(kind, parameters[kind]) for kind in kinds if parameters.get(kind) is not None}
+    generated = parameters.generated if isinstance(parameters, Rewritten) else ()
+    parsed = {
+        kind: parse(kind, parameters[kind], limited=kind not in generated)
+        for kind in kinds
+        if parameters.get(kind) is not None
+    }
     names, values = parameters.get(NAMES), parameters.get(VALUES)
     if not parsed:
         if names is None and values is None:
@@ -134,6 +150,7 @@ def _check_names(names: Any) -> None:
             raise Unreadable("Unexpected field type")
         if not name:
             raise Invalid(f'{NAMES} contains invalid value: Empty attribute name for key "{key}"')
+        check_name(name)
 
 
 def _check_values(values: Any) -> None:

@@ -12,6 +12,8 @@
 An operand and a condition may both begin with a parenthesis, so ``primary`` reads either and looks at what it got.
 """
 
+from dataclasses import dataclass, field
+
 from cluster.api.expressions.conditions import (
     All,
     AnyOf,
@@ -44,11 +46,34 @@ _OPERANDS = (Attribute, Given, Size)
 Node = Operand | Condition
 
 
+@dataclass(slots=True)
+class _Group:
+    """What has been read since the parenthesis at ``opened``: finished parts of an OR, of its last AND, and pending NOTs."""
+
+    opened: int
+    any_of: list[Condition] = field(default_factory=list)
+    all_of: list[Condition] = field(default_factory=list)
+    negations: int = 0
+
+    def end_and(self, last: Condition) -> Condition:
+        """The AND that ends with ``last``."""
+        parts, self.all_of = self.all_of, []
+        return All((*parts, last)) if parts else last
+
+    def end_or(self, last: Condition) -> Condition:
+        """The whole group, which ends with ``last``."""
+        last = self.end_and(last)
+        return AnyOf((*self.any_of, last)) if self.any_of else last
+
+
 class ConditionParser(Parser):
     """Reads one condition."""
 
-    def __init__(self, kind: str, text: str) -> None:
-        super().__init__(kind, text)
+    max_nesting = 32
+    """Only operands are read by recursion, and no valid operand is nearly so deep."""
+
+    def __init__(self, kind: str, text: str, *, limited: bool) -> None:
+        super().__init__(kind, text, limited=limited)
         self._parentheses: set[tuple[int, int]] = set()
 
     def parse(self) -> Condition:
@@ -73,33 +98,41 @@ class ConditionParser(Parser):
         raise self.syntax_error()
 
     def _or(self) -> Node:
-        return self._chain("OR")
+        """Open parentheses are kept in a list: 300 operators can nest deeper than Python's stack allows."""
+        groups = [_Group(self.position)]
+        node = self._descend(groups)
+        while True:
+            group, node = groups[-1], self._primary(node)
+            while group.negations:
+                node = Not(self._condition(node))
+                group.negations -= 1
+            if self.next.word in ("AND", "OR"):
+                part = self._condition(node)
+                if self.take().word == "AND":
+                    group.all_of.append(part)
+                else:
+                    group.any_of.append(group.end_and(part))
+                self.count_operator()
+                node = self._descend(groups)
+                continue
+            if group.all_of or group.any_of:
+                node = group.end_or(self._condition(node))
+            if len(groups) == 1:
+                return node
+            self._close(groups.pop().opened)
 
-    def _and(self) -> Node:
-        return self._chain("AND")
+    def _descend(self, groups: list[_Group]) -> Node:
+        """The next atom, after any NOTs and opening parentheses."""
+        while True:
+            if self.accept("NOT"):
+                self.count_operator()
+                groups[-1].negations += 1
+            elif self.accept("("):
+                groups.append(_Group(self.position - 1))
+            else:
+                return self._atom()
 
-    def _chain(self, word: str) -> Node:
-        read = self._and if word == "OR" else self._not
-        node = read()
-        if self.next.word != word:
-            return node
-        parts = [self._condition(node)]
-        while self.accept(word):
-            self.count_operator()
-            parts.append(self._condition(read()))
-        return AnyOf(tuple(parts)) if word == "OR" else All(tuple(parts))
-
-    def _not(self) -> Node:
-        if not self.accept("NOT"):
-            return self._primary()
-        self.count_operator()
-        self.deeper()
-        node = Not(self._condition(self._not()))
-        self.shallower()
-        return node
-
-    def _primary(self) -> Node:
-        node = self._atom()
+    def _primary(self, node: Node) -> Node:
         if not isinstance(node, _OPERANDS) and self.next.word not in COMPARATORS:
             return node
         word = self.next.word
@@ -123,7 +156,7 @@ class ConditionParser(Parser):
         while self.accept(","):
             choices.append(self._operand(self._atom()))
         self.expect(")")
-        if len(choices) > MAX_CHOICES:
+        if self.limited and len(choices) > MAX_CHOICES:
             raise self.wrong(f"Too many operands for operator IN; maximum allowed: {MAX_CHOICES}")
         return tuple(choices)
 
@@ -143,12 +176,15 @@ class ConditionParser(Parser):
         self.deeper()
         node = self._or()
         self.shallower()
+        self._close(opened)
+        return node
+
+    def _close(self, opened: int) -> None:
         closed = self.position
         self.expect(")")
         if (opened + 1, closed - 1) in self._parentheses:
             raise self.wrong("The expression has redundant parentheses;")
         self._parentheses.add((opened, closed))
-        return node
 
     def _function(self) -> Node:
         name = self.take().text

@@ -122,7 +122,7 @@ class Comparison(msgspec.Struct, frozen=True):
         """An absent attribute equals nothing and is in no order."""
         left, right = self.left.value(item, scope), self.right.value(item, scope)
         if left is None or right is None:
-            return self.operator == "<>" and left is not right
+            return self.operator == "<>"
         if self.operator in ("=", "<>"):
             return values.same(left, right) is (self.operator == "=")
         order = values.compare(left, right)

@@ -23,7 +23,7 @@ def _evaluated(request: WriteRequest, table: Table, old: Item | None) -> WriteRe
     parameters = request.parameters
     condition = parameters.get(binding.CONDITION)
     if condition is not None:
-        tree = binding.parse(binding.CONDITION, condition).tree
+        tree = binding.parse(binding.CONDITION, condition, limited=False).tree
         if not tree.holds(old or {}, binding.scope_of(parameters)):
             raise ConditionFailed(old)
     if request.operation == "PutItem":
@@ -40,8 +40,10 @@ def _updated(request: WriteRequest, table: Table, old: Item | None) -> WriteResu
     if text is None:
         return WriteResult(old=old, new=before)
     scope = binding.scope_of(parameters)
-    update: Update = binding.parse(binding.UPDATE, text).tree
+    update: Update = binding.parse(binding.UPDATE, text, limited=False).tree
     new = update.apply(before, scope)
+    if old is None and update.only_removes:  # "Nothing happens" (API reference, AttributeValueUpdate)
+        return WriteResult(old=None, new=None)
     touched = dict.fromkeys(str(steps[0]) for steps in update.paths(scope))
     return WriteResult(
         old=old,

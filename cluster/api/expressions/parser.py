@@ -4,7 +4,6 @@ from cluster.api.expressions.paths import Path
 from cluster.api.expressions.tokens import Expression, Token, TokenKind
 from cluster.api.model.errors import Invalid
 
-MAX_NESTING = 32
 MAX_OPERATORS = 300
 MAX_PATH_STEPS = 33
 
@@ -12,8 +11,12 @@ MAX_PATH_STEPS = 33
 class Parser:
     """A position in an expression; remembers which placeholders the expression uses."""
 
-    def __init__(self, kind: str, text: str) -> None:
-        self.expression = Expression(kind, text)
+    max_nesting = MAX_OPERATORS
+    """Keeps the parser's recursion within Python's stack."""
+
+    def __init__(self, kind: str, text: str, *, limited: bool) -> None:
+        self.expression = Expression(kind, text, limited=limited)
+        self.limited = limited
         self.position = 0
         self.names: set[str] = set()
         self.values: set[str] = set()
@@ -66,10 +69,10 @@ class Parser:
         return self.expression.wrong(complaint)
 
     def deeper(self) -> None:
-        """Enter parentheses, NOT or a function's arguments."""
+        """Enter parentheses or a function's arguments by recursion."""
         self._nesting += 1
-        if self._nesting > MAX_NESTING:
-            raise self.wrong(f"The expression has exceeded the maximum nesting depth of {MAX_NESTING}")
+        if self._nesting > self.max_nesting:
+            raise self.wrong(f"The expression has exceeded the maximum nesting depth of {self.max_nesting}")
 
     def shallower(self) -> None:
         """Leave what :meth:`deeper` entered."""
@@ -78,7 +81,7 @@ class Parser:
     def count_operator(self) -> None:
         """Note an operator or function; DynamoDB allows 300."""
         self._operators += 1
-        if self._operators > MAX_OPERATORS:
+        if self.limited and self._operators > MAX_OPERATORS:
             raise self.wrong(
                 f"The expression contains too many operators and functions; maximum allowed: {MAX_OPERATORS}"
             )

@@ -45,13 +45,13 @@ _BLANK = re.compile(r"\s*\Z")
 class Expression:
     """The tokens of one expression and its kind (``ConditionExpression``, …), which every complaint names."""
 
-    def __init__(self, kind: str, text: str) -> None:
+    def __init__(self, kind: str, text: str, *, limited: bool) -> None:
         self.kind = kind
         self.text = text
         if not text or _BLANK.match(text):
             raise self.wrong("The expression can not be empty;")
         size = len(text) if text.isascii() else len(text.encode())
-        if size > MAX_BYTES:
+        if limited and size > MAX_BYTES:
             raise self.wrong(f"Expression size has exceeded the maximum allowed size; expression size: {size}")
         self.tokens = self._cut()
 

@@ -182,6 +182,11 @@ class Update(msgspec.Struct, frozen=True):
     removals: tuple[Path, ...] = ()
     changes: tuple[SetChange, ...] = ()
 
+    @property
+    def only_removes(self) -> bool:
+        """Whether it has nothing but REMOVE and DELETE."""
+        return not self.assignments and not any(change.add for change in self.changes)
+
     def paths(self, scope: Scope) -> list[Steps]:
         """Every path that is written."""
         written = [a.path for a in self.assignments] + list(self.removals) + [c.path for c in self.changes]

@@ -43,11 +43,13 @@ def compare(left: Value, right: Value) -> int | None:
 
 
 def size(value: Value) -> int | None:
-    """What ``size(path)`` is: characters, bytes or members; None for types without a size."""
+    """What ``size(path)`` is: UTF-16 units of a text, bytes or members; None for types without a size."""
     ((kind, inner),) = value.items()
     if kind == "B":
         return len(decode_binary(inner))
-    return len(inner) if kind in _SETS or kind in ("S", "L", "M") else None
+    if kind == "S":
+        return len(inner) if inner.isascii() else len(inner.encode("utf-16-le")) // 2
+    return len(inner) if kind in _SETS or kind in ("L", "M") else None
 
 
 def contains(value: Value, operand: Value) -> bool:

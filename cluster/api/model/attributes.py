@@ -16,6 +16,8 @@ MAX_DEPTH = 32
 MAX_PARTITION_KEY_BYTES = 2048
 MAX_SORT_KEY_BYTES = 1024
 MAX_NAME_BYTES = 65535
+_SHORT_NAME = MAX_NAME_BYTES // 4
+"""So many characters always fit in UTF-8."""
 _INVALID = "One or more parameter values were invalid: "
 _NOT_ONE = "must contain exactly one of the supported datatypes"
 
@@ -78,7 +80,9 @@ def _check_null(value: Any, depth: int) -> bool:
 def _check_map(value: Any, depth: int) -> dict[str, Any]:
     if type(value) is not dict:
         raise Unreadable("Unexpected field type")
-    for member in value.values():
+    for name, member in value.items():
+        if len(name) > _SHORT_NAME:
+            check_name(name)
         check_value(member, depth + 1)
     return value
 
@@ -134,13 +138,19 @@ def check_value(value: Any, depth: int = 0) -> None:
     value[kind] = check(inner, depth)
 
 
+def check_name(name: Any) -> None:
+    """Check an attribute's name; raises Invalid or Unreadable."""
+    if not 1 <= len(_text(name).encode()) <= MAX_NAME_BYTES:
+        raise Invalid(f"{_INVALID}An attribute name must be between 1 and {MAX_NAME_BYTES} bytes long")
+
+
 def check_item(item: Any) -> Item:
     """Check an attribute map (an item or a key) and normalise it in place."""
     if type(item) is not dict:
         raise Unreadable("Unexpected field type" if item is not None else "Unexpected value type in payload")
     for name, value in item.items():
-        if not name or len(name) > MAX_NAME_BYTES:
-            raise Invalid(_INVALID + "An attribute name must be between 1 and 65535 bytes long")
+        if not name or len(name) > _SHORT_NAME:
+            check_name(name)
         check_value(value)
     return item
 

@@ -9,17 +9,8 @@ from cluster.api.model.errors import Invalid, Unreadable
 Shape = dict[str, type]
 """Field → the Python type of its JSON value."""
 
-LEGACY = {
-    "AttributesToGet": "ProjectionExpression",
-    "AttributeUpdates": "UpdateExpression",
-    "ConditionalOperator": "ConditionExpression or FilterExpression",
-    "Expected": "ConditionExpression",
-    "KeyConditions": "KeyConditionExpression",
-    "QueryFilter": "FilterExpression",
-    "ScanFilter": "FilterExpression",
-}
 _TABLE_NAME = re.compile(r"[a-zA-Z0-9_.-]{3,255}\Z")
-_ARN = re.compile(r"arn:[^:]*:dynamodb:[^:]*:[^:]*:table/")
+_ARN = re.compile(r"\Aarn:[^:]*:dynamodb:(?P<region>[^:]*):(?P<account>[^:]*):table/")
 _CAPACITY_MODES = ("INDEXES", "TOTAL", "NONE")
 _WORDS: dict[type, str] = {str: "String", bool: "Boolean", int: "Integer", dict: "Map", list: "List"}
 
@@ -32,14 +23,11 @@ EXPRESSION_FIELDS: Shape = {
 
 
 def check_shape(parameters: dict[str, Any], shape: Shape) -> None:
-    """Raise Unreadable when a field holds the wrong type, Invalid for DynamoDB's pre-2014 parameters. Unknown ones are ignored."""
+    """Raise Unreadable when a field holds the wrong type. Unknown ones are ignored."""
     for name, value in parameters.items():
         wanted = shape.get(name)
-        if wanted is not None:
-            if type(value) is not wanted and value is not None:
-                raise Unreadable(f"{json_kind(value)} cannot be converted to {_WORDS[wanted]}")
-        elif name in LEGACY and value is not None:
-            raise Invalid(f"{name} is a legacy parameter that this store does not serve; use {LEGACY[name]}")
+        if wanted is not None and type(value) is not wanted and value is not None:
+            raise Unreadable(f"{json_kind(value)} cannot be converted to {_WORDS[wanted]}")
 
 
 def constraint(value: object, field: str, rule: str) -> Invalid:
@@ -93,6 +81,16 @@ def checked_table_name(given: str | None, field: str = "TableName") -> str:
         bound = "greater than or equal to 3" if len(name) < 3 else "less than or equal to 255"
         raise constraint(name, field, f"Member must have length {bound}")
     raise constraint(name, field, "Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+")
+
+
+def refuse_foreign_tables(parameters: dict[str, Any], shape: Shape, region: str, account: str) -> None:
+    """Raise Invalid when a request, already checked against ``shape``, names a table of another region or account."""
+    names = [parameters.get("TableName") or ""] if "TableName" in shape else []
+    if "RequestItems" in shape:
+        names += parameters.get("RequestItems") or ()
+    for name in names:
+        if (arn := _ARN.match(name)) and (arn["region"], arn["account"]) != (region, account):
+            raise Invalid(f"Invalid table ARN {name[:1024]}: this store is region {region}, account {account}")
 
 
 def table_name(parameters: dict[str, Any]) -> str:

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from cluster.api.expressions import binding
+from cluster.api.expressions import binding, legacy
 from cluster.api.expressions.paths import Steps
 from cluster.api.expressions.projections import project
 from cluster.api.model import capacity
@@ -23,6 +23,7 @@ _GET_SHAPE: Shape = {
     "Keys": list,
     "ConsistentRead": bool,
     "ProjectionExpression": str,
+    "AttributesToGet": list,
     "ExpressionAttributeNames": dict,
 }
 _DUPLICATES = "Provided list of item keys contains duplicates"
@@ -32,8 +33,9 @@ _Done = TypeVar("_Done")
 
 @dataclass(frozen=True, slots=True)
 class Get:
-    """One key of a BatchGetItem."""
+    """One key of a BatchGetItem. ``asked_as``: the name or ARN that the request has for the table."""
 
+    asked_as: str
     table: Table
     key: ItemKey
     given: dict[str, Any]
@@ -121,7 +123,7 @@ async def batch_get_item(call: Call, parameters: dict[str, Any]) -> dict[str, An
         if not isinstance(result, StoreError):
             size = capacity.item_bytes(result.item) if result.item else 0
         if isinstance(result, StoreError) or total + size > MAX_ANSWER_BYTES:
-            left.setdefault(name, tables[name] | {"Keys": []})["Keys"].append(job.given)
+            left.setdefault(job.asked_as, tables[job.asked_as] | {"Keys": []})["Keys"].append(job.given)
             continue
         total += size
         units[name] = units.get(name, 0.0) + capacity.read_units(size, strong=job.strong)
@@ -147,10 +149,10 @@ async def _gets(call: Call, tables: dict[str, Any]) -> list[Get]:
                 f"1 validation error detected: Value '[]' at 'requestItems.{name}.member.keys' failed to satisfy "
                 "constraint: Member must have length greater than or equal to 1"
             )
-        paths = binding.bind(wanted, binding.PROJECTION).projection
+        paths = binding.bind(legacy.rewrite(wanted, _GET_SHAPE), binding.PROJECTION).projection
         table = await call.find(checked_table_name(name, "RequestItems"))
         strong = wanted.get("ConsistentRead") is True
-        jobs += [Get(table, key_of(table, key), key, strong, paths) for key in keys]
+        jobs += [Get(name, table, key_of(table, key), key, strong, paths) for key in keys]
     _refuse_duplicates(jobs)
     return jobs
 
@@ -161,7 +163,7 @@ async def batch_write_item(call: Call, parameters: dict[str, Any]) -> dict[str, 
     jobs = await _writes(call, tables)
 
     async def do(job: Write) -> WriteResult:
-        return await write(call, job.table, job.key, job.operation, job.parameters)
+        return await write(call, job.table, job.key, job.operation, job.parameters | {"ReturnConsumedCapacity": mode})
 
     left: dict[str, list[Any]] = {}
     units: dict[str, float] = {}

@@ -18,6 +18,8 @@ _SELECT = ("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTR
 _MAX_SEGMENTS = 1_000_000
 _RING = 2**64
 _AT_A_TIME = 256
+_OPERANDS_AT_A_TIME = 65_536
+_PAGE_BYTES = 1024 * 1024
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,6 +86,7 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
         limit=page.limit,
         after=None if start is None else start.sort_key,
     )
+    found = await _first_megabyte(found)
     return await _answer(call, page, table, found, found.items)
 
 
@@ -91,7 +94,7 @@ def _refuse_keys_in_filter(parameters: dict[str, Any], page: Page, table: Table)
     text = parameters.get(binding.FILTER)
     if text is None:
         return
-    tops = {page.bound.scope.names.get(top, top) for top in binding.parse(binding.FILTER, text).tops}
+    tops = {page.bound.scope.names.get(top, top) for top in binding.parse(binding.FILTER, text, limited=False).tops}
     for attribute in key_attributes(table):
         if attribute.name in tops:
             raise Invalid(
@@ -107,6 +110,7 @@ async def scan(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     table = await call.find(page.name)
     start = _start_key(parameters, table)
     found = await call.store.scan(table, strong=page.strong, limit=page.limit, after=start)
+    found = await _first_megabyte(found)
     items = found.items
     if segment is not None:
         low, high = segment
@@ -137,14 +141,28 @@ def _segment(parameters: dict[str, Any]) -> tuple[int, int] | None:
     return number * _RING // total, (number + 1) * _RING // total
 
 
+async def _first_megabyte(found: RangeAnswer) -> RangeAnswer:
+    """A page has "a maximum of 1 MB of data" before any filter (API reference, Scan); storage only stops near that size."""
+    size = 0
+    for count, item in enumerate(found.items, 1):
+        size += capacity.item_bytes(item)
+        if size > _PAGE_BYTES:
+            return RangeAnswer(items=found.items[: count - 1], more=True, via=found.via)
+        if count % _AT_A_TIME == 0:
+            await asyncio.sleep(0)
+    return found
+
+
 async def _kept(page: Page, items: tuple[Item, ...]) -> list[Item]:
     """Those that the filter lets through, a few at a time, so that a long page does not hold up other requests."""
     wanted = page.bound.condition(binding.FILTER)
     if wanted is None:
         return list(items)
     kept: list[Item] = []
-    for first in range(0, len(items), _AT_A_TIME):
-        kept += [item for item in items[first : first + _AT_A_TIME] if wanted.holds(item, page.bound.scope)]
+    operands = len(page.bound.scope.names) + len(page.bound.scope.values)
+    step = min(_AT_A_TIME, 1 + _OPERANDS_AT_A_TIME // (1 + operands))  # a legacy filter can have thousands
+    for first in range(0, len(items), step):
+        kept += [item for item in items[first : first + step] if wanted.holds(item, page.bound.scope)]
         await asyncio.sleep(0)
     return kept
 

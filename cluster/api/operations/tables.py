@@ -11,6 +11,7 @@ from cluster.contract.store import ErrorKind, KeyAttribute, StoreError, Table
 _INVALID = "One or more parameter values were invalid: "
 _MODES = ("PROVISIONED", "PAY_PER_REQUEST")
 _KEY_TYPES = ("B", "N", "S")
+_MAX_KEY_NAME = 255  # API reference, KeySchemaElement
 _ENDPOINT_CACHE_MINUTES = 1440
 _ACCOUNT_UNITS = 80_000
 _TABLE_UNITS = 40_000
@@ -67,6 +68,11 @@ def _keys(parameters: dict[str, Any]) -> tuple[KeyAttribute, KeyAttribute | None
         if kind not in _KEY_TYPES:
             rule = f"Member must satisfy enum value set: [{', '.join(_KEY_TYPES)}]"
             raise constraint(kind, "attributeDefinitions.1.member.attributeType", rule)
+        if not 1 <= len(name) <= _MAX_KEY_NAME:
+            rule = f"Member must have length between 1 and {_MAX_KEY_NAME}"
+            raise constraint(name, "attributeDefinitions.1.member.attributeName", rule)
+        if name in types:
+            raise Invalid(f"{_INVALID}Duplicate AttributeName in AttributeDefinitions: {name}")
         types[name] = kind
     schema = [(_member(e, "AttributeName"), _member(e, "KeyType")) for e in required(parameters, "KeySchema")]
     if [role for _, role in schema] not in (["HASH"], ["HASH", "RANGE"]):
