@@ -2,7 +2,8 @@
 
 import contextlib
 import json
-import signal
+import os
+import random
 import statistics
 import subprocess
 import sys
@@ -28,18 +29,20 @@ PAGES = {
 
 
 @contextlib.contextmanager
-def running(*command: str | Path) -> Iterator[None]:
-    """A process, until the block ends."""
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+def running(folder: str, *command: str | Path) -> Iterator[None]:
+    """A process with its temporary files in ``folder``, until the block ends."""
+    with subprocess.Popen(
+        command, env=os.environ | {"TMPDIR": folder}, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+    ) as process:
         try:
             yield
         finally:
-            process.send_signal(signal.SIGINT)
+            process.terminate()
 
 
 def milliseconds(port: int, path: str, words: str) -> float:
     """Of one request; raises ValueError for a wrong answer."""
-    time.sleep(PAUSE_SECONDS)
+    time.sleep(PAUSE_SECONDS + random.random())  # at any moment of the engine's second
     began = time.perf_counter()
     with urlopen(f"http://127.0.0.1:{port}{path}", timeout=60) as answer:
         page = answer.read().decode()
@@ -55,8 +58,10 @@ def run() -> Result:
         config = Path(folder, "fivenines.yaml")
         config.write_text(json.dumps({"console": {"port": port, "cfa": f"http://127.0.0.1:{engine}"}}))
         with (
-            running(sys.executable, "-m", "benchmarks.many_services", f"--services={SERVICES}", f"--serve={engine}"),
-            running(Path(sys.executable).with_name("fivenines"), "console", "run", "--config", config),
+            running(
+                folder, sys.executable, "-m", "benchmarks.many_services", f"--services={SERVICES}", f"--serve={engine}"
+            ),
+            running(folder, Path(sys.executable).with_name("fivenines"), "console", "run", "--config", config),
         ):
             for _ in range(200):
                 with contextlib.suppress(OSError, ValueError):

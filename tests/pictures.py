@@ -15,6 +15,7 @@ from tests.cfa import sample_report
 from tests.dashboards.browser import DESKTOP, PHONE, browser
 from tests.dashboards.conftest import console
 from tests.dashboards.sample_services import INCIDENT_ID, bad_night
+from tools.boards.draw import draw as draw_board
 
 FOLDER = Path(__file__).parents[1] / "docs" / "pictures"
 
@@ -37,6 +38,7 @@ PICTURES: dict[str, Callable[[Path], None]] = {
     "console-phone": partial(draw_console, "/", viewport=PHONE, color_scheme="dark", device_scale_factor=2),
     "console-incident": partial(draw_console, f"/incidents/{INCIDENT_ID}", viewport=DESKTOP | {"height": 820}),
     "report": sample_report.draw,
+    "board": draw_board,
 }
 
 

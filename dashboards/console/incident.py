@@ -145,7 +145,7 @@ def headline(incident: Incident) -> str:
     place = wording.capital(wording.scope(incident.scope))
     what = FINDINGS.get(incident.finding, "").partition(":")[0]
     if incident.category == "availability":
-        what = wording.phrase(incident.main_reason).replace("http ", "HTTP ") or what
+        what = wording.failure(incident.main_reason) or what
     elif not what:
         return incident.summary.partition(";")[0] or place
     return f"{place}: {what}" if what else place
@@ -185,7 +185,7 @@ def _came_back(incident: Incident) -> tuple[tuple[str, str], ...]:
         ("Request", example.asked or _shot(example).what),
         ("Address", example.address),
         ("Phase", next((phase for prefix, phase in PHASES if example.reason.startswith(prefix)), "answer")),
-        ("Result", f"HTTP {example.status}" if example.status else wording.phrase(example.reason)),
+        ("Result", f"HTTP {example.status}" if example.status else wording.failure(example.reason)),
         ("Detail", example.detail),
         ("Time", wording.stamp(example.at)),
     )

@@ -21,6 +21,13 @@ OPERATIONS = {
     "control": "control",
     "check": "check",
 }
+FAILURES = {
+    "deadline": "no answer in time",
+    "connect_refused": "connection refused",
+    "connect_timeout": "no connection in time",
+    "dns_empty": "the name has no address",
+    "dns_nxdomain": "the name does not exist",
+}
 SCOPE_WORDS = {
     "region": "region",
     "service": "service",
@@ -209,3 +216,9 @@ def listing(names: list[str]) -> str:
 def phrase(reason: str | None) -> str:
     """A named reason as a phrase: ``connect_refused`` → connect refused."""
     return (reason or "").replace("_", " ")
+
+
+def failure(reason: str) -> str:
+    """Why an attempt failed, for someone who does not know the names of reasons."""
+    words = (word.upper() if word in ("http", "dns", "tls", "json") else word for word in reason.split("_"))
+    return FAILURES.get(reason) or " ".join(words)

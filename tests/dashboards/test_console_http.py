@@ -69,7 +69,7 @@ async def test_many_browsers_cost_one_question(start: Start) -> None:
         ("well", "/", ["All well", "99.9992", "99\u202f% of budget left"]),
         ("well", "/scopes", ["99.9992", "Zone × endpoint"]),
         ("well", "/services/store?range=nonsense", ["dualstack", "30 of 30 attempts good"]),
-        ("zone_down", "/?offset=-1&state=x", ["Zone az1: connect refused", "Since 15:59:38 UTC (21\u202fs)", "100\u202f% of these"]),
+        ("zone_down", "/?offset=-1&state=x", ["Zone az1: connection refused", "Since 15:59:38 UTC (21\u202fs)", "100\u202f% of these"]),
         ("zone_down", "/monitoring", ["az1-router-1 and az1-router-2", "control echo failed", "4 attempts: connect refused"]),
         ("operated", "/", ["Maintenance: zone az1", "Silence: endpoint fips"]),
         ("operated", "/maintenance", ["power works", "endpoint fips, writes only"]),
