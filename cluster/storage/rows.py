@@ -3,14 +3,16 @@
 A connection is typed Any: APSW types every column as whatever SQLite may hold, and the schema is known here.
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
+from itertools import chain
 from typing import Any
 
 import apsw
 
 from cluster.contract.messages import Position, Row
 from cluster.contract.store import Bounds, ItemKey
+from cluster.storage.number_order import ABOVE_NEGATIVES, INDEX, IS_NEGATIVE, RANK, is_negative, rank
 from cluster.storage.page_checksums import PageDamaged
 from cluster.storage.records import item_checksum
 
@@ -24,6 +26,12 @@ DAMAGE = (PageDamaged, apsw.CorruptError, apsw.NotADBError, apsw.IOError)
 
 _GET = "SELECT checksum, lsn, body FROM items WHERE grp = ? AND hash = ? AND pk = ? AND sk = ?"
 _PAGE = "SELECT hash, pk, sk, lsn, checksum, body FROM items WHERE grp = ? AND (hash, pk, sk) > (?, ?, ?) ORDER BY hash, pk, sk"
+_Stored = tuple[int, bytes, bytes, int, int, bytes]
+"""The columns of ``_PAGE``."""
+_Collection = tuple[int, int, bytes]
+"""What the items of one partition key share, as it is stored: group, position, partition key."""
+_Edge = tuple[bytes, bool]
+"""A sort key at which a range ends, and whether the range includes it."""
 
 
 class CorruptItem(Exception):
@@ -61,30 +69,68 @@ def span(
     partition_key: bytes,
     bounds: Bounds,
     *,
+    numeric: bool,
     forward: bool,
     limit: int | None,
     after: bytes | None,
 ) -> Page:
     """Items of one partition key in the order of sort keys; raises :class:`CorruptItem`."""
-    terms = ["grp = ? AND hash = ? AND pk = ?"]
-    values: list[object] = [number, hash_ - HALF_RING, partition_key]
-    for value, term in (
-        (bounds.lower, "sk >= ?" if bounds.lower_inclusive else "sk > ?"),
-        (bounds.upper, "sk <= ?" if bounds.upper_inclusive else "sk < ?"),
-        (after, "sk > ?" if forward else "sk < ?"),
-    ):
-        if value is not None:
-            terms.append(term)
-            values.append(value)
+    collection = (number, hash_ - HALF_RING, partition_key)
+    lower = [] if bounds.lower is None else [(bounds.lower, bounds.lower_inclusive)]
+    upper = [] if bounds.upper is None else [(bounds.upper, bounds.upper_inclusive)]
+    if after is not None:
+        (lower if forward else upper).append((after, False))
+    if not numeric:
+        return _page(_between(db, collection, lower, upper, forward=forward), limit)
+    negative = _between(db, collection, lower, upper, forward=forward, negative=True)
+    others = _between(db, collection, [*lower, (ABOVE_NEGATIVES, False)], upper, forward=forward)
+    return _page(chain(negative, others) if forward else chain(others, negative), limit)
+
+
+def _between(
+    db: Any, collection: _Collection, lower: list[_Edge], upper: list[_Edge], *, forward: bool, negative: bool = False
+) -> Iterator[_Stored]:
+    """Rows within all edges in the order of bytes; or only the ``negative`` numbers, in the order of ranks."""
+    source = f"items INDEXED BY {INDEX} WHERE {IS_NEGATIVE} AND" if negative else "items WHERE"
+    column = RANK if negative else "sk"
+    encode: Callable[[bytes], Any] = rank if negative else bytes
+    terms, values = "grp = ? AND hash = ? AND pk = ?", list(collection)
+    # SQLite seeks by one edge of each side, so it gets only the tightest.
+    if lower:
+        value, exclusive = max((encode(key), not inclusive) for key, inclusive in lower)
+        terms += f" AND {column} {'>' if exclusive else '>='} ?"
+        values.append(value)
+    if upper:
+        value, inclusive = min((encode(key), inclusive) for key, inclusive in upper)
+        terms += f" AND {column} {'<=' if inclusive else '<'} ?"
+        values.append(value)
     order = "ASC" if forward else "DESC"
     # Only constants above enter the statement; every value is bound.
-    query = f"SELECT hash, pk, sk, lsn, checksum, body FROM items WHERE {' AND '.join(terms)} ORDER BY sk {order}"  # noqa: S608
-    return _page(db.execute(query, values), limit)
+    query = f"SELECT hash, pk, sk, lsn, checksum, body FROM {source} {terms} ORDER BY {column} {order}"  # noqa: S608
+    yield from db.execute(query, values)
 
 
-def page(db: Any, number: int, after: Position | None, limit: int | None) -> Page:
+def page(db: Any, number: int, after: Position | None, limit: int | None, *, numeric: bool) -> Page:
     """Items of a group in ring order after a position; raises :class:`CorruptItem`."""
-    return _page(db.execute(_PAGE, (number, *_stored(after))), limit)
+    start = _stored(after)
+    return _page(_numbers_after(db, number, start) if numeric else db.execute(_PAGE, (number, *start)), limit)
+
+
+def _numbers_after(db: Any, number: int, start: Position) -> Iterator[_Stored]:
+    """As ``_PAGE``, but the negative numbers of each partition key come from their index."""
+    hash_, pk, sk = start
+    lower = [(sk, False)]
+    while True:
+        if is_negative(sk):
+            yield from _between(db, (number, hash_, pk), lower, [], forward=True, negative=True)
+            sk = ABOVE_NEGATIVES
+        for row in db.execute(_PAGE, (number, hash_, pk, sk)):
+            if is_negative(row[2]):
+                (hash_, pk, sk), lower = row[:3], []
+                break
+            yield row
+        else:
+            return
 
 
 def rows_after(db: Any, number: int, after: Position | None) -> Iterator[Row]:
@@ -138,7 +184,7 @@ def _stored(after: Position | None) -> Position:
     return (after[0] - HALF_RING, after[1], after[2]) if after else (-HALF_RING, b"", b"")
 
 
-def _page(rows: Iterator[tuple[int, bytes, bytes, int, int, bytes]], limit: int | None) -> Page:
+def _page(rows: Iterator[_Stored], limit: int | None) -> Page:
     bodies: list[bytes] = []
     size = 0
     for hash_, pk, sk, lsn, checksum, body in rows:

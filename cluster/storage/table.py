@@ -19,6 +19,7 @@ from cluster.replication.membership import Config
 from cluster.replication.messages import NO_BALLOT, Ballot, Entry
 from cluster.storage import rows as reading
 from cluster.storage.disk import Disk
+from cluster.storage.number_order import is_numeric
 from cluster.storage.recent import RecentItems
 from cluster.storage.records import effect_of, item_checksum
 from cluster.storage.rows import DAMAGE, HALF_RING, PAGE_BYTES, CorruptItem, Page
@@ -76,6 +77,7 @@ class ItemTable:
             self._ids[name], self._applied[name] = number, applied
             self._ballots[name] = msgspec.msgpack.decode(ballot, type=Ballot)
             self._configs[name] = msgspec.msgpack.decode(members, type=Config)
+        self._numeric = {name: is_numeric(table) for name, table in self.groups().items()}
 
     # --- groups ---------------------------------------------------------------------------------------------------------
 
@@ -88,6 +90,7 @@ class ItemTable:
         """Keep a group from now on (or its new definition); durable when :meth:`make_durable` has run."""
         self._at_once([hosting(group, msgspec.msgpack.encode(table))])
         self._ids[group] = self._rows("SELECT id FROM groups WHERE name = ?", (group,))[0][0]
+        self._numeric[group] = is_numeric(table)
         self._applied.setdefault(group, 0)
         self._ballots.setdefault(group, NO_BALLOT)
         self._configs.setdefault(group, Config())
@@ -96,7 +99,7 @@ class ItemTable:
         """Forget a group and its items."""
         number = (self._ids[group],)
         self._at_once([("DELETE FROM items WHERE grp = ?", number), ("DELETE FROM groups WHERE id = ?", number)])
-        for kept in (self._ids, self._applied, self._ballots, self._configs):
+        for kept in (self._ids, self._applied, self._ballots, self._configs, self._numeric):
             kept.pop(group)
 
     def applied(self, group: str) -> int:
@@ -290,14 +293,24 @@ class ItemTable:
         """Items of one partition key in the order of sort keys; raises :class:`CorruptItem`."""
         number = self._ids[group]
         return self._look(
-            lambda db: reading.span(db, number, hash_, partition_key, bounds, forward=forward, limit=limit, after=after)
+            lambda db: reading.span(
+                db,
+                number,
+                hash_,
+                partition_key,
+                bounds,
+                numeric=self._numeric[group],
+                forward=forward,
+                limit=limit,
+                after=after,
+            )
         )
 
     def page(self, group: str, *, hash_: int, after: ItemKey | None, limit: int | None) -> Page:
         """Items of a group in ring order after ``after`` (whose hash is ``hash_``); raises :class:`CorruptItem`."""
         number = self._ids[group]
         place = (hash_, after.partition_key, after.sort_key) if after else None
-        return self._look(lambda db: reading.page(db, number, place, limit))
+        return self._look(lambda db: reading.page(db, number, place, limit, numeric=self._numeric[group]))
 
     # --- snapshots and verification -------------------------------------------------------------------------------------
 

@@ -12,6 +12,7 @@ import msgspec
 
 from cluster.contract.store import Table
 from cluster.storage.disk import Disk
+from cluster.storage.number_order import CREATE_INDEX
 from cluster.storage.page_checksums import PAGE_BYTES, RESERVED_BYTES, stamped_page
 
 logger = logging.getLogger("cluster")
@@ -55,7 +56,9 @@ def blank() -> bytes:
     """The file of an item table without items: made in memory, so that it is there as a whole or not at all."""
     db = apsw.Connection(":memory:")
     db.reserve_bytes(reserve=RESERVED_BYTES)
-    db.execute(f"PRAGMA page_size={PAGE_BYTES}; PRAGMA user_version={_SCHEMA_VERSION}; {_SCHEMA}").fetchall()
+    db.execute(
+        f"PRAGMA page_size={PAGE_BYTES}; PRAGMA user_version={_SCHEMA_VERSION}; {_SCHEMA} {CREATE_INDEX}"
+    ).fetchall()
     image = bytearray(db.serialize("main"))
     db.close()
     image[18:20] = b"\x02\x02"  # SQLite's file format, §1.3.2: read and written with a write-ahead log
@@ -114,6 +117,9 @@ def _prepare(db: Any) -> None:
             db.execute(_UPGRADE).fetchall()
     if db.pragma("user_version") != _SCHEMA_VERSION or db.pragma("journal_mode") != "wal":
         raise apsw.CorruptError("not an item table of this version")
+    # A table of format 2 gets the index here, in one transaction. The schema's version stays: older code takes another
+    # one for damage and sets the table aside.
+    db.execute(CREATE_INDEX).fetchall()
     # All of the small tables, and their indexes: a node can begin when these are sound.
     for table in ("groups", "facts"):
         db.execute(f"SELECT * FROM {table}").fetchall()  # noqa: S608 (constants)

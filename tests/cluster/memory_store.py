@@ -25,6 +25,7 @@ from cluster.contract.store import (
     WriteAnswer,
     WriteRequest,
 )
+from cluster.storage.number_order import is_numeric, rank
 
 PAGE_BYTES = 1024 * 1024
 VIA = Via(node="az1-node-1", partition="p0")
@@ -117,20 +118,27 @@ class MemoryStore:
         after: bytes | None,
     ) -> RangeAnswer:
         self._fail()
+        order = _order(table)
         keys = sorted(
-            (k for k in self.items[table.name] if k.partition_key == partition_key and _within(k.sort_key, bounds)),
-            key=lambda k: k.sort_key,
+            (
+                k
+                for k in self.items[table.name]
+                if k.partition_key == partition_key and _within(k.sort_key, bounds, order)
+            ),
+            key=lambda k: order(k.sort_key),
             reverse=not forward,
         )
         if after is not None:
-            keys = [k for k in keys if (k.sort_key > after if forward else k.sort_key < after)]
+            keys = [
+                k for k in keys if (order(k.sort_key) > order(after) if forward else order(k.sort_key) < order(after))
+            ]
         return self._page(table, keys, limit)
 
     async def scan(self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None) -> RangeAnswer:
         self._fail()
 
-        def place(key: ItemKey) -> tuple[int, bytes, bytes]:
-            return key_hash(key.partition_key), key.partition_key, key.sort_key
+        def place(key: ItemKey) -> tuple[int, bytes, str]:
+            return key_hash(key.partition_key), key.partition_key, _order(table)(key.sort_key)
 
         keys = sorted(self.items[table.name], key=place)
         return self._page(table, [k for k in keys if after is None or place(k) > place(after)], limit)
@@ -148,8 +156,12 @@ class MemoryStore:
         return RangeAnswer(items=tuple(page), more=len(page) < len(keys), via=VIA)
 
 
-def _within(key: bytes, bounds: Bounds) -> bool:
+def _order(table: Table) -> Callable[[bytes], str]:
+    return rank if is_numeric(table) else bytes.hex
+
+
+def _within(key: bytes, bounds: Bounds, order: Callable[[bytes], str]) -> bool:
     lower, upper = bounds.lower, bounds.upper
-    if lower is not None and (key < lower or (key == lower and not bounds.lower_inclusive)):
+    if lower is not None and (order(key) < order(lower) or (key == lower and not bounds.lower_inclusive)):
         return False
-    return upper is None or key < upper or (key == upper and bounds.upper_inclusive)
+    return upper is None or order(key) < order(upper) or (key == upper and bounds.upper_inclusive)

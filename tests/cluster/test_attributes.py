@@ -11,6 +11,7 @@ from cluster.api.model import capacity, numbers
 from cluster.api.model.attributes import check_item, check_value, key_of, key_of_item
 from cluster.api.model.errors import Invalid, Unreadable
 from cluster.contract.store import ItemKey, KeyAttribute, Table
+from cluster.storage.number_order import rank
 
 _DIGITS = st.integers(min_value=-(10**38) + 1, max_value=10**38 - 1)
 NUMBERS = st.builds(lambda digits, exponent: f"{digits}E{exponent}", _DIGITS, st.integers(min_value=-130, max_value=87))
@@ -18,8 +19,8 @@ NUMBERS = st.builds(lambda digits, exponent: f"{digits}E{exponent}", _DIGITS, st
 
 @given(NUMBERS, NUMBERS)
 def test_number_bytes_sort_as_numbers(left, right):
-    """The order of the bytes is the order of the numbers, and equal numbers have equal bytes."""
-    one, other = numbers.sortable(left), numbers.sortable(right)
+    """The order of the ranks is the order of the numbers, and equal numbers have equal ranks."""
+    one, other = rank(numbers.sortable(left)), rank(numbers.sortable(right))
     assert (one < other) is (Decimal(left) < Decimal(right))
     assert (one == other) is (Decimal(left) == Decimal(right))
 
@@ -32,7 +33,7 @@ def test_number_bytes_sort_as_numbers(left, right):
 def test_near_number_bytes_sort_as_numbers(left, places, right):
     """Also for numbers close to each other and to zero, where signs and digits change."""
     texts = [str(Decimal(left).scaleb(-places)), str(Decimal(right).scaleb(-places))]
-    one, other = (numbers.sortable(text) for text in texts)
+    one, other = (rank(numbers.sortable(text)) for text in texts)
     assert (one < other) is (left < right)
     assert (one == other) is (left == right)
 

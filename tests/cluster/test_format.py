@@ -15,7 +15,7 @@ def test_a_new_directory_is_marked_and_found_again(tmp_path: Path) -> None:
     assert (tmp_path / "cluster" / "FORMAT").read_text() == f"{FORMAT}\n"
 
 
-@pytest.mark.parametrize("mark", [None, "1\n", "3\n"])
+@pytest.mark.parametrize("mark", [None, "1\n", "4\n"])
 def test_files_of_another_version_are_refused_with_the_remedy(tmp_path: Path, mark: str | None) -> None:
     """Older files have no mark; newer ones another."""
     (tmp_path / "az1-node-1" / "wal").mkdir(parents=True)

@@ -1,4 +1,4 @@
-"""DynamoDB's numbers: decimals of 38 significant digits, 1E-130 to 9.99…E+125, and their order as bytes (pure)."""
+"""DynamoDB's numbers: decimals of 38 significant digits, 1E-130 to 9.99…E+125, and their bytes as keys (pure)."""
 
 import re
 from decimal import Context, Decimal
@@ -63,12 +63,14 @@ def subtract(left: str, right: str) -> str:
 
 
 def sortable(text: str) -> bytes:
-    """Bytes whose order is the order of numbers: sign, biased exponent, digits; all inverted for negative numbers."""
+    """A number as a key: sign, biased exponent, digits; all inverted for negative numbers.
+
+    Stored data depends on these bytes. Sort them by :func:`cluster.storage.number_order.rank`: their own order is wrong below zero.
+    """
     sign, digits, exponent = parse(text).as_tuple()
     if digits == (0,):
         return b"\x01"
     magnitude = (len(digits) + int(exponent) + _EXPONENT_BIAS).to_bytes(2, "big") + bytes(digits)
     if sign:
-        # The end mark is above every inverted digit, so that -1.2 sorts above -1.23.
         return b"\x00" + bytes(255 - byte for byte in magnitude) + b"\xff"
     return b"\x02" + magnitude
