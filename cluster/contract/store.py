@@ -55,7 +55,7 @@ class Table(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ItemKey(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """An item's place: the partition key's bytes, and the sort key in an encoding whose byte order is the key's order (b"" if none)."""
+    """An item's place: the bytes of its partition key and sort key (b"" if none). Numbers sort as ``cluster.storage.number_order`` says."""
 
     partition_key: bytes
     sort_key: bytes = b""
@@ -181,7 +181,7 @@ class Store(Protocol):
         ...
 
     async def delete_table(self, name: str) -> Table:
-        """Delete it; raises NO_SUCH_TABLE."""
+        """Delete it; raises NO_SUCH_TABLE, or TABLE_EXISTS while it is being created."""
         ...
 
     async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:

@@ -25,7 +25,10 @@ from cluster.replication.membership import Member, Members, storage
 
 NAME = "catalogue"
 GROUP = f"{NAME}/0"
+CREATE_SECONDS = 15.0
+"""A router waits so long for a new table's leaders. After that the table can be deleted, even if the router never reported back."""
 _ATTRIBUTE = "table"
+_CREATING_SINCE = "creating_since"
 
 
 def group_of(table: Table, partition: Partition) -> str:
@@ -70,6 +73,11 @@ def creation(table: Table, partitions: int = 1) -> WriteRequest:
     return WriteRequest(operation="CreateTable", parameters=parameters)
 
 
+def completion(table: Table) -> WriteRequest:
+    """The write that ends a table's creation. It is a CreateTable, because an older leader takes an unknown operation for a deletion."""
+    return WriteRequest(operation="CreateTable", parameters={"completed": table.id})
+
+
 def deletion() -> WriteRequest:
     """The write that takes a table out of the catalogue."""
     return WriteRequest(operation="DeleteTable", parameters={})
@@ -105,20 +113,31 @@ def evaluate(
     *,
     fleet: Mapping[str, FleetNode],
     tables: Callable[[], Sequence[Table]],
+    at: float,
 ) -> WriteResult:
     """What a creation, a deletion or a change of members makes of a table's item; raises :class:`StoreError`.
 
     A new table that says only how many partitions it wants gets them on nodes of ``fleet``, beside those of ``tables``. ``table`` is the
-    catalogue's.
+    catalogue's. ``at``: UTC seconds.
     """
     if request.operation == "ChangeMembers":
         return _changed(request, old)
+    if "completed" in request.parameters:
+        if old is None or table_in(old).id != request.parameters["completed"]:
+            raise StoreError(ErrorKind.NO_SUCH_TABLE, "no such table")
+        return WriteResult(old=old, new={_ATTRIBUTE: old[_ATTRIBUTE]})
     if request.operation == "CreateTable":
         if old is not None:
             raise StoreError(ErrorKind.TABLE_EXISTS, "Table already exists")
-        return WriteResult(old=None, new={_ATTRIBUTE: msgspec.to_builtins(_placed(request, table, fleet, tables))})
+        new = {_ATTRIBUTE: msgspec.to_builtins(_placed(request, table, fleet, tables))}
+        # Tables of the configuration come with their partitions, and no router waits for them.
+        awaited = not request.parameters[_ATTRIBUTE]["partitions"]
+        return WriteResult(old=None, new=new | {_CREATING_SINCE: at} if awaited else new)
     if old is None:
         raise StoreError(ErrorKind.NO_SUCH_TABLE, "no such table")
+    if _CREATING_SINCE in old and abs(at - old[_CREATING_SINCE]) < CREATE_SECONDS:
+        # DynamoDB refuses this too, see docs.aws.amazon.com/amazondynamodb/latest/APIReference/API_DeleteTable.html
+        raise StoreError(ErrorKind.TABLE_EXISTS, f"Table is being created: {table_in(old).name}")
     return WriteResult(old=old, new=None)
 
 
@@ -142,7 +161,7 @@ def _changed(request: WriteRequest, old: Item | None) -> WriteResult:
     given = request.parameters
     members = msgspec.convert(given["members"], Members)
     changed = with_members(table_in(old), given["group"], members, given["epoch"])
-    return WriteResult(old=old, new={_ATTRIBUTE: msgspec.to_builtins(changed)})
+    return WriteResult(old=old, new=old | {_ATTRIBUTE: msgspec.to_builtins(changed)})
 
 
 def table_in(item: dict[str, Any]) -> Table:

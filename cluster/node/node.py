@@ -353,7 +353,9 @@ class StorageNode:
 
     def _evaluate_catalogue(self, request: WriteRequest, table: Table, old: Item | None) -> WriteResult:
         """As the catalogue does, with new partitions placed by autoadmin, which is here if the write is."""
-        return catalogue.evaluate(request, table, old, fleet=self.healer.fleet(), tables=self.tables)
+        return catalogue.evaluate(
+            request, table, old, fleet=self.healer.fleet(), tables=self.tables, at=self.wall_clock()
+        )
 
     async def _keep_hosting(self) -> None:
         while True:

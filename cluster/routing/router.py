@@ -56,8 +56,6 @@ from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 logger = logging.getLogger("cluster")
 
-CREATE_SECONDS = 15.0
-
 
 class _Answered(NamedTuple):
     body: Body
@@ -99,8 +97,12 @@ class RouterBack:
         assert answer.result.new is not None
         placed = catalogue.table_in(answer.result.new)
         self._tables.put(placed)
-        async with asyncio.timeout(CREATE_SECONDS):
+        async with asyncio.timeout(catalogue.CREATE_SECONDS):
             await asyncio.gather(*(self._usable(placed, partition) for partition in placed.partitions))
+        try:
+            await self.write(self._catalogue, catalogue.item_key(table.name), catalogue.completion(placed))
+        except StoreError as error:
+            logger.info("%s was created, but may refuse deletion for some seconds: %s", table.name, error)
         return placed
 
     async def _usable(self, table: Table, partition: Partition) -> None:
