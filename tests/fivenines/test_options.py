@@ -48,7 +48,7 @@ def test_a_span_is_repeated_in_utc_and_local_time() -> None:
     [
         ("ledger exclude --zone az1 --zone=az2", "--zone is given 2 times"),
         ("cluster archive list -c a.yaml --config b.yaml", "--config is given 2 times"),
-        ("report --format pdf --format CSV,doc", "unknown format pdf, doc:"),
+        ("report --format ppt --format CSV,doc", "unknown format ppt, doc:"),
         ("report --weak 1", "No such option"),
     ],
 )
