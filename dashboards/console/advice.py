@@ -108,7 +108,7 @@ STATUSES: tuple[tuple[Container[int], str], ...] = (
     ((429,), "It limits requests: look for a surge of traffic or a lowered limit."),
     ((502, 504), "A proxy answers, but the service behind it does not: check the proxy's backends."),
     ((503,), "It reports that it is unavailable: look for overload, or a load balancer without healthy backends."),
-    (range(500, 600), "It is reached and answers with an error: read its log at the time of the example."),
+    (range(500, 600), "The service itself answers with an error: read its log from the start of the incident."),
 )
 """RFC 9110 §15.4 to §15.6, RFC 6585 §4."""
 CATEGORIES: dict[str, tuple[str, ...]] = {

@@ -277,7 +277,12 @@ def _for_whom(incident: Incident) -> list[str]:
     """Which requests meet it, and how many observers do."""
     place = incident.scope.get("router") or incident.scope.get("zone")
     bad, good = len(incident.witnesses.bad), len(incident.witnesses.good)
-    parts = [f"for requests served by {place}"] if place and incident.evidence.attempts else []
+    whom = f"for requests served by {place}" if place else "for callers at every place that is watched"
+    parts = (
+        [whom]
+        if incident.evidence.attempts and (place or (incident.examples and not good and title_of(incident)))
+        else []
+    )
     return parts + ([f"seen by {bad} of {wording.plural(bad + good, 'observer')}"] if bad else [])
 
 
@@ -290,7 +295,7 @@ def _since(incident: Incident, now: float) -> Fact:
         support = f"lasted {wording.duration(incident.closed_at - first)}"
         support += f"; {wording.phrase(incident.closed_reason)}" if incident.closed_reason else ""
         return Fact("From", wording.stamp(first), support)
-    paged = "" if incident.paged_at is None else f", paged after {wording.duration(incident.paged_at - first)}"
+    paged = "" if incident.paged_at is None else f", detected after {wording.duration(incident.paged_at - first)}"
     return Fact("Since", wording.clock(first), f"UTC; {wording.duration(now - first)} now{paged}")
 
 
@@ -303,7 +308,7 @@ def _much(incident: Incident) -> Fact:
     between = ""
     if evidence.share_low is not None and evidence.share_high is not None:
         low, high = wording.share(evidence.share_low), wording.share(evidence.share_high)
-        between = f" (between {low} and {high})"
+        between = f" (likely between {low} and {high})"
     burned = ""
     if evidence.budget_burned is not None:
         burned = f"; {wording.share(evidence.budget_burned)} of a full month's budget"

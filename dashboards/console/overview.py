@@ -122,7 +122,7 @@ def budget(service: Service, now: float) -> str:
     if left is None:
         return "Budget unknown"
     if left <= 0:
-        return f"Budget overspent: {wording.times(1 - left)} used" if left < 0 else "Budget used up"
+        return f"Overspent: {wording.times(1 - left)} the failures allowed so far" if left < 0 else "Budget used up"
     text = f"{int(round(left * 100, 6)) or '<1'}{wording.THIN}% of budget left"
     if service.budget_gone_at is None:
         return text

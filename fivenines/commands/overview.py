@@ -65,7 +65,7 @@ def _incidents(board: dict[str, Any]) -> Iterator[Text]:
     for one in board["incidents"][:INCIDENTS_MOST]:
         style = "red" if one["severity"] == "page" else "yellow"
         yield _line(f"{one['severity'].upper():<7}{one['summary'].partition(';')[0]}", style)
-        taken = f"taken by {one['acknowledged_by']}" if one["acknowledged_by"] else "not taken"
+        taken = f"acknowledged by {one['acknowledged_by']}" if one["acknowledged_by"] else "not acknowledged"
         lasted = _length(board["at"] - one["first_failure_at"])
         yield _line(f"{'':<7}{one['id']} · {lasted} · {'muted' if one['muted_by'] else taken}", "dim")
     if board["incidents_open"] > INCIDENTS_MOST:

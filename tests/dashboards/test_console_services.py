@@ -57,7 +57,14 @@ def test_a_collector_that_does_not_answer_is_named() -> None:
 
 @pytest.mark.parametrize(
     ("left", "words"),
-    [(0.29, "29 %"), (0.9999, "99 %"), (0.001, "<1 %"), (0.0, "used up"), (-1.5, "2.5× used"), (None, "unknown")],
+    [
+        (0.29, "29 %"),
+        (0.9999, "99 %"),
+        (0.001, "<1 %"),
+        (0.0, "used up"),
+        (-1.5, "2.5× the failures allowed"),
+        (None, "unknown"),
+    ],
 )
 def test_the_budget_is_never_rounded_up(left: float | None, words: str) -> None:
     """Nor is a rest shown as nothing."""
