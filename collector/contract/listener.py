@@ -133,7 +133,7 @@ class _Connection(web.RequestHandler):
         """Answers malformed HTTP itself: aiohttp would log and repeat the offending line, which may hold a token."""
         if status != 400:
             return super().handle_error(request, status, exc, message)
-        response = Refused(400, "malformed", "the request is not valid HTTP, or a line of it is too long").answer()
+        response = Refused(400, "not_http", "the request is not valid HTTP, or a line of it is too long").answer()
         response.headers.update(self._listener.headers)
         response.force_close()
         return response

@@ -229,10 +229,10 @@ def _typed(report: Report, door: Door, attack: Attack, status: int, body: bytes)
     try:
         word = json.loads(body)["error"]
     except (ValueError, KeyError, TypeError):
-        if status != 400 or attack.answers > 0:  # what was no HTTP has no handler: a plain sentence, counted by status
-            report.wrong.append(f"{door.path}: {status} without a reason: {body[:200]!r}")
+        report.wrong.append(f"{door.path}: {status} without a reason: {body[:200]!r}")
         return
-    report.refused[door.path, word] += 1
+    if word != "not_http" or attack.answers > 0:  # what was no HTTP reaches no route, and is counted by status
+        report.refused[door.path, word] += 1
 
 
 async def metrics(port: int) -> dict[str, float]:
