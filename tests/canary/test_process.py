@@ -539,6 +539,7 @@ async def test_one_bad_router_of_three_behind_a_name_is_found() -> None:
 
 
 @pytest.mark.usefixtures("tireless")
+@pytest.mark.proof
 async def test_a_partition_that_fails_is_asked_more_often_within_the_budget_until_it_is_well() -> None:
     """One bad partition of three gets extra probes, the others none; they end when it has been well for a while."""
     async with world() as (dns, store, collector):

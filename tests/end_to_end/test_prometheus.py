@@ -43,6 +43,7 @@ async def until(url: str, read: Callable[[Reader], object], wanted: object, serv
     assert found == wanted, str(found)
 
 
+@pytest.mark.proof
 async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_path: Path) -> None:
     """Each panel, annotation and variable has data, and the boards show the fault."""
     token = str(stack.folder / ".fivenines/secrets/collector_token")

@@ -59,6 +59,7 @@ def told(hook: Site, status: str) -> float:
     return float(found[0])
 
 
+@pytest.mark.proof
 def test_a_service_that_fails_is_paged_within_seconds_and_resolved(
     up: Any, shop: Site, hook: Site, folder: Path
 ) -> None:

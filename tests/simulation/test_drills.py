@@ -50,6 +50,7 @@ def test_a_wrong_expectation_fails_and_names_the_command_that_replays_it(tmp_pat
     assert f"again: fivenines drill run --simulated --seed 4 --file {mine}" in failed.output
 
 
+@pytest.mark.proof
 def test_one_seed_is_one_history_in_every_process() -> None:
     """Two processes, whose sets and hashes are ordered differently, live through the same events at the same instants."""
     short = Wanted(parse(SHORT, "short"), 1)
