@@ -49,7 +49,7 @@ class Case:
     """Those of the last tick."""
     spell_at: float = 0.0
     failed_at: float = 0.0
-    """When the failures of now began, after a pause if there was one, and when the last was."""
+    """When the failures of now began, after a pause or after those that another incident explains, and when the last was."""
     tail: int = 0
     """Successes since the last failure."""
     incident: Incident | None = None

@@ -146,8 +146,10 @@ class Counters:
 
     def _is_told(self, case: Case, incident: Incident, at: float) -> bool:
         """By the other vantage, or by what people were paged for."""
-        is_twin = any(one.state == "open" and one.scope == incident.scope for one in self.incidents.told)
-        return is_twin or bool(self._causes(case, incident, at))
+        if self._causes(case, incident, at):
+            case.spell_at = case.failed_at  # explained so far: an outage that follows need only explain what comes next
+            return True
+        return any(one.state == "open" and one.scope == incident.scope for one in self.incidents.told)
 
     def explained(self, incident: Incident, at: float) -> list[str]:
         """What people were paged for that accounts for ``incident``, if it is of counters."""

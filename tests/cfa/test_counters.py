@@ -11,7 +11,7 @@ from cfa.engine.judgement import Judgement
 from cfa.incident.incident import IncidentEvent
 from collector.contract.observation import OperationClass, Outcome, Vantage
 from collector.contract.series import FeedEntry, Reading, Series
-from tests.cfa.world import START, World
+from tests.cfa.world import START, World, router_errors
 
 Share = Callable[[str, int], float]
 
@@ -132,3 +132,15 @@ def test_a_table_that_is_seldom_asked_stays_down_until_it_is_well() -> None:
             yield replace(entry, readings=(sessions, failed)) if is_due else entry
 
     assert [event.event for event in judged(seldom())] == ["opened", "paged"]
+
+
+@pytest.mark.parametrize(("until", "own_page"), [(190, False), (330, True)])
+def test_outages_in_a_row_explain_a_table_together(until: int, own_page: bool) -> None:
+    """A table fails through the outages of two routers: it pages by itself only if it outlasts both."""
+    world = World(scraping=False)
+    router_errors(world, 30, 45, "az1-router-1")
+    router_errors(world, 100, 90, "az2-router-1")
+    share: Share = lambda table, second: 0.1 * (table == "orders" and 30 <= second < until)  # noqa: E731
+    events = judged(servers(until + 10, share, tables=("orders", "sessions")), world.run(until + 10))
+    paged = [event.incident.scope for event in events if event.notify == "trigger"]
+    assert paged == [{"router": "az1-router-1"}, {"router": "az2-router-1"}, *[{"table": "orders"}] * own_page]
