@@ -24,6 +24,7 @@ from cluster.archive.store import ObjectStore
 from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
 from cluster.config.topology import Address, Router, Topology
+from cluster.contract.formats import Formats
 from cluster.control.catalogue import catalogue_table
 from cluster.control.healing import Patience
 from cluster.faults.injection import FaultSet
@@ -34,8 +35,8 @@ from cluster.replication.watch import Watch
 from cluster.routing.memds import MemDs
 from cluster.routing.router import RouterBack
 from cluster.scrub.schedule import ScrubSettings
+from cluster.storage import format as stored_format
 from cluster.storage.disk import Disk, RealDisk
-from cluster.storage.format import check as check_format
 from cluster.storage.worker import ThreadWorker, Worker
 from cluster.transport.connections import Connections
 from cluster.transport.hub import Carrier, Hub
@@ -69,6 +70,15 @@ def tcp_carrier(config: ClusterConfig, topology: Topology, zone: str) -> Carrier
     return Connections(topology, zone, _secret(config.transport_token_file).encode())
 
 
+def zone_formats(config: ClusterConfig, zone: str) -> Formats:
+    """The format that the data folder is marked with; raises OSError for one that this version cannot read."""
+    return Formats(
+        (other for other in config.zones if other != zone),
+        writes=stored_format.check(config.data_dir),
+        mark=lambda number: stored_format.mark(config.data_dir, number),
+    )
+
+
 def node_disk(config: ClusterConfig, node: str, faults: FaultSet) -> Disk:
     """The node's folder."""
     return RealDisk(config.data_dir / node, node, faults)
@@ -100,6 +110,7 @@ class Ports:
 
     topology: Callable[[ClusterConfig], Topology] = load_topology
     carrier: Callable[[ClusterConfig, Topology, str], Carrier] = tcp_carrier
+    formats: Callable[[ClusterConfig, str], Formats] = zone_formats
     disk: Callable[[ClusterConfig, str, FaultSet], Disk] = node_disk
     worker: Callable[[str], Worker] = ThreadWorker
     object_store: Callable[[ClusterConfig], ObjectStore | None] = open_configured
@@ -117,6 +128,7 @@ class ZoneProcess:
 
     def __init__(self, config: ClusterConfig, zone: str, topology: Topology, ports: Ports) -> None:
         self._config, self._ports = config, ports
+        formats = ports.formats(config, zone)
         self.zone = next(z for z in topology.zones if z.name == zone)
         self._zone_of = {name: z.name for z in topology.zones for name in z.components}
         self._memds = tuple(z.memds for z in sorted(topology.zones, key=lambda z: z.name != zone))
@@ -124,7 +136,9 @@ class ZoneProcess:
         self._object_store = ports.object_store(config)
         self._front = ports.front(config, topology) if ports.front else None
         self.faults = ports.faults(self._zone_of)
-        self.hub = Hub(topology, zone, carrier=ports.carrier(config, topology, zone), paths=self.faults)
+        self.hub = Hub(
+            topology, zone, carrier=ports.carrier(config, topology, zone), paths=self.faults, formats=formats
+        )
         self.memds = self._make_memds()
         self.stores: dict[str, RouterBack] = {}
         self.components = ZoneComponents(
@@ -264,7 +278,6 @@ def build(config: ClusterConfig, zone: str, ports: Ports | None = None) -> ZoneP
 
 async def run(config: ClusterConfig, zone: str, ready: asyncio.Event | None = None) -> None:
     """Run the zone until cancelled; ``ready`` is set once it can serve everything. Raises OSError when an address is taken."""
-    check_format(config.data_dir)
     try:
         await build(config, zone).run(ready)
     except BaseExceptionGroup as group:

@@ -4,10 +4,8 @@ import os
 import uuid
 from pathlib import Path
 
-FORMAT = "3"
-"""1: before page checksums and members in the log. 2: before the index of negative sort keys."""
-_UPGRADED = "2"
-"""Each node upgrades its files of this format when it opens them."""
+from cluster.contract.formats import NEWEST, OLDEST
+
 _FILE = "FORMAT"
 
 
@@ -15,27 +13,29 @@ class OtherFormat(OSError):
     """The files were written by another version; the text says which, and what to do."""
 
 
-def check(data_dir: Path) -> None:
-    """Mark a new or upgradable directory with the format; raises :class:`OtherFormat` for one that is in use with another."""
+def check(data_dir: Path) -> int:
+    """The directory's format, which is the oldest for a new one; raises :class:`OtherFormat` when this version cannot read it."""
     found = _read(data_dir)
     if found is None and any(data_dir.glob("*/wal")):
-        # Zones start side by side: another one may have marked it just now.
+        # Zones start side by side: another one may have marked it just now. Format 1 had no mark.
         found = _read(data_dir) or "1"
-    if found in (None, _UPGRADED):
-        _mark(data_dir)
-    elif found != FORMAT:
+    if found is None:
+        mark(data_dir, OLDEST)
+        return OLDEST
+    if found not in map(str, range(OLDEST, NEWEST + 1)):
         raise OtherFormat(
-            f"{data_dir} was written by another version of fivenines (format {found}, this one reads {FORMAT}).\n"
+            f"{data_dir} was written by another version of fivenines (format {found}, this one reads {OLDEST} to {NEWEST}).\n"
             f"Move it away and start again: mv {data_dir} {data_dir}.old"
         )
+    return int(found)
 
 
-def _mark(data_dir: Path) -> None:
-    """Neither a crash nor a zone that starts at the same time may find half a mark."""
+def mark(data_dir: Path, number: int) -> None:
+    """Record the format. Neither a crash nor a zone that starts at the same time may find half a mark."""
     data_dir.mkdir(parents=True, exist_ok=True)
     draft = data_dir / f"{_FILE}.{uuid.uuid4().hex}"
     with draft.open("wb", buffering=0) as file:
-        file.write(f"{FORMAT}\n".encode())
+        file.write(f"{number}\n".encode())
         os.fsync(file.fileno())
     draft.replace(data_dir / _FILE)
 

@@ -10,9 +10,11 @@ from collections.abc import Callable
 from typing import cast
 
 from cluster.config.topology import Address, Topology
+from cluster.contract.formats import NEWEST, OLDEST, Formats
 from cluster.transport.frames import (
     BadFrame,
     Frame,
+    FrameKind,
     Hello,
     decode_frames,
     decode_hello,
@@ -56,6 +58,7 @@ class Link(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._timer: asyncio.TimerHandle | None = None
         self.peer: str | None = None
+        self.peer_reads = OLDEST
         self.reason = "lost"
         self.heard_at = self._loop.time()
 
@@ -101,7 +104,7 @@ class Link(asyncio.Protocol):
         if self._dials and not self._challenge:
             self._challenge = hello.nonce
             own = proof(self._secret, "dial", self._zone, self._challenge, self._nonce)
-            self._transport.write(encode_hello(Hello(self._zone, self._nonce, own)))
+            self._transport.write(encode_hello(Hello(self._zone, self._nonce, own, NEWEST)))
             return
         if self._dials:
             expected = proof(self._secret, "accept", hello.zone, self._challenge, self._nonce)
@@ -112,7 +115,8 @@ class Link(asyncio.Protocol):
             return
         if not self._dials:
             own = proof(self._secret, "accept", self._zone, self._nonce, hello.nonce)
-            self._transport.write(encode_hello(Hello(self._zone, b"", own)))
+            self._transport.write(encode_hello(Hello(self._zone, b"", own, NEWEST)))
+        self.peer_reads = hello.reads
         self._open(hello.zone)
 
     def _open(self, peer: str) -> None:
@@ -158,10 +162,11 @@ class Connections:
         self._links: dict[str, Link] = {}
         self._arrive: Callable[[Frame], None] = lambda _: None
         self._lost: Callable[[str | None, str], None] = lambda *_: None
+        self._formats = Formats(())
 
-    def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None]) -> None:
+    def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None], formats: Formats) -> None:
         """Whom to give what comes, and to tell what is lost."""
-        self._arrive, self._lost = arrive, lost
+        self._arrive, self._lost, self._formats = arrive, lost, formats
 
     def connected(self) -> frozenset[str]:
         """The other zones that can be reached now."""
@@ -172,7 +177,11 @@ class Connections:
         link = self._links.get(zone)
         if link is None:
             return "unreachable"
-        return None if link.send(frame) else "queue_full"
+        if link.send(frame):
+            return None
+        if frame.kind == FrameKind.FORMAT:
+            link.abort("queue_full")  # Nothing may overtake it. The next connection begins with it.
+        return "queue_full"
 
     # --- links ----------------------------------------------------------------------------------------------------------
 
@@ -194,6 +203,11 @@ class Connections:
             old.abort("replaced")
         self._links[link.peer] = link
         logger.info("transport: %s is connected with %s", self._zone, link.peer)
+        if not self._formats.met(link.peer, link.peer_reads):
+            logger.error(
+                "transport: %s cannot read the region's format %d: upgrade it", link.peer, self._formats.writes
+            )
+            link.abort("older_version")
         return True
 
     def _link_closed(self, link: Link, reason: str) -> None:

@@ -10,6 +10,7 @@ import zlib
 
 import msgspec
 
+from cluster.contract.formats import OLDEST
 from cluster.contract.messages import Body
 
 MAX_FRAME_BYTES = 16 * 1024 * 1024
@@ -33,6 +34,8 @@ class FrameKind:
     ANSWER = 2
     GONE = 3
     LOST = 4
+    FORMAT = 5
+    """From zone to zone: the region writes the format ``id`` from now on."""
 
 
 class Frame(msgspec.Struct, array_like=True, frozen=True, gc=False):
@@ -52,6 +55,8 @@ class Hello(msgspec.Struct, array_like=True, frozen=True):
     zone: str
     nonce: bytes
     proof: bytes
+    reads: int = OLDEST
+    """The newest format that the sender reads; older versions neither send nor read this field."""
 
 
 _encoder = msgspec.msgpack.Encoder()

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple, Protocol
 
 from cluster.config.topology import Topology
+from cluster.contract.formats import Formats
 from cluster.contract.messages import Body, Refused
 from cluster.contract.store import ErrorKind
 from cluster.transport.frames import BadFrame, Frame, FrameKind
@@ -55,8 +56,11 @@ class Paths(Protocol):
 class Carrier(Protocol):
     """What takes frames from one zone to the others, each at most once, or loses them."""
 
-    def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None]) -> None:
-        """Call ``arrive`` for what comes; ``lost`` with a zone (None: it was nobody's yet) that is cut off, and why."""
+    def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None], formats: Formats) -> None:
+        """Call ``arrive`` for what comes; ``lost`` with a zone (None: it was nobody's yet) that is cut off, and why.
+
+        ``formats`` meets each zone that connects.
+        """
         ...
 
     def connected(self) -> frozenset[str]:
@@ -117,11 +121,16 @@ class Hub:
         *,
         carrier: Carrier,
         paths: Paths | None = None,
+        formats: Formats | None = None,
     ) -> None:
         self.zone = zone
         self._paths = paths
         self._carrier = carrier
-        self._carrier.bind(self._arrive, self._cut_off)
+        self.formats = formats or Formats(z.name for z in topology.zones if z.name != zone)
+        self.formats.announce = lambda to: carrier.send(
+            to, Frame(FrameKind.FORMAT, self.formats.writes, zone, to, 0.0, None)
+        )
+        self._carrier.bind(self._arrive, self._cut_off, self.formats)
         self._zone_of: Mapping[str, str] = {name: z.name for z in topology.zones for name in z.components}
         self._handlers: dict[str, Handler] = {}
         self._at_once: dict[str, Callable[[Body], Body | None]] = {}
@@ -283,8 +292,9 @@ class Hub:
             else:
                 self._loop.call_soon(self._arrive, frame)
             return
+        unreadable = zone in self.formats.behind and not self.formats.older_reads(frame.body)
         try:
-            refusal = self._carrier.send(zone, frame)
+            refusal = "older_version" if unreadable else self._carrier.send(zone, frame)
         except BadFrame:
             refusal = "too_long"
             logger.warning("transport: a frame from %s to %s is too long", frame.sender, frame.receiver)
@@ -301,7 +311,7 @@ class Hub:
     # --- receiving ------------------------------------------------------------------------------------------------------
 
     def _arrive(self, frame: Frame) -> None:
-        if not self.undisturbed:
+        if not self.undisturbed and frame.kind != FrameKind.FORMAT:
             if self._held and self._hold(frame.receiver, self._arrive, frame):
                 return
             if self._paths and self._paths.severed(frame.sender, frame.receiver):
@@ -314,6 +324,8 @@ class Hub:
             pending = self._pending.pop(frame.id, None)
             if pending is not None and frame.body is not None:
                 pending.then(frame.body)
+        elif frame.kind == FrameKind.FORMAT:
+            self.formats.upgrade()
         else:
             self._fail(frame.id, sent=frame.kind == FrameKind.LOST)
 

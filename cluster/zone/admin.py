@@ -86,6 +86,7 @@ class ZoneAdmin:
             "zone": self.zone.name,
             "at": time.time(),
             "connected": sorted(self.hub.connected()),
+            "format": {"reads": self.hub.formats.reads, "writes": self.hub.formats.writes},
             "transport_refusals": dict(self.hub.refusals),
             "memds": {"name": self.memds.name, "version": self.memds.version},
             "routers": {router.name: {"up": self.components.up(router.name)} for router in self.zone.routers},

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.storage.format import FORMAT, OtherFormat, check
+from cluster.storage.format import OtherFormat, check
 
 
 def test_a_new_directory_is_marked_and_found_again(tmp_path: Path) -> None:
@@ -12,10 +12,10 @@ def test_a_new_directory_is_marked_and_found_again(tmp_path: Path) -> None:
     check(tmp_path / "cluster")
     (tmp_path / "cluster" / "az1-node-1" / "wal").mkdir(parents=True)
     check(tmp_path / "cluster")
-    assert (tmp_path / "cluster" / "FORMAT").read_text() == f"{FORMAT}\n"
+    assert (tmp_path / "cluster" / "FORMAT").read_text() == "2\n"
 
 
-@pytest.mark.parametrize("mark", [None, "1\n", "4\n"])
+@pytest.mark.parametrize("mark", [None, "1\n", "5\n"])
 def test_files_of_another_version_are_refused_with_the_remedy(tmp_path: Path, mark: str | None) -> None:
     """Older files have no mark; newer ones another."""
     (tmp_path / "az1-node-1" / "wal").mkdir(parents=True)

@@ -138,8 +138,7 @@ async def test_the_store_and_archive_of_bb358b5_come_in_order(tmp_path, make_reg
     """Old rows and unapplied entries are in order and can be overwritten, the scrub is clean, and a restore is in order."""
     with tarfile.open(FIXTURE) as packed:
         packed.extractall(tmp_path)
-    check(tmp_path)
-    assert (tmp_path / "FORMAT").read_text() == "3\n"
+    assert check(tmp_path) == 2
     region = make_region(tables=())
     await region.start()
     store, scores = region.store(), await region.table("scores")

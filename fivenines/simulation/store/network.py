@@ -10,8 +10,9 @@ import asyncio
 import random
 from collections.abc import Callable
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import permutations
 
+from cluster.contract.formats import Formats
 from cluster.transport.connections import SILENCE_SECONDS
 from cluster.transport.frames import Frame, FrameKind, decode_frames, encode_frame, join, split
 from fivenines.simulation.store.trace import Trace
@@ -75,11 +76,15 @@ class Network:
         self._lives += 1
         self._links[link] = self._lives
         self._trace.note(self._loop.time(), "link", f"{' and '.join(sorted(link))} are connected")
+        for here, there in permutations(sorted(link)):
+            if not self._carriers[here].formats.met(there, self._carriers[there].formats.reads):
+                self._cut(link, "older_version")
+                return
 
     def _cut(self, link: frozenset[str], reason: str) -> None:
         self._links.pop(link)
         self._trace.note(self._loop.time(), "link", f"{' and '.join(sorted(link))} are cut off: {reason}")
-        for here, there in pairwise([*sorted(link), *sorted(link)[:1]]):
+        for here, there in permutations(sorted(link)):
             if self._carriers[here].running:
                 self._carriers[here].lost(there, reason)
 
@@ -111,6 +116,9 @@ class Network:
         life = self._links.get(link)
         if life is None:
             return "unreachable"
+        if frame.kind == FrameKind.FORMAT:  # As on TCP, nothing overtakes it.
+            self._carriers[to].arrive(frame)
+            return None
         self._sent += 1
         if self._sent % SAMPLE == 0:
             frame = _through_bytes(frame)
@@ -146,10 +154,11 @@ class _Carrier:
         self.running = False
         self.arrive: Callable[[Frame], None] = lambda _: None
         self.lost: Callable[[str | None, str], None] = lambda *_: None
+        self.formats = Formats(())
 
-    def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None]) -> None:
+    def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None], formats: Formats) -> None:
         """A zone's process has started anew: its hub is the one to talk to."""
-        self.arrive, self.lost = arrive, lost
+        self.arrive, self.lost, self.formats = arrive, lost, formats
 
     def connected(self) -> frozenset[str]:
         """The other zones that can be reached now."""

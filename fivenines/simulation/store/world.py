@@ -12,6 +12,7 @@ from cluster import process
 from cluster.archive.memory import MemoryStore
 from cluster.config import ArchiveConfig, ClusterConfig, ScrubConfig, TableConfig, TimingConfig
 from cluster.config.topology import build
+from cluster.contract.formats import NEWEST, OLDEST, Formats
 from cluster.faults.injection import FaultSet
 from cluster.node.node import StorageNode
 from cluster.routing.router import RouterBack
@@ -90,6 +91,10 @@ class World:
         self.clocks = {name: self._new_clock(clocks) for name in self.zone_of}
         self.disks = {name: SimulatedDisk(name, self.faults, self.draw(f"disk {name}")) for name in self.zone_of}
         self.zones: dict[str, SimulatedZone] = {}
+        self.reads = dict.fromkeys(self.config.zones, NEWEST)
+        """The newest format that each zone's installed version reads."""
+        self.marks = dict.fromkeys(self.config.zones, OLDEST)
+        """The format that each zone's files are marked with."""
         self._nonces = self.draw("nonces")
         self._down: dict[str, int] = {}
         """How many faults hold a zone or a node down."""
@@ -160,6 +165,7 @@ class World:
         return process.Ports(
             topology=lambda _config: self.topology,
             carrier=lambda _config, _topology, zone: self.network.carrier(zone),
+            formats=self._formats,
             disk=lambda _config, node, _faults: self.disks[node],
             worker=lambda name: SimulatedWorker(self.disks[name]) if name in self.disks else Inline(),
             object_store=lambda _config: self.archive,
@@ -170,6 +176,14 @@ class World:
             wall_clock=self.wall_clock,
             nonce=lambda: f"{self._nonces.getrandbits(32):08x}",
             watch=self.watch,
+        )
+
+    def _formats(self, config: ClusterConfig, zone: str) -> Formats:
+        return Formats(
+            (other for other in config.zones if other != zone),
+            reads=self.reads[zone],
+            writes=self.marks[zone],
+            mark=lambda number: self.marks.update({zone: number}),
         )
 
     def _component_failed(self, error: BaseException) -> None:
