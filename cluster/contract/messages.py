@@ -8,7 +8,7 @@ import msgspec
 
 from cluster.contract.store import Bounds, ErrorKind, ItemKey, Table, WriteRequest
 from cluster.replication.membership import Config, Member, Members
-from cluster.replication.messages import PeerMessage
+from cluster.replication.messages import Committed, PeerMessage
 
 Position = tuple[int, bytes, bytes]
 """A row's place: ring position, partition key, sort key; the order of rows is the order of these."""
@@ -197,6 +197,18 @@ class WhatRow(Said, frozen=True):
     at_least: int
 
 
+class WhatCommitted(Said, frozen=True):
+    """From a follower to its leader. Answered by :class:`CommittedIs` or :class:`NotLeader`."""
+
+    group: str
+
+
+class CommittedIs(Said, frozen=True):
+    """How far the leader's log is committed."""
+
+    committed: Committed
+
+
 class WhatRoutes(Said, frozen=True):
     """All tables, unless the answerer's version is ``known``. Answered by :class:`Routes`."""
 
@@ -360,6 +372,8 @@ Body = (
     | NodeReport
     | FleetNow
     | MembersAre
+    | WhatCommitted
+    | CommittedIs
     | WhatRoutes
     | WhatTable
     | ItemIs

@@ -27,6 +27,7 @@ from cluster.contract.messages import (
     Replicate,
     Routes,
     RoutesChanged,
+    WhatCommitted,
     WhatDigest,
     WhatPrints,
     WhatRoutes,
@@ -41,6 +42,7 @@ from cluster.node.healer import Healer, HealingMetrics
 from cluster.node.hosting import Replicas
 from cluster.node.housekeeping import Housekeeping
 from cluster.node.outgoing import Outgoing
+from cluster.node.read_barrier import ReadBarrier, committed_in
 from cluster.node.settings import NodeSettings
 from cluster.replica.group import HostedGroup
 from cluster.replica.metrics import GroupView, NodeMetrics
@@ -90,6 +92,7 @@ class StorageNode:
         self.metrics = NodeMetrics(settings.name, settings.zone, self.views)
         self.paused = False
         self._outgoing = Outgoing(settings.name, hub)
+        self._barrier = ReadBarrier(settings.name, hub)
         self._routes_version = -1
         self._fsyncs: list[float] = []
         self._look_for_routes = asyncio.Event()
@@ -213,8 +216,9 @@ class StorageNode:
     def _up(self, name: str) -> HostedGroup | None:
         """The replica of this group here, unless a fault holds it down."""
         group = self.groups.get(name)
-        down = group is not None and self._faults.replica_down(self.name, group.table.name, group.partition.id)
-        return None if down else group
+        if group is None or self._faults.quiet:
+            return group
+        return None if self._faults.replica_down(self.name, group.table.name, group.partition.id) else group
 
     def told(self, sender: str, body: Body) -> None:
         """Replication, or a nudge."""
@@ -239,13 +243,11 @@ class StorageNode:
     def answered_at_once(self, body: Body) -> Body | None:
         """The answer to a read of one item, which nothing has to be waited for; None: it is to be asked in the usual way."""
         if type(body) is not ReadItem:
+            return committed_in(self._up(body.group)) if type(body) is WhatCommitted else None
+        group = self._up(body.group)
+        if group is None or (not body.strong and self._barrier.holds(group, body)):
             return None
-        if self._faults.quiet:
-            hosted = self.groups.get(body.group)
-            return None if hosted is None else hosted.requests.answer_at_once(body)
-        if (group := self._up(body.group)) is None:
-            return None
-        if self._faults.node_fails(self.name, "read", group.table.name):
+        if not self._faults.quiet and self._faults.node_fails(self.name, "read", group.table.name):
             return group.requests.refuse(body)
         return group.requests.answer_at_once(body)
 
@@ -290,6 +292,10 @@ class StorageNode:
         operation = "write" if isinstance(body, WriteItem | Overwrite) else "read"
         if self._faults.node_fails(self.name, operation, group.table.name):
             return group.requests.refuse(body)
+        if self._barrier.holds(group, body):
+            await self._barrier.wait(group)
+            if self._up(group.name) is not group:
+                return Refused(ErrorKind.UNAVAILABLE, f"{self.name} does not host {group.name}")
         return await group.answer(body, deadline)
 
     def _routes(self, known: int) -> Body:
@@ -310,7 +316,8 @@ class StorageNode:
         self._outgoing.send(to, group, message)
 
     def applied(self, group: str) -> None:
-        """The catalogue's changes are told to the zone's MemDS."""
+        """Wake waiting reads, and tell the zone's MemDS of the catalogue's changes."""
+        self._barrier.applied()
         if group == catalogue.GROUP:
             self._hub.tell(self.name, self._settings.memds, RoutesChanged())
 

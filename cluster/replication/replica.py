@@ -249,6 +249,10 @@ class Replica:
         """Committed entries ``first`` … ``last`` as far as the log still holds them."""
         return self._s.log.between(first, min(last, self._s.committed))
 
+    def unapplied(self) -> tuple[Entry, ...]:
+        """The entries that the log holds above what is applied."""
+        return self._s.log.between(self._s.applied + 1, self._s.log.last)
+
     @property
     def role(self) -> str:
         """``follower``, ``candidate`` or ``leader``."""
