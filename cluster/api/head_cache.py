@@ -17,7 +17,7 @@ MAX_BODY_BYTES = 64 * 1024
 MAX_HEADS = 64
 
 
-_VALUE = rb"([!-~][ -~]*)(?<! )"
+_VALUE = rb"([!-~][ -~]*+)(?<! )"
 """A value that a parser would take as it is: printable ASCII without spaces around it."""
 
 
@@ -25,17 +25,17 @@ _VALUE = rb"([!-~][ -~]*)(?<! )"
 class KnownHead:
     """A head that others resemble: the ``pattern`` of them all, the names of what ``varies``, and what the parser made of the first."""
 
-    pattern: re.Pattern[bytes]
+    pattern: re.Pattern[str]
     varies: tuple[str, ...]
     headers: dict[str, str]
 
     def read(self, data: bytes) -> tuple[dict[str, str], bytes] | None:
         """Headers and body, if ``data`` is exactly one whole request that resembles this one."""
-        found = self.pattern.match(data, 0, MAX_HEAD_BYTES)
+        found = self.pattern.match(data[:MAX_HEAD_BYTES].decode("latin-1"))
         if found is None:
             return None
         headers = self.headers.copy()
-        headers.update(zip(self.varies, [value.decode("ascii") for value in found.groups()], strict=True))
+        headers.update(zip(self.varies, found.groups(), strict=True))
         body = data[found.end() :]
         return (headers, body) if headers["content-length"] == str(len(body)) else None
 
@@ -56,7 +56,7 @@ class KnownHeads:
         if known is None:
             if len(self._heads) >= MAX_HEADS:
                 self._heads.clear()
-            known = self._heads[pattern] = KnownHead(re.compile(pattern), varies, headers)
+            known = self._heads[pattern] = KnownHead(re.compile(pattern.decode("latin-1")), varies, headers)
         return known
 
 

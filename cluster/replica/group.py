@@ -5,6 +5,7 @@ import itertools
 import logging
 import time
 from collections.abc import Callable, Iterator
+from functools import partial
 
 from cluster.contract.messages import Body, ItemRequest
 from cluster.contract.store import Evaluate, Partition, Table
@@ -116,7 +117,7 @@ class HostedGroup:
 
     def _append(self, effect: Append) -> None:
         record = WalRecord(self.name, effect.promised, effect.committed, effect.entries)
-        self._node.log.add(record, lambda: self.step(Persisted(effect.token)))
+        self._node.log.add(record, partial(self.step, Persisted(effect.token)))
 
     def _apply(self, effect: Apply) -> None:
         try:
@@ -124,7 +125,7 @@ class HostedGroup:
         except TableDamaged as error:
             self._node.condemn(str(error))
             return
-        if any(entry.members is not None for entry in effect.entries):
+        if self.replica.config_lsn >= effect.entries[0].lsn and any(entry.members for entry in effect.entries):
             self._node.members_changed(self.name, self.replica.members)
         self._node.applied(self.name)
 
@@ -160,7 +161,7 @@ class HostedGroup:
 
     def receive(self, sender: str, message: PeerMessage) -> None:
         """A message from another replica of the group."""
-        if isinstance(message, Heartbeat | Committed):
+        if type(message) is Heartbeat or type(message) is Committed:
             self._heard_committed, self._heard_at = message.committed, self._clock()
         self.step(Receive(sender, message))
 

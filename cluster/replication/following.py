@@ -127,6 +127,12 @@ def on_accept(s: State, sender: str, m: Accept, at: float) -> None:
     if not obeys(s, sender, m.ballot, at):
         return
     s.leader_committed = max(s.leader_committed, m.committed)
+    if m.entries and m.first - 1 == s.received == s.log.last:  # nearly always: the log only grows
+        s.log.replace(m.entries)
+        s.received = s.log.last
+        s.append(m.entries, to=sender)
+        learn(s, m.committed)
+        return
     if m.first > s.received + 1:
         s.send(sender, AcceptReply(m.ballot, s.received, s.stored, gap=True, born=s.born))
         return
@@ -163,7 +169,8 @@ def _surviving_tail(s: State, m: Accept, end: int) -> tuple[Entry, ...]:
 def learn(s: State, committed: int) -> None:
     """The leader has committed up to ``committed``: so is, here, what of it equals the leader's log and is on disk."""
     s.leader_committed = max(s.leader_committed, committed)
-    s.commit(min(s.leader_committed, s.stored))
+    if s.leader_committed > s.committed:
+        s.commit(min(s.leader_committed, s.stored))
 
 
 def on_resign(s: State, _sender: str, m: Resign, at: float) -> None:

@@ -130,8 +130,14 @@ def on_heartbeat_reply(s: State, sender: str, m: HeartbeatReply, at: float) -> N
 
 def propose_all(s: State, m: ProposeAll, at: float) -> None:
     """Take them in order, then hand them on together."""
-    for proposal in m.proposals:
-        _take(s, proposal, at)
+    lead = s.lead
+    fit = s.log.last - s.committed + len(m.proposals) <= UNCOMMITTED_ENTRIES
+    if fit and lead is not None and lead.change_lsn <= s.committed and not refusal(s, lead, at):
+        for proposal in m.proposals:
+            add(s, lead, proposal.proposal, Entry(s.log.last + 1, s.ballot, proposal.payload))
+    else:
+        for proposal in m.proposals:
+            _take(s, proposal, at)
     if s.lead is not None:
         flush(s, s.lead, at)
 
@@ -261,9 +267,12 @@ def advance(s: State, lead: Leadership, at: float) -> None:
 
     While more entries are on their way, the next Accept tells the followers how far is committed; after the last, a Committed does.
     """
-    stored = {peer: p.match for peer, p in lead.progress.items()}
-    stored[s.node] = s.stored
-    if sum([lsn > s.committed for lsn in stored.values()]) < min(len(s.membership), COPIES):
+    stored = {s.node: s.stored}
+    copies = int(stored[s.node] > s.committed)
+    for peer, p in lead.progress.items():
+        stored[peer] = p.match
+        copies += p.match > s.committed
+    if copies < COPIES and copies < len(s.membership):
         return
     upto = _chosen(s, lead, stored)
     if upto <= s.committed:

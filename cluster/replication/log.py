@@ -8,16 +8,13 @@ from cluster.replication.messages import NO_BALLOT, Ballot, Entry
 class Log:
     """Entries ``first`` … ``last`` without holes; every access by LSN is O(1). ``below``: the ballot of the one before ``first``, if known."""
 
-    __slots__ = ("_entries", "below", "first")
+    __slots__ = ("_entries", "below", "first", "last")
 
     def __init__(self, entries: Sequence[Entry] = (), first: int = 1, below: Ballot = NO_BALLOT) -> None:
         self.first, self.below = first, below
         self._entries = list(entries)
-
-    @property
-    def last(self) -> int:
+        self.last = first + len(entries) - 1
         """The highest LSN held, or ``first - 1`` when empty."""
-        return self.first + len(self._entries) - 1
 
     def get(self, lsn: int) -> Entry | None:
         """The entry at ``lsn``, if held."""
@@ -26,7 +23,10 @@ class Log:
 
     def between(self, start: int, end: int) -> tuple[Entry, ...]:
         """Entries ``start`` … ``end``, both included, as far as held."""
-        return tuple(self._entries[max(0, start - self.first) : max(0, end - self.first + 1)])
+        first = self.first
+        if end < first:
+            return ()
+        return tuple(self._entries[start - first if start > first else 0 : end - first + 1])
 
     def batch(self, start: int, end: int, entries: int, size: int) -> tuple[Entry, ...]:
         """Entries from ``start`` to at most ``end``: no more than ``entries``, about ``size`` bytes, at least one."""
@@ -42,12 +42,14 @@ class Log:
         """Add the entry after the last."""
         assert entry.lsn == self.last + 1, (entry.lsn, self.last)
         self._entries.append(entry)
+        self.last += 1
 
     def replace(self, entries: Sequence[Entry]) -> None:
         """Put consecutive ``entries`` in the place of everything from the first of them on."""
         start = entries[0].lsn - self.first
         assert 0 <= start <= len(self._entries), (entries[0].lsn, self.first, self.last)
         self._entries[start:] = entries
+        self.last = self.first + len(self._entries) - 1
 
     def truncate(self, upto: int) -> None:
         """Forget everything up to and including ``upto``; a log that ends before ``upto`` becomes empty."""
@@ -56,3 +58,4 @@ class Log:
             self.below = NO_BALLOT
             del self._entries[: upto - self.first + 1]
             self.first = upto + 1
+            self.last = upto + len(self._entries)

@@ -68,7 +68,8 @@ def chosen(stored: Mapping[str, int], members: Members, zone_of: Mapping[str, st
     """
     by_majority = reached([stored.get(member.node, 0) for member in members], len(members))
     spanned = len({member.zone for member in members})
-    if spanned < ZONES_OF_A_COMMIT:
+    # With one member in each zone, every majority spans two zones.
+    if spanned < ZONES_OF_A_COMMIT or spanned == len(members):
         return by_majority
     best: dict[str, int] = {}
     for node, lsn in stored.items():

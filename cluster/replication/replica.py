@@ -103,12 +103,16 @@ class Replica:
         """Take one input at monotonic time ``at`` (never less than before); the effects are to be carried out in order."""
         s = self._s
         s.effects = []
-        if s.lead is not None:
+        if s.lead is not None and at >= s.lead.lease.until:
             leading.keep_office(s, at)
         if s.applied < s.committed:
             s.commit(s.committed)
-        if isinstance(event, Receive):
+        if type(event) is Receive:
             self._receive(event, at)
+        elif type(event) is Persisted:
+            self._persisted(event.token, at)
+        elif type(event) is ProposeAll:
+            leading.propose_all(s, event, at)
         else:
             self._local(event, at)
         if s.suspect_at == NEVER and s.role is FOLLOWER:
@@ -134,10 +138,6 @@ class Replica:
                 self._tick(at)
             case Propose():
                 leading.propose(s, event, at)
-            case ProposeAll():
-                leading.propose_all(s, event, at)
-            case Persisted():
-                self._persisted(event.token, at)
             case HandOver():
                 leading.hand_over(s, event.successor, at)
             case SnapshotInstalled():

@@ -5,7 +5,8 @@ the log equals that of the leader of ``ballot``; ``promised >= ballot``.
 """
 
 from collections import deque
-from typing import NamedTuple
+
+import msgspec
 
 from cluster.replication.campaign_state import Campaign, Canvass
 from cluster.replication.leadership import Leadership, Progress
@@ -29,7 +30,7 @@ from cluster.replication.roles import FOLLOWER, LOST, NO_PAST, SOUND, Role, chec
 from cluster.replication.timing import Timing
 
 
-class Waiting(NamedTuple):
+class Waiting(msgspec.Struct, frozen=True, gc=False):
     """What follows when the Append ``token`` is on disk. ``first``: its lowest LSN (0: no entries); ``message`` goes to ``to``."""
 
     token: int
@@ -150,6 +151,8 @@ class State:
     @property
     def chosen(self) -> int:
         """Known to be committed, though perhaps not on this disk yet."""
+        if self.leader_committed <= self.committed:
+            return self.committed
         return max(self.committed, min(self.leader_committed, self.received))
 
     @property

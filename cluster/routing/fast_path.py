@@ -86,8 +86,9 @@ class FastPath:
 
     def _trusted(self, node: str | None, partition: Partition) -> str | None:
         """The node, if it has the partition and has not failed to answer a moment ago."""
-        known = node is not None and node in partition.replicas
-        return node if known and not self._suspects.suspected(node, self._hub.time()) else None  # type: ignore[arg-type]
+        if node is None or node not in partition.replicas:
+            return None
+        return None if self._suspects.until and self._suspects.suspected(node, self._hub.time()) else node
 
     def _near(self, partition: Partition) -> str | None:
         """The replica in the own zone."""

@@ -12,7 +12,7 @@ from cluster.contract.store import ErrorKind, StoreError, Table
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 ASK_SECONDS = 0.3
-GATHER_SECONDS = 0.01
+GATHER_SECONDS = 0.1
 
 
 class TableCache:

@@ -45,6 +45,10 @@ class GroupCommit:
         self._rested = 0.0
         self._company = 0.0
         """How many further entries a batch had, of late."""
+        self._grid_seconds = 0.0
+        """The width of the grid; 0: nothing waits for company, because none has come of late."""
+        self._grid_timer: asyncio.TimerHandle | None = None
+        """Set while records wait for the next line of the grid."""
         self._idle = asyncio.Event()
         self._idle.set()
         self._sealed = self._seal_due = False
@@ -63,11 +67,6 @@ class GroupCommit:
         """Whether an entry is kept waiting for others, because they have come together of late."""
         return self._grid_seconds > 0.0
 
-    @property
-    def _grid_seconds(self) -> float:
-        """The width of the grid; 0: nothing waits for company, because none has come of late."""
-        return next((width for company, width in GRIDS if self._company > company), 0.0)
-
     def proposing_in(self, at: float) -> float:
         """So many seconds after ``at`` (the loop's clock) a leader best hands on what is proposed until then; 0: at once."""
         width = self._grid_seconds
@@ -75,8 +74,18 @@ class GroupCommit:
 
     def add(self, record: WalRecord, then: Callable[[], None]) -> None:
         """Write ``record``; ``then`` is called in the event loop once it is durable."""
+        if not self._records:
+            self._idle.clear()
+            if width := self._grid_seconds:
+                loop = asyncio.get_running_loop()
+                self._grid_timer = loop.call_later(width - loop.time() % width, self._on_grid)
+            else:
+                self._wake()
         self._records.append(record)
         self._callbacks.append(then)
+
+    def _on_grid(self) -> None:
+        self._grid_timer = None
         self._wake()
 
     def compact(self, keep_after: dict[str, int]) -> None:
@@ -100,22 +109,26 @@ class GroupCommit:
             while True:
                 if self._compaction is not None:
                     await self._compact()
-                elif self._records:
-                    await self._gather(loop)
+                elif self._records and self._grid_timer is None:
+                    self._fit_grid()
                     await self._commit()
                 else:
-                    self._idle.set()
+                    if not self._records:
+                        self._idle.set()
                     await self._rest(loop)
         finally:
             if self._seal_timer is not None:
                 self._seal_timer.cancel()
 
-    async def _gather(self, loop: asyncio.AbstractEventLoop) -> None:
-        """When records come in company, wait for the next line of the grid."""
-        if width := self._grid_seconds:
-            await asyncio.sleep(width - loop.time() % width)
+    def _fit_grid(self) -> None:
+        """Choose the grid by the size of the recent batches."""
         entries = sum([len(record.entries) or 1 for record in self._records])
         self._company += (entries - 1 - self._company) * _NEWEST_SHARE
+        self._grid_seconds = 0.0
+        for company, width in GRIDS:
+            if self._company > company:
+                self._grid_seconds = width
+                break
 
     async def _rest(self, loop: asyncio.AbstractEventLoop) -> None:
         """Until there is something to do; what has rested for long is sealed meanwhile. One timer serves many rests."""

@@ -102,7 +102,7 @@ class Wal:
     @property
     def size(self) -> int:
         """Bytes in all segments."""
-        return sum(segment.size for segment in self._segments.values())
+        return sum([segment.size for segment in self._segments.values()])
 
     # --- reading --------------------------------------------------------------------------------------------------------
 
@@ -161,7 +161,7 @@ class Wal:
         seconds = self._write(records)
         self._segments[self._number].take(records)
         for record in records:
-            standing = self._standing.setdefault(record.group, GroupLog())
+            standing = self._standing.get(record.group) or self._standing.setdefault(record.group, GroupLog())
             standing.promised = max(standing.promised, record.promised)
             standing.committed = max(standing.committed, record.committed)
             standing.start = max(standing.start, record.start or 0)

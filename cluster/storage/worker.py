@@ -5,7 +5,9 @@ import contextlib
 import threading
 from collections.abc import Callable
 from queue import SimpleQueue
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
+
+import msgspec
 
 T = TypeVar("T")
 
@@ -50,7 +52,7 @@ class ThreadWorker:
         self._jobs.put(None)
 
 
-class _Job(NamedTuple):
+class _Job(msgspec.Struct):
     work: Callable[[], Any]
     loop: asyncio.AbstractEventLoop
     future: "asyncio.Future[Any]"

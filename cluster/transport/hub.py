@@ -12,6 +12,8 @@ from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping
 from typing import NamedTuple, Protocol
 
+import msgspec
+
 from cluster.config.topology import Topology
 from cluster.contract.formats import Formats
 from cluster.contract.messages import Body, Refused
@@ -51,6 +53,16 @@ class Paths(Protocol):
     def quiet(self) -> bool:
         """Whether no fault is installed: nothing needs to be asked then."""
         ...
+
+
+class _NoFaults:
+    quiet = True
+
+    def fate(self, _sender: str, _receiver: str) -> Fate:
+        return Fate()
+
+    def severed(self, _sender: str, _receiver: str) -> bool:
+        return False
 
 
 class Carrier(Protocol):
@@ -100,10 +112,9 @@ class NoAnswer(Exception):
     """The component did not answer in time; whether it did what it was asked is unknown."""
 
 
-class _Pending(NamedTuple):
+class _Pending(msgspec.Struct):
     then: "Then"
     receiver: str
-    zone: str
     until: float
 
 
@@ -124,7 +135,7 @@ class Hub:
         formats: Formats | None = None,
     ) -> None:
         self.zone = zone
-        self._paths = paths
+        self._paths = paths or _NoFaults()
         self._carrier = carrier
         self.formats = formats or Formats(z.name for z in topology.zones if z.name != zone)
         self.formats.announce = lambda to: carrier.send(
@@ -147,7 +158,7 @@ class Hub:
         self.refusals: dict[str, int] = defaultdict(int)
 
     @property
-    def _loop(self) -> asyncio.AbstractEventLoop:
+    def loop(self) -> asyncio.AbstractEventLoop:
         """The running loop, which is always the same; asking asyncio costs a system call (Python 3.11)."""
         if self._running_loop is None:
             self._running_loop = asyncio.get_running_loop()
@@ -155,7 +166,7 @@ class Hub:
 
     def time(self) -> float:
         """The loop's clock, which deadlines are told by."""
-        return self._loop.time()
+        return self.loop.time()
 
     # --- components -----------------------------------------------------------------------------------------------------
 
@@ -212,7 +223,7 @@ class Hub:
 
     async def ask(self, sender: str, receiver: str, body: Body, *, timeout_seconds: float) -> Body:
         """The answer; raises :class:`Unreachable` or :class:`NoAnswer`."""
-        future: asyncio.Future[Body] = self._loop.create_future()
+        future: asyncio.Future[Body] = self.loop.create_future()
 
         def then(came: Body | Unreachable | NoAnswer) -> None:
             if future.done():
@@ -230,24 +241,19 @@ class Hub:
 
     def ask_then(self, sender: str, receiver: str, body: Body, then: Then, *, timeout_seconds: float) -> int:
         """Ask, and let ``then`` hear what came of it, perhaps before this returns; the ask's number (0: it is over)."""
-        if self.undisturbed and (at_once := self._at_once.get(receiver)) is not None:
+        if (at_once := self._at_once.get(receiver)) is not None and not self._held and self._paths.quiet:
             answer = _answer_of(at_once, receiver, body)
             if answer is not None:
                 then(answer)
                 return 0
         number = next(self._ids)
-        until = self._loop.time() + timeout_seconds
-        self._pending[number] = _Pending(then, receiver, self._zone_of.get(receiver, ""), until)
+        until = self.loop.time() + timeout_seconds
+        self._pending[number] = _Pending(then, receiver, until)
         self._send(Frame(FrameKind.ASK, number, sender, receiver, timeout_seconds, body))
         if not self._looks and self._pending:
             self._looks = True
-            self._loop.call_later(LOOK_SECONDS, self._look, self._loop)
+            self.loop.call_later(LOOK_SECONDS, self._look, self.loop)
         return number
-
-    @property
-    def undisturbed(self) -> bool:
-        """Whether no component is paused and no fault installed in this process."""
-        return not self._held and (self._paths is None or self._paths.quiet)
 
     def _look(self, loop: asyncio.AbstractEventLoop) -> None:
         """One timer for all that was asked: one for each would cost as much as the message."""
@@ -260,7 +266,7 @@ class Hub:
             loop.call_later(LOOK_SECONDS, self._look, loop)
 
     def _send(self, frame: Frame) -> None:
-        if self.undisturbed:
+        if self._paths.quiet and not self._held:
             self._forward(frame)
         else:
             self._send_despite(frame)
@@ -269,11 +275,11 @@ class Hub:
         """While components are paused or faults installed."""
         if self._held and self._hold(frame.sender, self._send, frame):
             return
-        fate = self._paths.fate(frame.sender, frame.receiver) if self._paths else Fate()
+        fate = self._paths.fate(frame.sender, frame.receiver)
         if fate.lost:
             return
         if fate.delay_seconds:
-            self._loop.call_later(fate.delay_seconds, self._forward, frame)
+            self.loop.call_later(fate.delay_seconds, self._forward, frame)
         else:
             self._forward(frame)
 
@@ -290,7 +296,7 @@ class Hub:
             if frame.kind >= FrameKind.ANSWER or (frame.kind == FrameKind.ASK and frame.receiver in self._at_once):
                 self._arrive(frame)
             else:
-                self._loop.call_soon(self._arrive, frame)
+                self.loop.call_soon(self._arrive, frame)
             return
         unreadable = zone in self.formats.behind and not self.formats.older_reads(frame.body)
         try:
@@ -311,10 +317,10 @@ class Hub:
     # --- receiving ------------------------------------------------------------------------------------------------------
 
     def _arrive(self, frame: Frame) -> None:
-        if not self.undisturbed and frame.kind != FrameKind.FORMAT:
+        if (self._held or not self._paths.quiet) and frame.kind != FrameKind.FORMAT:
             if self._held and self._hold(frame.receiver, self._arrive, frame):
                 return
-            if self._paths and self._paths.severed(frame.sender, frame.receiver):
+            if self._paths.severed(frame.sender, frame.receiver):
                 return
         if frame.kind == FrameKind.TELL:
             self._tell_here(frame)
@@ -358,7 +364,7 @@ class Hub:
             self.refusals["too_many_asks"] += 1
             self._reply(frame, FrameKind.ANSWER, Refused(ErrorKind.UNAVAILABLE, "too many requests at once"))
         else:
-            task = self._loop.create_task(self._answer(frame, handler))
+            task = self.loop.create_task(self._answer(frame, handler))
             serving[task] = None
             task.add_done_callback(lambda done: serving.pop(done, None))
 
@@ -373,7 +379,7 @@ class Hub:
 
     async def _answer(self, frame: Frame, handler: Handler) -> None:
         try:
-            deadline = self._loop.time() + frame.seconds
+            deadline = self.loop.time() + frame.seconds
             body = await handler.asked(frame.sender, frame.body or Refused(ErrorKind.INTERNAL), deadline)
         except asyncio.CancelledError:
             self._reply(frame, FrameKind.LOST, None)
@@ -392,7 +398,7 @@ class Hub:
         """What was asked of a zone that is gone has an unknown outcome."""
         self.refusals[reason] += 1
         if zone is not None:
-            for number in [n for n, pending in self._pending.items() if pending.zone == zone]:
+            for number in [n for n, pending in self._pending.items() if self._zone_of.get(pending.receiver) == zone]:
                 self._fail(number, sent=True)
 
 
