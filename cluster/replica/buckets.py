@@ -38,10 +38,10 @@ class Bucket:
 
 def write_units(size_bytes: int) -> float:
     """The cost of writing an item of this size (the larger of before and after)."""
-    return max(1, math.ceil(size_bytes / WRITE_UNIT_BYTES))
+    return math.ceil(size_bytes / WRITE_UNIT_BYTES) or 1
 
 
 def read_units(size_bytes: int, *, strong: bool) -> float:
     """The cost of reading so much at once."""
-    units = max(1, math.ceil(size_bytes / READ_UNIT_BYTES))
+    units = math.ceil(size_bytes / READ_UNIT_BYTES) or 1
     return units if strong else units / 2

@@ -7,11 +7,23 @@ from contextlib import asynccontextmanager
 
 
 class KeyLocks:
-    """One holder per key at a time, first come first served."""
+    """One holder per key at a time, or several that share it; first come, first served."""
 
     def __init__(self) -> None:
         self._waiting: dict[Hashable, deque[asyncio.Future[None]] | None] = {}
         """By key that is held: those who want it next; None as long as nobody does, which is nearly always."""
+        self._sharers: dict[Hashable, int] = {}
+
+    def share_now(self, key: Hashable) -> bool:
+        """Share the lock of ``key`` until :meth:`release`, unless somebody holds it alone or waits for it.
+
+        Only for writes whose log entry does not depend on the stored item: the log alone puts those in order.
+        """
+        sharers = self._sharers.get(key, 0)
+        if key in self._waiting and (not sharers or self._waiting[key]):
+            return False
+        self._waiting[key], self._sharers[key] = None, sharers + 1
+        return True
 
     def hold_now(self, key: Hashable) -> bool:
         """Hold the lock of ``key`` until :meth:`release`, if it is free."""
@@ -38,6 +50,9 @@ class KeyLocks:
 
     def release(self, key: Hashable) -> None:
         """Let the next one hold it."""
+        if others := self._sharers.pop(key, 1) - 1:
+            self._sharers[key] = others
+            return
         waiting = self._waiting[key]
         while waiting:
             turn = waiting.popleft()

@@ -199,7 +199,7 @@ class Requests:
         """As :meth:`answer`, without a task; False when something is in the way: nothing was done, and :meth:`answer` knows what to do."""
         group, node = self._group, self._node
         free = group.leads() and not node.log.full and not node.sheds_writes() and self._writes.admits(self._clock())
-        if not free or not self.locks.hold_now(body.key):
+        if not free or not self.locks.share_now(body.key):
             return False
         try:
             payload = self._overwriting(body)

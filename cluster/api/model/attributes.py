@@ -151,7 +151,8 @@ def check_item(item: Any) -> Item:
     for name, value in item.items():
         if not name or len(name) > _SHORT_NAME:
             check_name(name)
-        check_value(value)
+        if type(value) is not dict or len(value) != 1 or type(value.get("S")) is not str:  # a string needs no more
+            check_value(value)
     return item
 
 
