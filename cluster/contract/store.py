@@ -37,6 +37,30 @@ class Partition(msgspec.Struct, frozen=True):
     zones: tuple[str, ...] = ()
 
 
+class Index(msgspec.Struct, frozen=True, kw_only=True):
+    """A secondary index. ``id`` tells it from an earlier one of the same name; ``status``: CREATING or ACTIVE.
+
+    ``projection``: ALL, KEYS_ONLY or INCLUDE (with ``included``). ``settings`` are shown by DescribeTable and have no effect.
+    """
+
+    name: str
+    id: str
+    hash_keys: tuple[KeyAttribute, ...]
+    range_keys: tuple[KeyAttribute, ...] = ()
+    local: bool = False
+    projection: str = "ALL"
+    included: tuple[str, ...] = ()
+    status: str = "ACTIVE"
+    read_units: int = 0
+    write_units: int = 0
+    settings: dict[str, Any] = {}
+
+    @property
+    def keys(self) -> tuple[KeyAttribute, ...]:
+        """The attributes of its partition key, then those of its sort key."""
+        return self.hash_keys + self.range_keys
+
+
 class Table(msgspec.Struct, frozen=True, kw_only=True):
     """A table as the catalogue knows it. ``created_at`` in UTC epoch seconds; ``status``: CREATING, ACTIVE or DELETING."""
 
@@ -52,6 +76,7 @@ class Table(msgspec.Struct, frozen=True, kw_only=True):
     write_units: int = 0
     read_units_per_partition: float = 3000.0
     write_units_per_partition: float = 1000.0
+    indexes: tuple[Index, ...] = ()
 
 
 class ItemKey(msgspec.Struct, frozen=True, array_like=True, gc=False):
