@@ -8,11 +8,11 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 from cluster.archive.damage import Gap
-from cluster.archive.segment import Place, change_of, changed_at
+from cluster.archive.segment import Place, changed_at
 from cluster.archive.snapshot import Snapshot
 from cluster.contract.messages import Position, Row
 from cluster.replication.messages import Entry
-from cluster.storage.records import item_checksum
+from cluster.storage.records import changes_of, item_checksum
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,15 +70,17 @@ class Reference:
     def _apply(self, entry: Entry) -> None:
         self.lsn = entry.lsn
         self.at = max(self.at, changed_at(entry) or 0.0)
-        change = change_of(entry)
-        if change is None:
-            return
-        place = (change.hash, change.partition_key, change.sort_key)
-        if change.body is None:
-            self.rows.pop(place, None)
-            return
-        checksum = item_checksum(change.partition_key, change.sort_key, change.body, entry.lsn)
-        self.rows[place] = Row(*place, entry.lsn, checksum, change.body)
+        for change in changes_of(entry.payload):
+            place = (change.hash, change.partition_key, change.sort_key)
+            if change.body is None:
+                self.rows.pop(place, None)
+            else:
+                checksum = item_checksum(change.partition_key, change.sort_key, change.body, entry.lsn)
+                self.rows[place] = Row(*place, entry.lsn, checksum, change.body)
+
+    def items(self) -> list[Row]:
+        """The customer's rows, in the order of the ring."""
+        return [row for row in self.ordered() if row.partition_key]
 
     def ordered(self) -> tuple[Row, ...]:
         """Rows in the order of the ring, as a replica's item table gives them."""

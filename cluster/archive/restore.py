@@ -30,12 +30,12 @@ class Restored:
     @property
     def count(self) -> int:
         """How many items."""
-        return sum(len(reference.rows) for reference in self.references)
+        return sum(len(reference.items()) for reference in self.references)
 
     def items(self) -> list[Item]:
         """All items as DynamoDB JSON, partition after partition."""
         return [
-            msgspec.msgpack.decode(row.body, type=dict) for reference in self.references for row in reference.ordered()
+            msgspec.msgpack.decode(row.body, type=dict) for reference in self.references for row in reference.items()
         ]
 
 
@@ -64,6 +64,6 @@ async def read_table(
     for partition in table.partitions:
         group = catalogue.group_of(table, partition)
         reference = await rebuild(store, group, worker, Until(at=at) if at is not None else LATEST)
-        progress(f"partition {partition.id}: {len(reference.rows)} items as of LSN {reference.lsn}")
+        progress(f"partition {partition.id}: {len(reference.items())} items as of LSN {reference.lsn}")
         references.append(reference)
     return Restored(table, tuple(references))

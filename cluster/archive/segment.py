@@ -11,11 +11,12 @@ import msgspec
 
 from cluster.archive import framing
 from cluster.archive.damage import ChecksumWrong, Damage, ForeignEntry, ForeignGroup, Gap, ManifestWrong, Mismatch
-from cluster.config.topology import RING_END, key_hash
+from cluster.config.topology import RING_END
 from cluster.replication.membership import Members
 from cluster.replication.messages import Entry
 from cluster.storage import records
 from cluster.storage.records import Change
+from cluster.storage.system_rows import position_of
 
 FORMAT = 1
 MAX_SEGMENT_ENTRIES = 10_000
@@ -95,15 +96,10 @@ _entry = msgspec.msgpack.Decoder(Entry)
 _manifest = msgspec.json.Decoder(Manifest)
 
 
-def change_of(entry: Entry) -> Change | None:
-    """What an entry does to an item; None when it does nothing to any (a filled hole, a change of membership, a marker)."""
-    return records.change_of(entry.payload)
-
-
 def changed_at(entry: Entry) -> float | None:
     """UTC seconds at which the entry's change was made, as the leader's clock said; None when it has none."""
-    change = change_of(entry)
-    return change.at or None if change is not None else None
+    changes = records.changes_of(entry.payload)
+    return changes[-1].at or None if changes else None
 
 
 def check(place: Place, entries: Sequence[Entry]) -> None:
@@ -113,20 +109,20 @@ def check(place: Place, entries: Sequence[Entry]) -> None:
     for expected, entry in enumerate(entries, start=entries[0].lsn):
         if entry.lsn != expected:
             raise Gap(f"LSN {expected} is missing; {entry.lsn} follows", lsn=expected)
-        change = _change(entry)
-        if change is not None and not _belongs(place, change):
-            raise ForeignEntry(f"an item at {change.hash} of the ring is not of {place.group}", lsn=entry.lsn)
+        for change in _changes(entry):
+            if not _belongs(place, change):
+                raise ForeignEntry(f"an item at {change.hash} of the ring is not of {place.group}", lsn=entry.lsn)
 
 
-def _change(entry: Entry) -> Change | None:
+def _changes(entry: Entry) -> tuple[Change, ...]:
     try:
-        return change_of(entry)
+        return records.changes_of(entry.payload)
     except msgspec.MsgspecError as error:
         raise ForeignEntry(f"not an entry of the store: {error}", lsn=entry.lsn) from error
 
 
 def _belongs(place: Place, change: Change) -> bool:
-    return place.holds(change.hash) and change.hash == key_hash(change.partition_key)
+    return place.holds(change.hash) and change.hash == position_of(change.partition_key, change.sort_key)
 
 
 def encode(place: Place, entries: Sequence[Entry]) -> bytes:

@@ -9,9 +9,9 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.config.topology import key_hash
 from cluster.contract.messages import Bucket, DigestIs, Position, Print, Row
 from cluster.storage.records import item_checksum
+from cluster.storage.system_rows import position_of
 
 BUCKET_SHIFT = 56
 """A bucket is what shares the top eight bits of its ring position: a ninth of the ring is about 28 buckets."""
@@ -33,7 +33,7 @@ def before(bucket: int) -> Position | None:
 def is_sound(row: Row) -> bool:
     """Whether a row matches its checksum, and is where its key belongs."""
     expected = item_checksum(row.partition_key, row.sort_key, row.body, row.lsn)
-    return expected == row.checksum and key_hash(row.partition_key) == row.hash
+    return expected == row.checksum and position_of(row.partition_key, row.sort_key) == row.hash
 
 
 def print_of(row: Row) -> Print:

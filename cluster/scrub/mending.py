@@ -12,7 +12,6 @@ from enum import StrEnum
 from cluster.archive.damage import Damage
 from cluster.archive.reference import Reference
 from cluster.archive.segment import Place
-from cluster.config.topology import key_hash
 from cluster.contract.messages import Position, Row, WhatRow
 from cluster.contract.store import ItemKey
 from cluster.replica.group import HostedGroup
@@ -21,7 +20,8 @@ from cluster.replication.messages import Accepted
 from cluster.scrub.asking import Replicas
 from cluster.scrub.metrics import ScrubMetrics
 from cluster.scrub.settling import ARCHIVE, Seen, Settlement, Verdict, Vote, settle, vote_of, with_witnesses
-from cluster.storage.records import Change, change_of, encode_change, encode_erasure, item_checksum
+from cluster.storage.records import Change, changes_of, encode_change, encode_erasure, item_checksum
+from cluster.storage.system_rows import position_of
 
 logger = logging.getLogger("cluster")
 
@@ -126,14 +126,15 @@ class Mender:
 def _possible(group: HostedGroup, place: Position) -> bool:
     partition = group.partition
     slice_ = Place(table="", partition="", group="", start=partition.start, end=partition.end)
-    return place[0] == key_hash(place[1]) and slice_.holds(place[0])
+    return place[0] == position_of(place[1], place[2]) and slice_.holds(place[0])
 
 
 def logged(group: HostedGroup, place: Position, upto: int) -> Vote | None:
     """What the leader's log makes of the row, as the archive would; None when the log does not reach back to its last change."""
     for entry in reversed(group.replica.entries(group.replica.first_lsn, upto)):
-        change = change_of(entry.payload)
-        if change is not None and (change.hash, change.partition_key, change.sort_key) == place:
+        for change in changes_of(entry.payload):
+            if (change.hash, change.partition_key, change.sort_key) != place:
+                continue
             if change.body is None:
                 return Seen.ABSENT
             return Row(*place, entry.lsn, item_checksum(place[1], place[2], change.body, entry.lsn), change.body)

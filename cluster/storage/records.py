@@ -129,11 +129,14 @@ _WORD = 0xFFFF_FFFF_FFFF_FFFF
 """A stored LSN may be anything once its bits have rotted."""
 _encoder = msgspec.msgpack.Encoder()
 _changes = msgspec.msgpack.Decoder(Change)
+_several = msgspec.msgpack.Decoder(tuple[Change, ...])
 _places = msgspec.msgpack.Decoder(Position)
 # A payload that begins with 0xC1, which MessagePack never uses, is no Change but an order to the tables. One that is not known is
 # decoded like a change, and so refused: a replica that does not understand its log must not go on.
 SCRUB_MARKER = b"\xc1scrub"
 _ERASE = b"\xc1erase"
+_SEVERAL = b"\xc1several"
+_TIMED = (_CHANGE_WITH_TIME, _SEVERAL)
 
 
 def replay(records: Iterable[WalRecord]) -> dict[str, GroupLog]:
@@ -149,6 +152,12 @@ def encode_change(change: Change) -> bytes:
     return _encoder.encode(change)
 
 
+def encode_changes(changes: Sequence[Change]) -> bytes:
+    """The payload of a log entry that makes all of ``changes`` at once. They have different places and the same time."""
+    assert changes, "an entry ends with the time of its last change"
+    return _encoder.encode(changes[0]) if len(changes) == 1 else _SEVERAL + _encoder.encode(changes)
+
+
 def decode_change(payload: bytes) -> Change:
     """The change of a log entry's payload."""
     return _changes.decode(payload)
@@ -159,14 +168,16 @@ def times_of(entries: Iterable[Entry]) -> tuple[float, float] | None:
 
     Nothing is decoded: the time is what a change ends with, and numbers that are not negative are ordered as their bytes are.
     """
-    times = [entry.payload[-_TIME.size :] for entry in entries if entry.payload[:1] == _CHANGE_WITH_TIME]
+    times = [entry.payload[-_TIME.size :] for entry in entries if entry.payload.startswith(_TIMED)]
     known = [time for time in times if time != _NO_TIME]
     return (_TIME.unpack(min(known))[0], _TIME.unpack(max(known))[0]) if known else None
 
 
-def change_of(payload: bytes) -> Change | None:
-    """What the log says about an item by this entry; None when it says nothing of any (a filled hole, or an order to the tables)."""
-    return None if not payload or is_marker(payload) or payload.startswith(_ERASE) else decode_change(payload)
+def changes_of(payload: bytes) -> tuple[Change, ...]:
+    """What the log says about rows by this entry; nothing for a filled hole or an order to the tables."""
+    if payload.startswith(_SEVERAL):
+        return _several.decode(payload[len(_SEVERAL) :])
+    return () if not payload or is_marker(payload) or payload.startswith(_ERASE) else (decode_change(payload),)
 
 
 def is_marker(payload: bytes) -> bool:
@@ -191,14 +202,14 @@ def encode_erasure(place: Position) -> bytes:
     return _ERASE + _encoder.encode(place)
 
 
-def effect_of(payload: bytes) -> Change | None:
-    """What the entry makes of a table: its change, or the removal of a row that was never written."""
+def effects_of(payload: bytes) -> tuple[Change, ...]:
+    """What the entry makes of a table: its changes, or the removal of a row that was never written."""
     if payload[:1] == _CHANGE_WITH_TIME:
-        return _changes.decode(payload)  # nearly always
+        return (_changes.decode(payload),)  # nearly always
     if not payload.startswith(_ERASE):
-        return change_of(payload)
+        return changes_of(payload)
     hash_, partition_key, sort_key = _places.decode(payload[len(_ERASE) :])
-    return Change(hash_, partition_key, sort_key, None)
+    return (Change(hash_, partition_key, sort_key, None),)
 
 
 def item_checksum(partition_key: bytes, sort_key: bytes, body: bytes, lsn: int) -> int:

@@ -12,6 +12,7 @@ import apsw
 
 from cluster.contract.messages import Position, Row
 from cluster.contract.store import Bounds, ItemKey
+from cluster.storage import system_rows
 from cluster.storage.number_order import ABOVE_NEGATIVES, INDEX, IS_NEGATIVE, RANK, is_negative, rank
 from cluster.storage.page_checksums import PageDamaged
 from cluster.storage.records import item_checksum
@@ -133,6 +134,14 @@ def _numbers_after(db: Any, number: int, start: Position) -> Iterator[_Stored]:
             return
 
 
+def system_places(db: Any, number: int, kind: bytes, after: bytes, limit: int) -> list[Position]:
+    """The places of at most ``limit`` (-1: all) system rows of one kind, after the sort key ``after``."""
+    source = f"items INDEXED BY {system_rows.INDEX} WHERE {system_rows.IS_SYSTEM}"
+    query = f"SELECT hash, sk FROM {source} AND grp = ? AND sk > ? AND sk < ? ORDER BY sk LIMIT ?"  # noqa: S608 (constants)
+    found = db.execute(query, (number, max(kind, after), bytes([kind[0] + 1]), limit))
+    return [(hash_ + HALF_RING, b"", sk) for hash_, sk in found]
+
+
 def rows_after(db: Any, number: int, after: Position | None) -> Iterator[Row]:
     """Rows of a group as they are stored, in ring order after a position; not verified."""
     for hash_, pk, sk, lsn, checksum, body in db.execute(_PAGE, (number, *_stored(after))):
@@ -188,6 +197,8 @@ def _page(rows: Iterator[_Stored], limit: int | None) -> Page:
     bodies: list[bytes] = []
     size = 0
     for hash_, pk, sk, lsn, checksum, body in rows:
+        if not pk:  # a system row
+            continue
         if size >= PAGE_BYTES or (limit is not None and len(bodies) >= limit):
             return Page(tuple(bodies), more=True)
         verified(Row(hash_ + HALF_RING, pk, sk, lsn, checksum, body))

@@ -21,7 +21,7 @@ from cluster.storage import rows as reading
 from cluster.storage.disk import Disk
 from cluster.storage.number_order import is_numeric
 from cluster.storage.recent import RecentItems
-from cluster.storage.records import effect_of, item_checksum
+from cluster.storage.records import effects_of, item_checksum
 from cluster.storage.rows import DAMAGE, HALF_RING, PAGE_BYTES, CorruptItem, Page
 from cluster.storage.snapshot_reader import SnapshotReader
 from cluster.storage.table_file import FILE, TableDamaged, hosting, open_table
@@ -135,7 +135,7 @@ class ItemTable:
         number, applied = self._ids[group], self._applied[group]
         new = [entry for entry in entries if entry.lsn > applied]
         for entry in new:
-            if (change := effect_of(entry.payload)) is not None:
+            for change in effects_of(entry.payload):
                 place = (number, change.hash - HALF_RING, change.partition_key, change.sort_key)
                 self._gathered[place] = entry.lsn, change.body
             if entry.members is not None and entry.lsn > self._configs[group].lsn:
@@ -311,6 +311,10 @@ class ItemTable:
         number = self._ids[group]
         place = (hash_, after.partition_key, after.sort_key) if after else None
         return self._look(lambda db: reading.page(db, number, place, limit, numeric=self._numeric[group]))
+
+    def system_places(self, group: str, kind: bytes, after: bytes = b"", limit: int = -1) -> list[Position]:
+        """The places of a group's system rows of one kind, in ring order, after the sort key ``after``."""
+        return self._look(lambda db: reading.system_places(db, self._ids[group], kind, after, limit))
 
     # --- snapshots and verification -------------------------------------------------------------------------------------
 

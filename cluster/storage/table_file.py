@@ -11,8 +11,8 @@ import apsw
 import msgspec
 
 from cluster.contract.store import Table
+from cluster.storage import number_order, system_rows
 from cluster.storage.disk import Disk
-from cluster.storage.number_order import CREATE_INDEX
 from cluster.storage.page_checksums import PAGE_BYTES, RESERVED_BYTES, stamped_page
 
 logger = logging.getLogger("cluster")
@@ -29,6 +29,7 @@ CREATE TABLE items (
   PRIMARY KEY (grp, hash, pk, sk)) WITHOUT ROWID;
 CREATE TABLE facts (name TEXT PRIMARY KEY, value INTEGER NOT NULL);
 """
+_INDEXES = f"{number_order.CREATE_INDEX}; {system_rows.CREATE_INDEX}"
 _SCHEMA_VERSION = 3
 _UPGRADE = (
     f"ALTER TABLE groups ADD COLUMN ballot BLOB NOT NULL DEFAULT x'9200a0'; PRAGMA user_version={_SCHEMA_VERSION}"
@@ -56,9 +57,7 @@ def blank() -> bytes:
     """The file of an item table without items: made in memory, so that it is there as a whole or not at all."""
     db = apsw.Connection(":memory:")
     db.reserve_bytes(reserve=RESERVED_BYTES)
-    db.execute(
-        f"PRAGMA page_size={PAGE_BYTES}; PRAGMA user_version={_SCHEMA_VERSION}; {_SCHEMA} {CREATE_INDEX}"
-    ).fetchall()
+    db.execute(f"PRAGMA page_size={PAGE_BYTES}; PRAGMA user_version={_SCHEMA_VERSION}; {_SCHEMA} {_INDEXES}").fetchall()
     image = bytearray(db.serialize("main"))
     db.close()
     image[18:20] = b"\x02\x02"  # SQLite's file format, §1.3.2: read and written with a write-ahead log
@@ -117,9 +116,9 @@ def _prepare(db: Any) -> None:
             db.execute(_UPGRADE).fetchall()
     if db.pragma("user_version") != _SCHEMA_VERSION or db.pragma("journal_mode") != "wal":
         raise apsw.CorruptError("not an item table of this version")
-    # A table of format 2 gets the index here, in one transaction. The schema's version stays: older code takes another
+    # A table of format 2 gets the indexes here, each in one transaction. The schema's version stays: older code takes another
     # one for damage and sets the table aside.
-    db.execute(CREATE_INDEX).fetchall()
+    db.execute(_INDEXES).fetchall()
     # All of the small tables, and their indexes: a node can begin when these are sound.
     for table in ("groups", "facts"):
         db.execute(f"SELECT * FROM {table}").fetchall()  # noqa: S608 (constants)

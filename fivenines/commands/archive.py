@@ -116,7 +116,7 @@ def _summary(restored: Restored, name: str, at: str, count: int) -> dict[str, An
         "partitions": [
             {
                 "partition": partition.id,
-                "items": len(reference.rows),
+                "items": len(reference.items()),
                 "lsn": reference.lsn,
                 "last_change_at": reference.at or None,
                 "later_changes_archived": reference.complete,

@@ -17,7 +17,9 @@ from tests.cluster.archive_world import BALLOT, GROUP, PLACE, entry
 
 ENTRIES = st.integers(1, 10**12).flatmap(
     lambda first: st.lists(
-        st.tuples(st.text(max_size=8), st.one_of(st.none(), st.binary(max_size=40))), min_size=1, max_size=12
+        st.tuples(st.text(min_size=1, max_size=8), st.one_of(st.none(), st.binary(max_size=40))),
+        min_size=1,
+        max_size=12,
     ).map(lambda changes: tuple(entry(first + i, pk, body) for i, (pk, body) in enumerate(changes)))
 )
 

@@ -16,8 +16,8 @@ from cluster.scrub.settling import ARCHIVE, Rotten, Seen, Verdict, settle, vote_
 from cluster.storage.records import (
     SCRUB_MARKER,
     Change,
-    change_of,
-    effect_of,
+    changes_of,
+    effects_of,
     encode_change,
     encode_erasure,
     item_checksum,
@@ -189,13 +189,13 @@ def test_who_dissents():
 def test_orders_in_the_log_are_no_changes():
     """A marker does nothing to any item; an erasure removes a row from a table, and is nothing to the archive; a change is one to both."""
     place = (1, b"\xffk", b"s")
-    assert change_of(SCRUB_MARKER) is None
-    assert effect_of(SCRUB_MARKER) is None
-    assert change_of(encode_erasure(place)) is None
-    assert effect_of(encode_erasure(place)) == Change(*place, None)
+    assert changes_of(SCRUB_MARKER) == ()
+    assert effects_of(SCRUB_MARKER) == ()
+    assert changes_of(encode_erasure(place)) == ()
+    assert effects_of(encode_erasure(place)) == (Change(*place, None),)
     change = Change(1, b"k", b"", b"v")
-    assert change_of(encode_change(change)) == effect_of(encode_change(change)) == change
-    assert change_of(b"") is None
+    assert changes_of(encode_change(change)) == effects_of(encode_change(change)) == (change,)
+    assert changes_of(b"") == ()
 
 
 @given(st.lists(st.booleans(), max_size=10))

@@ -1,0 +1,36 @@
+"""System rows: what the store keeps for itself among a table's items (pure).
+
+A system row is replicated, scrubbed and archived like an item, and belongs to the partition that holds its ring position. Its partition
+key is empty, which no customer's is. Its sort key is a kind (one letter), the position and a name, so the checksum covers the position.
+"""
+
+from cluster.config.topology import key_hash
+from cluster.contract.messages import Position
+from cluster.contract.store import ItemKey
+
+IS_SYSTEM = "length(pk) = 0"
+"""With ``pk = x''`` SQLite would plan every statement that binds a partition key anew."""
+INDEX = "system_rows"
+CREATE_INDEX = f"CREATE INDEX IF NOT EXISTS {INDEX} ON items (grp, sk) WHERE {IS_SYSTEM}"
+
+
+def system_place(kind: bytes, position: int, name: bytes) -> Position:
+    """The place of a system row."""
+    return position, b"", kind + position.to_bytes(8) + name
+
+
+def beside(kind: bytes, key: ItemKey) -> Position:
+    """The place of the system row of ``kind`` that belongs to an item."""
+    name = len(key.partition_key).to_bytes(2) + key.partition_key + key.sort_key
+    return system_place(kind, key_hash(key.partition_key), name)
+
+
+def item_beside(place: Position) -> ItemKey:
+    """The inverse of :func:`beside`."""
+    length, name = int.from_bytes(place[2][9:11]), place[2][11:]
+    return ItemKey(name[:length], name[length:])
+
+
+def position_of(partition_key: bytes, sort_key: bytes) -> int:
+    """Where on the ring a row with this key belongs, be it an item or a system row."""
+    return key_hash(partition_key) if partition_key else int.from_bytes(sort_key[1:9])
