@@ -19,6 +19,7 @@ from fivenines.simulation.store.stage import Stage, act
 from fivenines.simulation.store.strikes import Striker
 from fivenines.simulation.store.tally import Report
 from fivenines.simulation.store.trace import Trace
+from fivenines.simulation.store.workloads import workloads_of
 from fivenines.simulation.store.world import TABLE, Size, World
 
 WARM_UP_SECONDS = 4.0
@@ -94,10 +95,12 @@ async def _live(seed: int, chosen: Options, stage: Stage, report: Report) -> Non
     world = World(seed, chosen.size, stage)
     world.network.weather = chosen.weather
     await world.start()
+    workloads = workloads_of(world)
+    lives = [asyncio.create_task(workload.run(ends_at)) for workload in workloads]
     history = History()
     clients = _clients(world, chosen.habits, history)
     await asyncio.sleep(began + WARM_UP_SECONDS - loop.time())
-    lives = [asyncio.create_task(client.run(ends_at)) for client in clients]
+    lives += [asyncio.create_task(client.run(ends_at)) for client in clients]
     striker = Striker(world)
     striker.schedule(chosen.strikes, began)
     while loop.time() < calm_at and not stage.verdict.broken:
@@ -108,6 +111,8 @@ async def _live(seed: int, chosen: Options, stage: Stage, report: Report) -> Non
         world.network.weather = Weather()
         world.note("calm", "no more faults")
         await asyncio.gather(*lives)
+        for workload in workloads:
+            await workload.judge()
         await convergence.judge(world, history, clients[0], keys=chosen.habits.keys, calm_at=calm_at)
     judge(history, SLOTS, stage.verdict, loop.time())
     report.broken = stage.verdict.broken
