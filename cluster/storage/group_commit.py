@@ -28,6 +28,8 @@ The grid is that of the loop's clock, the same for all nodes of a machine: what 
 """
 AHEAD_SECONDS = 0.002
 """What a leader proposes is to be with its followers before their fsyncs begin: so much earlier it leaves."""
+ALONE_BATCHES = 4
+"""After so many batches of one entry in a row, the log stops waiting for company."""
 _NEWEST_SHARE = 0.1
 """Of the newest batch, in the mean."""
 
@@ -45,6 +47,7 @@ class GroupCommit:
         self._rested = 0.0
         self._company = 0.0
         """How many further entries a batch had, of late."""
+        self._alone = 0
         self._grid_seconds = 0.0
         """The width of the grid; 0: nothing waits for company, because none has come of late."""
         self._grid_timer: asyncio.TimerHandle | None = None
@@ -123,7 +126,8 @@ class GroupCommit:
     def _fit_grid(self) -> None:
         """Choose the grid by the size of the recent batches."""
         entries = sum([len(record.entries) or 1 for record in self._records])
-        self._company += (entries - 1 - self._company) * _NEWEST_SHARE
+        self._alone = self._alone + 1 if entries == 1 else 0
+        self._company += (entries - 1 - self._company) * (1.0 if self._alone >= ALONE_BATCHES else _NEWEST_SHARE)
         self._grid_seconds = 0.0
         for company, width in GRIDS:
             if self._company > company:

@@ -407,7 +407,7 @@ async def test_group_commit_keeps_nobody_waiting_who_comes_alone(tmp_path):
         if lsn % 3 == 0:
             await log.settled()
     assert log.gathers
-    for lsn in range(61, 101):
+    for lsn in range(61, 65):
         log.add(record(lsn), lambda: None)
         await log.settled()
     assert not log.gathers
