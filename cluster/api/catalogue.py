@@ -4,6 +4,7 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any
 
+from cluster.api.model import table_settings
 from cluster.api.model.call import Call
 from cluster.api.model.shapes import EXPRESSION_FIELDS, Shape
 from cluster.api.operations import batches, items, ranges, tables
@@ -61,15 +62,15 @@ _PAGE: Shape = EXPRESSION_FIELDS | {
     "ExclusiveStartKey": dict,
 }
 _TABLE: Shape = {"TableName": str}
-_CREATE: Shape = _TABLE | {
+_SETTINGS: Shape = _TABLE | table_settings.SHAPE
+_UPDATE_TABLE: Shape = _SETTINGS | {"AttributeDefinitions": list, "GlobalSecondaryIndexUpdates": list}
+_CREATE: Shape = _SETTINGS | {
     "AttributeDefinitions": list,
     "KeySchema": list,
-    "BillingMode": str,
-    "ProvisionedThroughput": dict,
     "GlobalSecondaryIndexes": list,
     "LocalSecondaryIndexes": list,
-    "StreamSpecification": dict,
-    "DeletionProtectionEnabled": bool,
+    "Tags": list,
+    "ResourcePolicy": str,
 }
 _BATCH: Shape = {"RequestItems": dict, "ReturnConsumedCapacity": str, "ReturnItemCollectionMetrics": str}
 _GET: Shape = EXPRESSION_FIELDS | {
@@ -100,6 +101,7 @@ OPERATIONS: dict[str, Operation] = {
     "BatchWriteItem": Operation(batches.batch_write_item, _BATCH, "write", "write", max_body_bytes=MAX_BODY_BYTES),
     "CreateTable": Operation(tables.create_table, _CREATE, "control", "write"),
     "DescribeTable": Operation(tables.describe_table, _TABLE, "control", "read"),
+    "UpdateTable": Operation(tables.update_table, _UPDATE_TABLE, "control", "write"),
     "ListTables": Operation(tables.list_tables, {"ExclusiveStartTableName": str, "Limit": int}, "control", "read"),
     "DeleteTable": Operation(tables.delete_table, _TABLE, "control", "write"),
     "DescribeEndpoints": Operation(tables.describe_endpoints, {}, "control", "read"),

@@ -61,8 +61,25 @@ class Index(msgspec.Struct, frozen=True, kw_only=True):
         return self.hash_keys + self.range_keys
 
 
+class TableOptions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """What a table remembers only to show it. Pairs are read and write units; times are UTC epoch seconds."""
+
+    tags: tuple[tuple[str, str], ...] = ()
+    policy: str | None = None
+    kms_key: str | None = None
+    table_class: str | None = None
+    class_changed_at: float | None = None
+    on_demand_limits: tuple[int, int] | None = None
+    on_demand_since: float | None = None
+    warm_units: tuple[int, int] | None = None
+    increased_at: float | None = None
+    decreased_at: float | None = None
+    decreases: int = 0
+    """On the day of ``decreased_at``."""
+
+
 class Table(msgspec.Struct, frozen=True, kw_only=True):
-    """A table as the catalogue knows it. ``created_at`` in UTC epoch seconds; ``status``: CREATING, ACTIVE or DELETING."""
+    """A table as the catalogue knows it. ``created_at`` in UTC epoch seconds; ``status``: CREATING, ACTIVE, UPDATING or DELETING."""
 
     name: str
     id: str
@@ -76,6 +93,13 @@ class Table(msgspec.Struct, frozen=True, kw_only=True):
     write_units: int = 0
     read_units_per_partition: float = 3000.0
     write_units_per_partition: float = 1000.0
+    version: int = 0
+    """Counts changes of the definition, but not changes of members."""
+    updated_at: float | None = None
+    """When it last became UPDATING."""
+    deletion_protection: bool = False
+    ttl_attribute: str | None = None
+    options: TableOptions = TableOptions()
     indexes: tuple[Index, ...] = ()
 
 
@@ -205,8 +229,16 @@ class Store(Protocol):
         """Create it (``partitions`` empty: the back places them) and wait until it can be used; raises TABLE_EXISTS."""
         ...
 
+    async def definition(self, name: str, *, at: float) -> Table | None:
+        """The table with its latest changes and its status at ``at``; as :meth:`table` while the catalogue does not answer."""
+        ...
+
+    async def redefine(self, name: str, change: Callable[[Table], Table], *, at: float) -> Table:
+        """Change a definition atomically. ``change`` may raise, and runs again after a concurrent change. Raises NO_SUCH_TABLE."""
+        ...
+
     async def delete_table(self, name: str) -> Table:
-        """Delete it; raises NO_SUCH_TABLE, or TABLE_EXISTS while it is being created."""
+        """Delete it; raises NO_SUCH_TABLE, TABLE_EXISTS unless it is ACTIVE, or :class:`InvalidWrite` if it is protected."""
         ...
 
     async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:

@@ -9,7 +9,9 @@ from cluster.config import ClusterConfig
 from cluster.config.topology import RING_END, build, key_hash, zone_of
 from cluster.contract.messages import MembersAre
 from cluster.contract.store import (
+    ConditionFailed,
     ErrorKind,
+    InvalidWrite,
     Item,
     ItemKey,
     KeyAttribute,
@@ -27,6 +29,8 @@ NAME = "catalogue"
 GROUP = f"{NAME}/0"
 CREATE_SECONDS = 15.0
 """A router waits so long for a new table's leaders. After that the table can be deleted, even if the router never reported back."""
+UPDATE_SECONDS = 1.0
+"""A table is UPDATING for one polling interval of the routes."""
 _ATTRIBUTE = "table"
 _CREATING_SINCE = "creating_since"
 
@@ -78,6 +82,17 @@ def completion(table: Table) -> WriteRequest:
     return WriteRequest(operation="CreateTable", parameters={"completed": table.id})
 
 
+def redefinition(expected: Table, changed: Table) -> WriteRequest:
+    """The write that replaces a table if it still equals ``expected``, members included; otherwise its condition fails.
+
+    An older leader takes an unknown operation for a deletion. It takes this for the completion of no table, and refuses it.
+    """
+    before = msgspec.structs.replace(expected, status="ACTIVE")
+    after = msgspec.structs.replace(changed, status="ACTIVE", version=expected.version + 1)
+    parameters = {"completed": None, "expected": msgspec.to_builtins(before), "changed": msgspec.to_builtins(after)}
+    return WriteRequest(operation="CreateTable", parameters=parameters)
+
+
 def deletion() -> WriteRequest:
     """The write that takes a table out of the catalogue."""
     return WriteRequest(operation="DeleteTable", parameters={})
@@ -115,13 +130,15 @@ def evaluate(
     tables: Callable[[], Sequence[Table]],
     at: float,
 ) -> WriteResult:
-    """What a creation, a deletion or a change of members makes of a table's item; raises :class:`StoreError`.
+    """What a creation, a deletion or a change makes of a table's item; raises :class:`StoreError`.
 
     A new table that says only how many partitions it wants gets them on nodes of ``fleet``, beside those of ``tables``. ``table`` is the
     catalogue's. ``at``: UTC seconds.
     """
     if request.operation == "ChangeMembers":
         return _changed(request, old)
+    if "expected" in request.parameters:
+        return _redefined(request, old)
     if "completed" in request.parameters:
         if old is None or table_in(old).id != request.parameters["completed"]:
             raise StoreError(ErrorKind.NO_SUCH_TABLE, "no such table")
@@ -133,12 +150,32 @@ def evaluate(
         # Tables of the configuration come with their partitions, and no router waits for them.
         awaited = not request.parameters[_ATTRIBUTE]["partitions"]
         return WriteResult(old=None, new=new | {_CREATING_SINCE: at} if awaited else new)
+    return _deleted(old, at)
+
+
+def _deleted(old: Item | None, at: float) -> WriteResult:
     if old is None:
         raise StoreError(ErrorKind.NO_SUCH_TABLE, "no such table")
-    if _CREATING_SINCE in old and abs(at - old[_CREATING_SINCE]) < CREATE_SECONDS:
-        # DynamoDB refuses this too, see docs.aws.amazon.com/amazondynamodb/latest/APIReference/API_DeleteTable.html
-        raise StoreError(ErrorKind.TABLE_EXISTS, f"Table is being created: {table_in(old).name}")
+    table = table_at(old, at)
+    if table.deletion_protection:
+        raise InvalidWrite(
+            "Resource cannot be deleted as it is currently protected against deletion. Disable deletion protection first."
+        )
+    require_active(table)
     return WriteResult(old=old, new=None)
+
+
+def require_active(table: Table) -> None:
+    """Raise TABLE_EXISTS for a table that is CREATING or UPDATING (DynamoDB's API reference, DeleteTable and UpdateTable)."""
+    if table.status != "ACTIVE":
+        doing = "created" if table.status == "CREATING" else "updated"
+        raise StoreError(ErrorKind.TABLE_EXISTS, f"Table is being {doing}: {table.name}")
+
+
+def _redefined(request: WriteRequest, old: Item | None) -> WriteResult:
+    if old is None or table_in(old) != msgspec.convert(request.parameters["expected"], Table):
+        raise ConditionFailed(old)
+    return WriteResult(old=old, new=old | {_ATTRIBUTE: request.parameters["changed"]})
 
 
 def _placed(
@@ -167,6 +204,16 @@ def _changed(request: WriteRequest, old: Item | None) -> WriteResult:
 def table_in(item: dict[str, Any]) -> Table:
     """The table in an item of the catalogue."""
     return msgspec.convert(item[_ATTRIBUTE], Table)
+
+
+def table_at(item: Item, at: float) -> Table:
+    """The table with its status at a time. The stored status is always ACTIVE, so a router that dies leaves no table stuck."""
+    table = table_in(item)
+    if _CREATING_SINCE in item and abs(at - item[_CREATING_SINCE]) < CREATE_SECONDS:
+        return msgspec.structs.replace(table, status="CREATING")
+    if table.updated_at is not None and abs(at - table.updated_at) < UPDATE_SECONDS:
+        return msgspec.structs.replace(table, status="UPDATING")
+    return table
 
 
 def missing(config: ClusterConfig, existing: Iterable[Table], *, at: float, nonce: str) -> list[Table]:

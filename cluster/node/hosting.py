@@ -69,6 +69,8 @@ class Replicas:
         self.rebuilding: set[str] = set()
         """Groups whose items are not those of their log, and need a snapshot."""
         self._fetching: dict[str, asyncio.Task[None]] = {}
+        self._routed: dict[str, Table] = {}
+        """By group: its table in the latest routes."""
 
     # --- opening --------------------------------------------------------------------------------------------------------
 
@@ -186,17 +188,35 @@ class Replicas:
     def take_routes(self, tables: tuple[Table, ...]) -> None:
         """Found what is new, drop what is gone, and take each partition's definition as it is now."""
         wanted = {catalogue.group_of(t, p): (t, p) for t in tables for p in t.partitions}
+        self._routed = {group: table for group, (table, _) in wanted.items()}
         for group in [g for g in self.groups if g not in wanted and g != catalogue.GROUP]:
             self.drop(group)
         for group, (table, partition) in wanted.items():
             known = self.groups.get(group)
             if known is not None:
-                known.table, known.partition = table, partition
+                known.partition = partition
+                self._take_definition(known, table)
             elif self._node.name in partition.replicas and partition.epoch == 0:
                 logger.info("%s hosts %s (%s, partition %s)", self._node.name, group, table.name, partition.id)
                 self._node.items.host(group, table)
                 self._node.items.make_durable()
                 self._open(group, table)
+
+    def _take_definition(self, known: HostedGroup, table: Table) -> None:
+        """A replica's definition never goes backwards, not even across a power-off."""
+        items = self._node.items
+        if table.version > known.table.version:
+            # The stored partitions stay: they name the members with which the replica's log begins.
+            items.host(known.name, msgspec.structs.replace(table, partitions=items.groups()[known.name].partitions))
+            items.make_durable()
+        if table.version >= known.table.version:
+            known.table = table
+
+    def take_definitions(self) -> None:
+        """Update replicas that a leader founded here with an older definition than the routes have; called now and then."""
+        for group, known in self.groups.items():
+            if (table := self._routed.get(group)) is not None and table.version > known.table.version:
+                self._take_definition(known, table)
 
     def drop_removed(self) -> None:
         """Drop what this node is no member of any more by the routes, if no leader has told it so; called now and then."""

@@ -308,8 +308,8 @@ class StorageNode:
 
     def tables(self) -> tuple[Table, ...]:
         """The catalogue as its replica here has it."""
-        page = self.items.page(catalogue.GROUP, hash_=0, after=None, limit=None)
-        return tuple(catalogue.table_in(msgspec.msgpack.decode(body)) for body in page.bodies)
+        _, rows = self.replicas.all_rows(catalogue.GROUP) or (0, ())
+        return tuple(catalogue.table_in(msgspec.msgpack.decode(row.body)) for row in rows)
 
     def send(self, to: str, group: str, message: PeerMessage) -> None:
         """Pass a message to the replica of ``group`` on another node."""
@@ -352,6 +352,7 @@ class StorageNode:
                     self._hub.tell(self.name, node, report)
                 self.replicas.rebuild()
                 self.keeping.attempt(self.replicas.drop_removed)
+                self.keeping.attempt(self.replicas.take_definitions)
             await asyncio.sleep(REPORT_SECONDS)
 
     def _fsync_took(self, seconds: float) -> None:

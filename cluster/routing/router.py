@@ -56,6 +56,9 @@ from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 logger = logging.getLogger("cluster")
 
+DESCRIBE_SECONDS = 0.3
+"""A description waits so long for fresh facts, and then uses cached ones."""
+
 
 class _Answered(NamedTuple):
     body: Body
@@ -92,6 +95,8 @@ class RouterBack:
 
     async def create_table(self, table: Table) -> Table:
         """Let autoadmin place its partitions and add it to the catalogue, and wait until every partition has a leader."""
+        if table.deletion_protection:
+            self._hub.formats.require("deletion protection")
         wanted = catalogue.creation(msgspec.structs.replace(table, status="ACTIVE"), self._config.default_partitions)
         answer = await self.write(self._catalogue, catalogue.item_key(table.name), wanted)
         assert answer.result.new is not None
@@ -117,6 +122,37 @@ class RouterBack:
                 await asyncio.sleep(ROUND_PAUSE_SECONDS)
             else:
                 return
+
+    async def definition(self, name: str, *, at: float) -> Table | None:
+        """The table as the catalogue's leader has it; from the cache while that does not answer."""
+        try:
+            async with asyncio.timeout(DESCRIBE_SECONDS):
+                found = await self.read(self._catalogue, catalogue.item_key(name), strong=True)
+        except (StoreError, TimeoutError):
+            return await self.table(name)
+        if found.item is None:
+            return None
+        self._tables.put(catalogue.table_in(found.item))
+        return catalogue.table_at(found.item, at)
+
+    async def redefine(self, name: str, change: Callable[[Table], Table], *, at: float) -> Table:
+        """Compare and set, until no other change comes between."""
+        key = catalogue.item_key(name)
+        item = (await self.read(self._catalogue, key, strong=True)).item
+        while item is not None:
+            table = catalogue.table_at(item, at)
+            if (changed := change(table)) == table:
+                return table
+            self._hub.formats.require("changes of tables")
+            try:
+                answer = await self.write(self._catalogue, key, catalogue.redefinition(table, changed))
+            except ConditionFailed as conflict:
+                item = conflict.item
+            else:
+                assert answer.result.new is not None
+                self._tables.put(catalogue.table_in(answer.result.new))
+                return catalogue.table_at(answer.result.new, at)
+        raise StoreError(ErrorKind.NO_SUCH_TABLE, "no such table")
 
     async def delete_table(self, name: str) -> Table:
         """Take it out of the catalogue; the nodes drop it within a second."""

@@ -38,9 +38,11 @@ class TableCache:
         return Refused(ErrorKind.INTERNAL, "routers answer no questions")
 
     def put(self, table: Table | None, *, name: str | None = None) -> None:
-        """What is known of a table now."""
+        """What is known of a table now; an older definition does not replace a newer one."""
         if table is not None:
-            self._cached[table.name] = table
+            known = self._cached.get(table.name)
+            if known is None or known.id != table.id or known.version <= table.version:
+                self._cached[table.name] = table
         elif name is not None:
             self._cached.pop(name, None)
 

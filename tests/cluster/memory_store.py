@@ -59,6 +59,15 @@ class MemoryStore:
         self.items[table.name] = {}
         return self.catalogue[table.name]
 
+    async def definition(self, name: str, *, at: float) -> Table | None:
+        return self.catalogue.get(name)
+
+    async def redefine(self, name: str, change: Callable[[Table], Table], *, at: float) -> Table:
+        if name not in self.catalogue:
+            raise StoreError(ErrorKind.NO_SUCH_TABLE)
+        self.catalogue[name] = change(self.catalogue[name])
+        return self.catalogue[name]
+
     async def delete_table(self, name: str) -> Table:
         if name not in self.catalogue:
             raise StoreError(ErrorKind.NO_SUCH_TABLE)

@@ -95,7 +95,8 @@ def test_the_life_of_a_table(client):
     table = client.describe_table(TableName="life")["Table"]
     assert table["TableStatus"] == "ACTIVE"
     assert table["TableArn"] == "arn:aws:dynamodb:local:000000000001:table/life"
-    assert table["BillingModeSummary"] == {"BillingMode": "PAY_PER_REQUEST"}
+    since = {"LastUpdateToPayPerRequestDateTime": table["CreationDateTime"]}
+    assert table["BillingModeSummary"] == {"BillingMode": "PAY_PER_REQUEST", **since}
     assert [k["AttributeName"] for k in table["KeySchema"]] == ["pk", "sk"]
     client.get_waiter("table_exists").wait(TableName="life")
     error = refusal(create, client=client, name="life")["Error"]

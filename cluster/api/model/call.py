@@ -5,7 +5,7 @@ from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 
 from cluster.api.model.errors import ApiError
-from cluster.contract.store import Store, Table, Via
+from cluster.contract.store import ErrorKind, Store, StoreError, Table, Via
 
 _NOBODY = Via()
 
@@ -24,13 +24,31 @@ class Call:
     table: str = ""
     via: Via = _NOBODY
 
-    async def find(self, name: str, *, named: bool = False) -> Table:
-        """The table; raises ResourceNotFound, which names it if ``named`` (as the control operations do)."""
+    async def find(self, name: str) -> Table:
+        """The table, from the cache; raises ResourceNotFound."""
         table = await self.store.table(name)
         if table is None:
-            raise ApiError("ResourceNotFoundException", no_such_table(name) if named else "")
+            raise ApiError("ResourceNotFoundException")
         self.table = name
         return table
+
+    async def definition(self, name: str) -> Table:
+        """The table with its latest changes and status; raises ResourceNotFound."""
+        table = await self.store.definition(name, at=self.now())
+        if table is None:
+            raise ApiError("ResourceNotFoundException", no_such_table(name))
+        self.table = name
+        return table
+
+    async def redefine(self, name: str, change: Callable[[Table], Table]) -> Table:
+        """The table after an atomic ``change``; raises ResourceNotFound, and what ``change`` raises."""
+        await self.definition(name)
+        try:
+            return await self.store.redefine(name, change, at=self.now())
+        except StoreError as error:
+            if error.kind is ErrorKind.NO_SUCH_TABLE:
+                raise ApiError("ResourceNotFoundException", no_such_table(name)) from error
+            raise
 
     def arn(self, table: str) -> str:
         """The table's Amazon resource name."""

@@ -1,15 +1,16 @@
-"""CreateTable, DescribeTable, ListTables, DeleteTable; DescribeEndpoints and DescribeLimits (shell)."""
+"""CreateTable, DescribeTable, UpdateTable, ListTables, DeleteTable; DescribeEndpoints and DescribeLimits (shell)."""
 
 import uuid
 from typing import Any
 
+from cluster.api.model import table_settings
 from cluster.api.model.call import Call, no_such_table
 from cluster.api.model.errors import ApiError, Invalid, Unreadable
-from cluster.api.model.shapes import at_least_one, choice, constraint, required, table_name
-from cluster.contract.store import ErrorKind, KeyAttribute, StoreError, Table
+from cluster.api.model.shapes import at_least_one, constraint, required, table_name
+from cluster.contract.store import ErrorKind, InvalidWrite, KeyAttribute, StoreError, Table
+from cluster.control.catalogue import require_active
 
 _INVALID = "One or more parameter values were invalid: "
-_MODES = ("PROVISIONED", "PAY_PER_REQUEST")
 _KEY_TYPES = ("B", "N", "S")
 _MAX_KEY_NAME = 255  # API reference, KeySchemaElement
 _ENDPOINT_CACHE_MINUTES = 1440
@@ -41,13 +42,7 @@ def new_table(parameters: dict[str, Any], *, table_id: str, at: float) -> Table:
     for field, what in _NOT_SERVED.items():
         if parameters.get(field):
             raise Invalid(f"{_INVALID}{field}: this store has no {what}")
-    if (parameters.get("StreamSpecification") or {}).get("StreamEnabled"):
-        raise Invalid(f"{_INVALID}StreamSpecification: this store has no streams")
-    if parameters.get("DeletionProtectionEnabled"):
-        raise Invalid(f"{_INVALID}DeletionProtectionEnabled: this store cannot protect a table from deletion")
-    mode = choice(parameters, "BillingMode", _MODES, "PROVISIONED")
-    reads, writes = _throughput(parameters, mode)
-    return Table(
+    table = Table(
         name=name,
         id=table_id,
         hash_key=hash_key,
@@ -55,10 +50,8 @@ def new_table(parameters: dict[str, Any], *, table_id: str, at: float) -> Table:
         partitions=(),
         created_at=at,
         status="CREATING",
-        billing_mode=mode,
-        read_units=reads,
-        write_units=writes,
     )
+    return table_settings.created(table, parameters)
 
 
 def _keys(parameters: dict[str, Any]) -> tuple[KeyAttribute, KeyAttribute | None]:
@@ -106,26 +99,6 @@ def _member(element: Any, field: str) -> str:
     return value
 
 
-def _throughput(parameters: dict[str, Any], mode: str) -> tuple[int, int]:
-    given = parameters.get("ProvisionedThroughput")
-    if mode == "PAY_PER_REQUEST":
-        if given:
-            raise Invalid(
-                f"{_INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST"
-            )
-        return 0, 0
-    reads, writes = (given or {}).get("ReadCapacityUnits"), (given or {}).get("WriteCapacityUnits")
-    if type(reads) is not int or type(writes) is not int:
-        raise Invalid(
-            f"{_INVALID}ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED"
-        )
-    for field, units in (("readCapacityUnits", reads), ("writeCapacityUnits", writes)):
-        if units < 1:
-            rule = "Member must have value greater than or equal to 1"
-            raise constraint(units, f"provisionedThroughput.{field}", rule)
-    return reads, writes
-
-
 def description(call: Call, table: Table) -> dict[str, Any]:
     """A table as DynamoDB describes it. Counts and sizes are 0, as on a table younger than six hours."""
     keys = [(table.hash_key, "HASH")] + ([(table.range_key, "RANGE")] if table.range_key else [])
@@ -135,32 +108,41 @@ def description(call: Call, table: Table) -> dict[str, Any]:
         "KeySchema": [{"AttributeName": k.name, "KeyType": role} for k, role in keys],
         "TableStatus": table.status,
         "CreationDateTime": round(table.created_at, 3),
-        "ProvisionedThroughput": {
-            "NumberOfDecreasesToday": 0,
-            "ReadCapacityUnits": table.read_units,
-            "WriteCapacityUnits": table.write_units,
-        },
         "TableSizeBytes": 0,
         "ItemCount": 0,
         "TableArn": call.arn(table.name),
         "TableId": table.id,
     }
-    if table.billing_mode == "PAY_PER_REQUEST":
-        described["BillingModeSummary"] = {"BillingMode": "PAY_PER_REQUEST"}
-    return described
+    return described | table_settings.described(call, table)
 
 
 async def describe_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """What is known of a table."""
-    return {"Table": description(call, await call.find(table_name(parameters), named=True))}
+    return {"Table": description(call, await call.definition(table_name(parameters)))}
+
+
+async def update_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
+    """Change a table's definition; reads and writes go on."""
+    name, at = table_name(parameters), call.now()
+    table_settings.check_update(parameters)
+
+    def change(table: Table) -> Table:
+        require_active(table)
+        if parameters.get("GlobalSecondaryIndexUpdates"):
+            raise Invalid(f"{_INVALID}GlobalSecondaryIndexUpdates: this store has no global secondary indexes")
+        return table_settings.updated(table, parameters, at)
+
+    return {"TableDescription": description(call, await call.redefine(name, change))}
 
 
 async def delete_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Delete a table with all its items."""
     name = table_name(parameters)
-    await call.find(name, named=True)
+    await call.definition(name)
     try:
         deleted = await call.store.delete_table(name)
+    except InvalidWrite as error:
+        raise Invalid(str(error)) from error
     except StoreError as error:
         if error.kind is ErrorKind.NO_SUCH_TABLE:
             raise ApiError("ResourceNotFoundException", no_such_table(name)) from error
