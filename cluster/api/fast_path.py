@@ -16,7 +16,7 @@ from cluster.api.connection import Request, Response
 from cluster.api.head_cache import MAX_BODY_BYTES
 from cluster.api.injection import FrontFaults
 from cluster.api.metrics import RouterMetrics
-from cluster.api.model.attributes import MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, check_item
+from cluster.api.model.attributes import MAX_PARTITION_KEY_BYTES, MAX_SORT_KEY_BYTES, check_index_keys, check_item
 from cluster.api.model.errors import ApiError
 from cluster.api.seen import SeenRequests
 from cluster.api.signature import Claim
@@ -106,6 +106,8 @@ class FastPath:
     def _begin_put(self, request: Request, table: Table, given: Item, now: float, then: Then) -> None:
         try:
             item = check_item(given)
+            if table.indexes:
+                check_index_keys(table, item)
         except ApiError:
             then(None)
             return

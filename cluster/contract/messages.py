@@ -6,7 +6,7 @@ are stored, so that only the router decodes them.
 
 import msgspec
 
-from cluster.contract.store import Bounds, ErrorKind, ItemKey, Table, WriteRequest
+from cluster.contract.store import Bounds, ErrorKind, IndexRange, ItemKey, Table, WriteRequest
 from cluster.replication.membership import Config, Member, Members
 from cluster.replication.messages import Committed, PeerMessage
 
@@ -137,6 +137,26 @@ class ReadPage(Said, frozen=True, kw_only=True):
     after: ItemKey | None
 
 
+class ReadIndex(Said, frozen=True):
+    """About ``max_bytes`` of one partition's rows in the index with the id ``index``. Answered by :class:`IndexRowsAre`."""
+
+    group: str
+    index: str
+    wanted: IndexRange
+    max_bytes: int
+
+    @property
+    def strong(self) -> bool:
+        """Whether only the leader may answer."""
+        return self.wanted.strong
+
+
+class WhatIndexes(Said, frozen=True):
+    """Which indexes a replica has complete. Answered by :class:`IndexesAre`."""
+
+    group: str
+
+
 class WriteItem(Said, frozen=True):
     """Evaluate and replicate one write. Answered by :class:`Written`, :class:`ConditionFalse` or :class:`WriteInvalid`."""
 
@@ -235,6 +255,27 @@ class ItemsAre(Said, frozen=True):
 
     bodies: tuple[bytes, ...]
     more: bool
+
+
+class IndexRow(msgspec.Struct, frozen=True, array_like=True, gc=False):
+    """An item's key in an index, the bytes that it counts for in a page, and the item or its projection."""
+
+    key: bytes
+    size: int
+    body: bytes
+
+
+class IndexRowsAre(Said, frozen=True):
+    """Rows in the order asked for; ``more``: there are further ones."""
+
+    rows: tuple[IndexRow, ...]
+    more: bool
+
+
+class IndexesAre(Said, frozen=True):
+    """Items and bytes of each complete index, by its id."""
+
+    sizes: dict[str, tuple[int, int]]
 
 
 class Written(Said, frozen=True):
@@ -345,7 +386,7 @@ class Refused(Said, frozen=True):
     message: str = ""
 
 
-ItemRequest = ReadItem | ReadRange | ReadPage | WriteItem | Overwrite
+ItemRequest = ReadItem | ReadRange | ReadPage | ReadIndex | WriteItem | Overwrite
 """What routers ask about items; only the replicas of the item's group can answer."""
 
 Body = (
@@ -356,6 +397,10 @@ Body = (
     | ReadItem
     | ReadRange
     | ReadPage
+    | ReadIndex
+    | IndexRowsAre
+    | WhatIndexes
+    | IndexesAre
     | WriteItem
     | Overwrite
     | FetchSnapshot

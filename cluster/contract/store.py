@@ -40,7 +40,7 @@ class Partition(msgspec.Struct, frozen=True):
 class Index(msgspec.Struct, frozen=True, kw_only=True):
     """A secondary index. ``id`` tells it from an earlier one of the same name; ``status``: CREATING or ACTIVE.
 
-    ``projection``: ALL, KEYS_ONLY or INCLUDE (with ``included``). ``settings`` are shown by DescribeTable and have no effect.
+    ``projection``: ALL, KEYS_ONLY or INCLUDE (with ``included``). Its units, in pairs of reads and writes, are only shown.
     """
 
     name: str
@@ -53,7 +53,8 @@ class Index(msgspec.Struct, frozen=True, kw_only=True):
     status: str = "ACTIVE"
     read_units: int = 0
     write_units: int = 0
-    settings: dict[str, Any] = {}
+    on_demand_limits: tuple[int, int] | None = None
+    warm_units: tuple[int, int] | None = None
 
     @property
     def keys(self) -> tuple[KeyAttribute, ...]:
@@ -161,6 +162,27 @@ class Bounds(msgspec.Struct, frozen=True, kw_only=True):
     upper_inclusive: bool = True
 
 
+class IndexRange(msgspec.Struct, frozen=True, kw_only=True):
+    """The keys ``[lower, upper)`` of a secondary index (``cluster.indexes.keys``), and how to read them.
+
+    ``partition_key``: the table's, if all items share it. ``whole``: the table's items instead of their projections.
+    """
+
+    lower: bytes
+    upper: bytes
+    partition_key: bytes | None = None
+    forward: bool = True
+    limit: int | None = None
+    strong: bool = False
+    whole: bool = False
+
+    def after(self, key: bytes) -> "IndexRange":
+        """What is left to read after ``key``."""
+        if self.forward:
+            return msgspec.structs.replace(self, lower=key + b"\x00")
+        return msgspec.structs.replace(self, upper=key)
+
+
 class Via(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     """Who answered: the storage node and the partition (for ``x-replica`` and ``x-partition``); None when nobody was reached."""
 
@@ -261,6 +283,14 @@ class Store(Protocol):
 
     async def scan(self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None) -> RangeAnswer:
         """Items of the whole table in ring order, after ``after``."""
+        ...
+
+    async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
+        """Items in the order of a secondary index; raises UNAVAILABLE while a partition has not built it."""
+        ...
+
+    async def index_sizes(self, table: Table) -> dict[str, tuple[int, int]]:
+        """Items and bytes by index id, as far as the partitions answer."""
         ...
 
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:

@@ -29,6 +29,7 @@ from cluster.contract.messages import (
     RoutesChanged,
     WhatCommitted,
     WhatDigest,
+    WhatIndexes,
     WhatPrints,
     WhatRoutes,
     WhatRow,
@@ -41,10 +42,12 @@ from cluster.node.autoadmin import Autoadmin
 from cluster.node.healer import Healer, HealingMetrics
 from cluster.node.hosting import Replicas
 from cluster.node.housekeeping import Housekeeping
+from cluster.node.index_activation import IndexActivation
 from cluster.node.outgoing import Outgoing
 from cluster.node.read_barrier import ReadBarrier, committed_in
 from cluster.node.settings import NodeSettings
 from cluster.replica.group import HostedGroup
+from cluster.replica.index_requests import index_sizes
 from cluster.replica.metrics import GroupView, NodeMetrics
 from cluster.replication.membership import Members, names
 from cluster.replication.messages import HandOver, NeedSnapshot, PeerMessage
@@ -125,6 +128,7 @@ class StorageNode:
         )  # fmt: skip
         self.autoadmin = self._make_autoadmin()
         self.healer = self._make_healer()
+        self._activation = IndexActivation(self.name, hub, lambda: not self.paused and self.autoadmin.leads())
 
     # --- opening and closing --------------------------------------------------------------------------------------------
 
@@ -168,7 +172,7 @@ class StorageNode:
             async with asyncio.TaskGroup() as tasks:
                 for work in (
                     self.log.run, self._tick, self._keep_hosting, self.keeping.fall,
-                    self._house.run,
+                    self._house.run, self._activation.run,
                     self._keep_reporting, self.autoadmin.run, self._heal, self.scrub.run,
                 ):  # fmt: skip
                     tasks.create_task(work())
@@ -273,6 +277,8 @@ class StorageNode:
             return await self._asked_of(group, body, deadline)
         if isinstance(body, WhatRoutes):
             return self._routes(body.known)
+        if isinstance(body, WhatIndexes):
+            return self._indexes(body.group)
         if isinstance(body, HostReplica):
             return await self.replicas.host(body)
         if isinstance(body, WhatDigest | WhatPrints | WhatRow):
@@ -297,6 +303,11 @@ class StorageNode:
             if self._up(group.name) is not group:
                 return Refused(ErrorKind.UNAVAILABLE, f"{self.name} does not host {group.name}")
         return await group.answer(body, deadline)
+
+    def _indexes(self, name: str) -> Body:
+        if (group := self._up(name)) is None or group.kept is not Kept.ITEMS:
+            return Refused(ErrorKind.UNAVAILABLE, f"{self.name} has no items of {name}")
+        return index_sizes(self.items, name)
 
     def _routes(self, known: int) -> Body:
         replica = self.groups.get(catalogue.GROUP)
@@ -386,6 +397,7 @@ class StorageNode:
         # Written down before anything is hosted: after a power-off, no older list may drop what was hosted by this one.
         self.items.set_fact("routes_version", version)
         self.replicas.take_routes(tables)
+        self._activation.take_routes(tables)
         self._routes_version = version
 
     # --- snapshots ------------------------------------------------------------------------------------------------------

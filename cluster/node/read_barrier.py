@@ -9,7 +9,16 @@ import asyncio
 import contextlib
 from weakref import WeakKeyDictionary
 
-from cluster.contract.messages import Body, CommittedIs, NotLeader, ReadItem, ReadPage, ReadRange, WhatCommitted
+from cluster.contract.messages import (
+    Body,
+    CommittedIs,
+    NotLeader,
+    ReadIndex,
+    ReadItem,
+    ReadPage,
+    ReadRange,
+    WhatCommitted,
+)
 from cluster.replica.group import HostedGroup
 from cluster.replication.messages import Ballot, Committed
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
@@ -33,14 +42,14 @@ class ReadBarrier:
     def holds(self, group: HostedGroup, body: Body) -> bool:
         """Whether ``body`` is an eventual read that could miss an acknowledged write, and should :meth:`wait`."""
         replica = group.replica
-        if not isinstance(body, ReadItem | ReadRange | ReadPage) or body.strong:
+        if not isinstance(body, ReadItem | ReadRange | ReadPage | ReadIndex) or body.strong:
             return False
         unapplied = replica.last_lsn - replica.applied_lsn
         if unapplied <= 0 or replica.leader_hint in (None, self._name):
             return False
         if (stalled := self._stalled.get(group)) is not None and (replica.ballot, replica.applied_lsn) < stalled:
             return False
-        if isinstance(body, ReadPage) or unapplied > SEARCHED_ENTRIES:
+        if isinstance(body, ReadPage | ReadIndex) or unapplied > SEARCHED_ENTRIES:
             return True
         # An entry contains the partition keys that it changes. A match elsewhere in it only costs a question.
         key = body.key.partition_key if isinstance(body, ReadItem) else body.partition_key

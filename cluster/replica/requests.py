@@ -17,6 +17,7 @@ from cluster.contract.messages import (
     ItemsAre,
     NotLeader,
     Overwrite,
+    ReadIndex,
     ReadItem,
     ReadPage,
     ReadRange,
@@ -37,6 +38,7 @@ from cluster.contract.store import (
 )
 from cluster.replica.buckets import Bucket, read_units, write_units
 from cluster.replica.host import Host
+from cluster.replica.index_requests import read_index
 from cluster.replica.key_locks import KeyLocks
 from cluster.replica.request_classes import operation_of, outcome_of
 from cluster.replication.messages import Accepted, Rejected
@@ -139,7 +141,7 @@ class Requests:
         leader = self._group.replica.leader_hint
         return NotLeader(None if leader == self._node.name else leader, reason)
 
-    def _read(self, body: ReadItem | ReadRange | ReadPage) -> Body:
+    def _read(self, body: ReadItem | ReadRange | ReadPage | ReadIndex) -> Body:
         if body.strong and not self._group.leads():
             return self._not_leader()
         if self._group.kept is not ITEMS:
@@ -174,12 +176,14 @@ class Requests:
             except CorruptItem as another:
                 error = another
 
-    def _look(self, body: ReadItem | ReadRange | ReadPage) -> tuple[Body, int]:
+    def _look(self, body: ReadItem | ReadRange | ReadPage | ReadIndex) -> tuple[Body, int]:
         items = self._node.items
         if isinstance(body, ReadItem):
             position = key_hash(body.key.partition_key) if body.position is None else body.position
             found = items.get(self._group.name, position, body.key)
             return ItemIs(found), len(found or b"")
+        if isinstance(body, ReadIndex):
+            return read_index(items, body)
         if isinstance(body, ReadRange):
             page = items.range(
                 self._group.name,

@@ -15,6 +15,7 @@ from cluster.contract.messages import (
     ItemRequest,
     ItemsAre,
     NotLeader,
+    ReadIndex,
     ReadItem,
     ReadPage,
     ReadRange,
@@ -27,6 +28,8 @@ from cluster.contract.store import (
     Bounds,
     ConditionFailed,
     ErrorKind,
+    Index,
+    IndexRange,
     InvalidWrite,
     Item,
     ItemKey,
@@ -42,6 +45,8 @@ from cluster.contract.store import (
 )
 from cluster.control import catalogue
 from cluster.routing.fast_path import EVENTUAL_SECONDS, FastPath
+from cluster.routing.index_reads import read_index
+from cluster.routing.index_sizes import index_sizes
 from cluster.routing.leader_search import (
     ROUND_PAUSE_SECONDS,
     SEARCH_SHARE,
@@ -95,6 +100,8 @@ class RouterBack:
 
     async def create_table(self, table: Table) -> Table:
         """Let autoadmin place its partitions and add it to the catalogue, and wait until every partition has a leader."""
+        if table.indexes:
+            self._hub.formats.require("secondary indexes")
         if table.deletion_protection:
             self._hub.formats.require("deletion protection")
         wanted = catalogue.creation(msgspec.structs.replace(table, status="ACTIVE"), self._config.default_partitions)
@@ -237,6 +244,14 @@ class RouterBack:
                 return RangeAnswer(items=_items(tuple(found)), more=True, via=via)
         return RangeAnswer(items=_items(tuple(found)), more=False, via=via)
 
+    async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
+        """Items in the order of a secondary index."""
+        return await read_index(self._ask, table, index, wanted)
+
+    async def index_sizes(self, table: Table) -> dict[str, tuple[int, int]]:
+        """Items and bytes by index id."""
+        return await index_sizes(self._hub, self.name, table, self._leaders)
+
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
         """Apply one write; asked of one leader, and never again once it may have been made."""
         partition = catalogue.locate(table, key.partition_key)
@@ -254,7 +269,9 @@ class RouterBack:
 
     # --- asking ---------------------------------------------------------------------------------------------------------
 
-    async def _ask(self, table: Table, partition: Partition, question: ReadItem | ReadRange | ReadPage) -> _Answered:
+    async def _ask(
+        self, table: Table, partition: Partition, question: ReadItem | ReadRange | ReadPage | ReadIndex
+    ) -> _Answered:
         if question.strong:
             return await self._from_leader(table, partition, question)
         return await self._from_any(table, partition, question)

@@ -20,6 +20,9 @@ class ScrubMetrics(Collector):
             registry=registry,
         )
         self.repaired = Counter("store_scrub_repaired", "rows rewritten through the log", registry=registry)
+        self.index_repaired = Counter(
+            "store_scrub_index_repaired", "index rows rewritten from this node's items", registry=registry
+        )
         self.undecided = Counter(
             "store_scrub_undecided", "times that no majority said which row is right", registry=registry
         )

@@ -15,6 +15,7 @@ from cluster.replica.group import HostedGroup
 from cluster.replica.host import Host
 from cluster.scrub.asking import Replicas
 from cluster.scrub.digesting import Digests
+from cluster.scrub.indexes import IndexUpkeep
 from cluster.scrub.mending import Mending
 from cluster.scrub.metrics import ScrubMetrics
 from cluster.scrub.rounds import Rounds
@@ -56,6 +57,7 @@ class Scrub:
         self._replicas = Replicas(node.name, hub=hub, digests=self._digests, clock=clock)
         self.metrics = ScrubMetrics(node.metrics.registry, lambda: self._schedule.age(clock()))
         self._rounds = Rounds(node, replicas=self._replicas, archive=archive, metrics=self.metrics, clock=clock)
+        self.indexes = IndexUpkeep(node, self.metrics, resting)
         self._turn = asyncio.Lock()
         self._mending: dict[tuple[str, Position], asyncio.Task[Mending]] = {}
 
@@ -137,7 +139,8 @@ class Scrub:
             return found
 
     async def now(self) -> dict[str, GroupScrub]:
-        """Scrub every group led here, with its archive; what was found. A group whose office is lost meanwhile is left out."""
+        """Scrub the indexes here, and every group led here with its archive. A group whose office is lost meanwhile is left out."""
+        await self.indexes.scrub()
         found = {}
         for name in self._led():
             for _ in range(ATTEMPTS):
@@ -163,6 +166,7 @@ class Scrub:
             async with asyncio.TaskGroup() as tasks:
                 tasks.create_task(self._keep_scrubbing())
                 tasks.create_task(self._keep_verifying())
+                tasks.create_task(self.indexes.run())
         finally:
             for task in list(self._mending.values()):
                 task.cancel()
@@ -179,7 +183,7 @@ class Scrub:
                 await self.group(name)
 
     async def _keep_verifying(self) -> None:
-        """Look at the pages of the item table, whether or not anybody reads them; a table with a damaged one is condemned."""
+        """Check the pages and indexes of the item table, read or not; a table with a damaged page is condemned."""
         while True:
             await asyncio.sleep(self._settings.pages_every_seconds)
             if self._resting():
@@ -187,6 +191,7 @@ class Scrub:
             with contextlib.suppress(OSError):  # a disk that refuses is no damage
                 if (damage := await damaged_page(self._node.items, self._node.log)) is not None:
                     self._node.condemn(damage)
+            await self.indexes.scrub()
 
 
 def _sound(outcome: Mending) -> bool:

@@ -19,6 +19,7 @@ from cluster.replication.membership import Config
 from cluster.replication.messages import NO_BALLOT, Ballot, Entry
 from cluster.storage import rows as reading
 from cluster.storage.disk import Disk
+from cluster.storage.index_rows import Build, IndexRows
 from cluster.storage.number_order import is_numeric
 from cluster.storage.recent import RecentItems
 from cluster.storage.records import effects_of, item_checksum
@@ -78,6 +79,9 @@ class ItemTable:
             self._ballots[name] = msgspec.msgpack.decode(ballot, type=Ballot)
             self._configs[name] = msgspec.msgpack.decode(members, type=Config)
         self._numeric = {name: is_numeric(table) for name, table in self.groups().items()}
+        self.indexes = IndexRows(self._do, self._look)
+        for name, table in self.groups().items():
+            self.indexes.define(name, self._ids[name], table)
 
     # --- groups ---------------------------------------------------------------------------------------------------------
 
@@ -94,11 +98,14 @@ class ItemTable:
         self._applied.setdefault(group, 0)
         self._ballots.setdefault(group, NO_BALLOT)
         self._configs.setdefault(group, Config())
+        self.indexes.define(group, self._ids[group], table)
 
     def drop(self, group: str) -> None:
         """Forget a group and its items."""
         number = (self._ids[group],)
-        self._at_once([("DELETE FROM items WHERE grp = ?", number), ("DELETE FROM groups WHERE id = ?", number)])
+        deletions = [("DELETE FROM items WHERE grp = ?", number), ("DELETE FROM groups WHERE id = ?", number)]
+        self._at_once([*deletions, *self.indexes.retirement(*number)])
+        self.indexes.forget(*number)
         for kept in (self._ids, self._applied, self._ballots, self._configs, self._numeric):
             kept.pop(group)
 
@@ -150,6 +157,8 @@ class ItemTable:
         """Into the open transaction, in the order of the rows."""
         for place in sorted(self._gathered):
             self._do(*_statement(place, *self._gathered[place]))
+            if place[0] in self.indexes.by_group:
+                self.indexes.written(place[0], place[1:], self._gathered[place][1])
         for place, (_, body) in self._gathered.items():
             self._recent.put(place, body)
         self._gathered.clear()  # not before all of it is written: the disk may refuse, and then it is tried again
@@ -316,6 +325,10 @@ class ItemTable:
         """The places of a group's system rows of one kind, in ring order, after the sort key ``after``."""
         return self._look(lambda db: reading.system_places(db, self._ids[group], kind, after, limit))
 
+    def complete_indexes(self, group: str) -> list[Build]:
+        """The group's indexes that may be read."""
+        return [build for build in self.indexes.by_group.get(self._ids[group], ()) if build.cursor is None]
+
     # --- snapshots and verification -------------------------------------------------------------------------------------
 
     def rows(self, group: str, after: Position | None) -> tuple[tuple[Row, ...], bool]:
@@ -352,8 +365,9 @@ class ItemTable:
         statements += [(_PUT, (number, row.hash - HALF_RING, *msgspec.structs.astuple(row)[1:])) for row in found]
         update = "UPDATE groups SET applied = ?, ballot = ?, members = ? WHERE id = ?"
         encoded = msgspec.msgpack.encode(NO_BALLOT), msgspec.msgpack.encode(kept)
-        self._at_once([*statements, (update, (lsn, *encoded, number))])
+        self._at_once([*statements, *self.indexes.retirement(number), (update, (lsn, *encoded, number))])
         self._applied[group], self._ballots[group], self._configs[group] = lsn, NO_BALLOT, kept
+        self.indexes.restart(number)
 
     def verify_pages(self, first: int = 1, count: int = VERIFY_PAGES) -> tuple[set[int], int | None]:
         """Which of ``count`` pages from ``first`` are damaged, and the page to go on with (None: that was the end).

@@ -2,7 +2,7 @@
 
 from cluster.api.expressions import binding
 from cluster.api.expressions.updates import Update
-from cluster.api.model.attributes import key_attributes
+from cluster.api.model.attributes import check_index_keys, key_attributes
 from cluster.api.model.capacity import MAX_ITEM_BYTES, item_bytes
 from cluster.api.model.errors import ApiError
 from cluster.contract.store import ConditionFailed, InvalidWrite, Item, Table, WriteRequest, WriteResult
@@ -14,9 +14,15 @@ def evaluate(request: WriteRequest, table: Table, old: Item | None) -> WriteResu
     ``old`` is left as it is. Satisfies :class:`cluster.contract.store.Evaluate`.
     """
     try:
-        return _evaluated(request, table, old)
+        result = _evaluated(request, table, old)
+        if table.indexes and result.new is not None:
+            # An invalid key from before the index does not block updates of other attributes.
+            check_index_keys(
+                table, {name: value for name, value in result.new.items() if not old or old.get(name) != value}
+            )
     except ApiError as error:
         raise InvalidWrite(error.message) from error
+    return result
 
 
 def _evaluated(request: WriteRequest, table: Table, old: Item | None) -> WriteResult:

@@ -10,7 +10,7 @@ from typing import Any
 
 from cluster.api.model import numbers
 from cluster.api.model.errors import Invalid, Unreadable
-from cluster.contract.store import Item, ItemKey, KeyAttribute, Table
+from cluster.contract.store import Index, Item, ItemKey, KeyAttribute, Table
 
 MAX_DEPTH = 32
 MAX_PARTITION_KEY_BYTES = 2048
@@ -209,7 +209,41 @@ def key_of_item(table: Table, item: Item) -> ItemKey:
             raise Invalid(
                 f"{_INVALID}Type mismatch for key {attribute.name} expected: {attribute.type} actual: {type_of(value)}"
             )
+    if table.indexes:
+        check_index_keys(table, item)
     return _encoded(table, item)
+
+
+def check_index_keys(table: Table, written: Item) -> None:
+    """Raise Invalid when a written attribute cannot be the key that an index makes of it (API reference, PutItem)."""
+    for index in table.indexes:
+        if problem := index_key_problem(index, written):
+            raise Invalid(problem)
+
+
+def index_key_problem(index: Index, item: Item) -> str | None:
+    """What is wrong with those of the index's key attributes that the item has."""
+    for keys, limit in ((index.hash_keys, MAX_PARTITION_KEY_BYTES), (index.range_keys, MAX_SORT_KEY_BYTES)):
+        for key in keys:
+            if (value := item.get(key.name)) is None:
+                continue
+            if key.type not in value:
+                return (
+                    f"{_INVALID}Type mismatch for Index Key {key.name} Expected: {key.type} "
+                    f"Actual: {type_of(value)} IndexName: {index.name}"
+                )
+            if not value[key.type]:
+                return (
+                    "One or more parameter values are not valid. A value specified for a secondary index key is not supported. "
+                    f"The AttributeValue for a key attribute cannot contain an empty {'string' if key.type == 'S' else 'binary'} "
+                    f"value. IndexName: {index.name}, IndexKey: {key.name}"
+                )
+            if key.type != "N" and (size := len(key_bytes(key, value))) > limit:
+                return (
+                    f"{_INVALID}Size limit exceeded for Index Key {key.name} Actual Size: {size} bytes "
+                    f"Max Size: {limit} bytes IndexName: {index.name}"
+                )
+    return None
 
 
 def key_of(table: Table, key: Item) -> ItemKey:

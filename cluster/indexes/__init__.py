@@ -1,0 +1,1 @@
+"""Secondary indexes: their keys, and what an item contributes to them."""

@@ -1,0 +1,34 @@
+"""What an item contributes to a secondary index (pure)."""
+
+from typing import NamedTuple
+
+from cluster.api.model.attributes import index_key_problem, key_attributes
+from cluster.api.model.capacity import item_bytes
+from cluster.contract.store import Index, Item, Table
+from cluster.indexes.keys import index_key
+
+
+class IndexEntry(NamedTuple):
+    """An item's key in an index, and the size of its projection."""
+
+    key: bytes
+    size: int
+
+
+def entry_of(table: Table, index: Index, item: Item | None) -> IndexEntry | None:
+    """None when the item lacks a key attribute, or has an invalid one from before the index (guide, "index key violations")."""
+    if item is None or any(key.name not in item for key in index.keys) or index_key_problem(index, item):
+        return None
+    return IndexEntry(index_key(table, index, item), item_bytes(projected(table, index, item)))
+
+
+def key_names(table: Table, index: Index) -> list[str]:
+    """The index's and the table's key attributes."""
+    return list(dict.fromkeys(key.name for key in index.keys + key_attributes(table)))
+
+
+def projected(table: Table, index: Index, item: Item) -> Item:
+    """The attributes that the index shows."""
+    if index.projection == "ALL":
+        return item
+    return {name: item[name] for name in (*key_names(table, index), *index.included) if name in item}

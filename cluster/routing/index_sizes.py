@@ -1,0 +1,35 @@
+"""Adds up the sizes of a table's secondary indexes over its partitions (shell)."""
+
+import asyncio
+import contextlib
+from collections.abc import Mapping
+
+from cluster.contract.messages import IndexesAre, WhatIndexes
+from cluster.contract.store import Partition, Table
+from cluster.control import catalogue
+from cluster.transport.hub import Hub, NoAnswer, Unreachable
+
+ASK_SECONDS = 0.3
+
+
+async def index_sizes(hub: Hub, router: str, table: Table, leaders: Mapping[str, str]) -> dict[str, tuple[int, int]]:
+    """Items and bytes by index id. A partition counts when any of its replicas answers with a complete index."""
+
+    async def of(partition: Partition) -> dict[str, tuple[int, int]]:
+        group = catalogue.group_of(table, partition)
+        sizes: dict[str, tuple[int, int]] = {}
+        for node in sorted(partition.replicas, key=lambda node: node != leaders.get(group)):
+            if all(index.id in sizes for index in table.indexes):
+                break
+            with contextlib.suppress(Unreachable, NoAnswer):
+                answer = await hub.ask(router, node, WhatIndexes(group), timeout_seconds=ASK_SECONDS)
+                if isinstance(answer, IndexesAre):
+                    sizes = answer.sizes | sizes
+        return sizes
+
+    totals: dict[str, tuple[int, int]] = {}
+    for sizes in await asyncio.gather(*map(of, table.partitions)):
+        for index, (count, size) in sizes.items():
+            before = totals.get(index, (0, 0))
+            totals[index] = before[0] + count, before[1] + size
+    return totals
