@@ -7,7 +7,7 @@ from typing import Any
 from cluster.api.model import table_settings
 from cluster.api.model.call import Call
 from cluster.api.model.shapes import EXPRESSION_FIELDS, Shape
-from cluster.api.operations import batches, items, ranges, tables
+from cluster.api.operations import batches, items, ranges, resources, tables, time_to_live
 
 TARGET_PREFIX = "DynamoDB_20120810."
 MAX_BODY_BYTES = 16 * 1024 * 1024
@@ -62,6 +62,7 @@ _PAGE: Shape = EXPRESSION_FIELDS | {
     "ExclusiveStartKey": dict,
 }
 _TABLE: Shape = {"TableName": str}
+_RESOURCE: Shape = {"ResourceArn": str}
 _SETTINGS: Shape = _TABLE | table_settings.SHAPE
 _UPDATE_TABLE: Shape = _SETTINGS | {"AttributeDefinitions": list, "GlobalSecondaryIndexUpdates": list}
 _CREATE: Shape = _SETTINGS | {
@@ -104,6 +105,16 @@ OPERATIONS: dict[str, Operation] = {
     "UpdateTable": Operation(tables.update_table, _UPDATE_TABLE, "control", "write"),
     "ListTables": Operation(tables.list_tables, {"ExclusiveStartTableName": str, "Limit": int}, "control", "read"),
     "DeleteTable": Operation(tables.delete_table, _TABLE, "control", "write"),
+    "UpdateTimeToLive": Operation(time_to_live.update, _TABLE | {"TimeToLiveSpecification": dict}, "control", "write"),
+    "DescribeTimeToLive": Operation(time_to_live.describe, _TABLE, "control", "read"),
+    "TagResource": Operation(resources.tag_resource, _RESOURCE | {"Tags": list}, "control", "write"),
+    "UntagResource": Operation(resources.untag_resource, _RESOURCE | {"TagKeys": list}, "control", "write"),
+    "ListTagsOfResource": Operation(resources.list_tags_of_resource, _RESOURCE | {"NextToken": str}, "control", "read"),
+    "GetResourcePolicy": Operation(resources.get_resource_policy, _RESOURCE, "control", "read"),
+    "DescribeContinuousBackups": Operation(resources.describe_continuous_backups, _TABLE, "control", "read"),
+    "DescribeKinesisStreamingDestination": Operation(
+        resources.describe_streaming_destination, _TABLE, "control", "read"
+    ),
     "DescribeEndpoints": Operation(tables.describe_endpoints, {}, "control", "read"),
     "DescribeLimits": Operation(tables.describe_limits, {}, "control", "read"),
 }

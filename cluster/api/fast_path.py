@@ -12,6 +12,7 @@ from zlib import crc32
 
 import msgspec
 
+from cluster.api import compression
 from cluster.api.connection import Request, Response
 from cluster.api.head_cache import MAX_BODY_BYTES
 from cluster.api.injection import FrontFaults
@@ -83,7 +84,13 @@ class FastPath:
         headers, body = request.headers, request.body
         decode = _DECODERS.get(headers.get("x-amz-target", ""))
         usual = headers.get("content-type") == _JSON and request.target == "/" and request.method == "POST"
-        if decode is None or not usual or len(body) > MAX_BODY_BYTES:
+        if (
+            decode is None
+            or not usual
+            or len(body) > MAX_BODY_BYTES
+            or "origin" in headers
+            or "content-encoding" in headers
+        ):
             return None
         try:
             asked = decode(body)
@@ -142,6 +149,8 @@ class FastPath:
         place = self._places.get(via)
         if place is None:
             place = self._places[via] = f"x-replica: {via.node}\r\nx-partition: {via.partition}\r\n".encode("latin-1")
+        if len(body) >= compression.SMALLEST_BYTES and compression.accepts_gzip(done.request.headers):
+            body, place = compression.deflated(body), place + b"Content-Encoding: gzip\r\n"
         return b"%bx-amzn-RequestId: %052X\r\nx-amz-crc32: %d\r\n%bContent-Length: %d\r\n\r\n%b" % (
             self._common(), done.id, crc32(body), place, len(body), body,
         )  # fmt: skip

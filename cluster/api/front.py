@@ -15,6 +15,7 @@ import msgspec
 from prometheus_client import generate_latest
 from prometheus_client.exposition import CONTENT_TYPE_LATEST
 
+from cluster.api import compression, cors, query_signature
 from cluster.api.catalogue import OPERATIONS, SMALL_BODY_BYTES, Operation, operation_name
 from cluster.api.connection import Request, Response
 from cluster.api.deadlines import Deadlines
@@ -22,11 +23,12 @@ from cluster.api.expressions import legacy
 from cluster.api.fast_path import FastPath
 from cluster.api.injection import FrontFaults
 from cluster.api.metrics import RouterMetrics
+from cluster.api.model import complaints
 from cluster.api.model.call import Call
-from cluster.api.model.errors import KINDS, MEANINGS, ApiError, Outcome, Unreadable, by_status
+from cluster.api.model.errors import KINDS, MEANINGS, ApiError, Invalid, Outcome, Unreadable, by_status
 from cluster.api.model.shapes import check_shape, refuse_foreign_tables
 from cluster.api.seen import IDS_MAX, SeenRequests
-from cluster.api.signature import Keyring, read_claim
+from cluster.api.signature import Keyring
 from cluster.config import ClusterConfig
 from cluster.contract.store import ErrorKind, Store, StoreError, Via
 
@@ -112,9 +114,18 @@ class Front:
 
     async def answer(self, request: Request) -> Response:
         """The answer to any request."""
-        if request.method == "POST" and request.target == "/":
+        # Without signatures, CORS would open the store to every page that its user visits.
+        cross_origin = "origin" in request.headers and self._config.signatures == "verify"
+        if request.method == "POST" and request.target[:2] in ("/", "/?"):
             if request.headers.get("content-type", "").partition(";")[0] in _CONTENT_TYPES:
-                return await self._serve(request)
+                response = await self._serve(request)
+                if cross_origin:
+                    response.headers += cors.ANSWER_HEADERS
+                return response
+        elif request.method == "OPTIONS" and cross_origin:
+            response = self._response(200, b"", Via(), kind="text/plain")
+            response.headers += cors.preflight(request.headers)
+            return response
         elif request.method == "GET" and request.target == "/":
             return self._response(
                 200, f"healthy: {request.headers.get('host', '')} ".encode(), Via(), kind="text/plain"
@@ -153,7 +164,7 @@ class Front:
         error: ApiError | None = None
         answer: dict[str, Any] = {}
         try:
-            parameters = self._read(request, operation)
+            parameters = self._read(request, operation, call)
             assert operation is not None
             kind = operation.kind_of(parameters)
             self._inject(endpoint, operation, parameters, call)
@@ -174,7 +185,7 @@ class Front:
         self.metrics.answered(call.table, kind, endpoint, outcome.value, took)
         if error is None:
             self._seen.answered(request_id, 200, "", took)
-            return self._response(200, _encode(answer), call.via, request_id=request_id)
+            return await self._success(request, _encode(answer), call.via, request_id)
         self._seen.answered(request_id, error.meaning.status, error.name, took)
         return self._response(error.meaning.status, _encode(error.body()), call.via, request_id=request_id)
 
@@ -203,6 +214,8 @@ class Front:
         task = self._deadlines.begin(seconds)
         try:
             return await operation.run(call, parameters)
+        except Invalid as first:
+            raise complaints.gathered(first, parameters, operation.shape) from None
         except asyncio.CancelledError:
             if self._deadlines.ran_out(task):
                 raise TimeoutError from None
@@ -210,23 +223,35 @@ class Front:
         finally:
             self._deadlines.end(task)
 
-    def _read(self, request: Request, operation: Operation | None) -> dict[str, Any]:
+    def _read(self, request: Request, operation: Operation | None, call: Call) -> dict[str, Any]:
         """The parameters of a request that is readable, known, signed and well shaped; legacy ones as expressions."""
+        body = request.body
+        if coding := request.headers.get("content-encoding"):
+            self._authenticate(request)  # first, so that strangers cannot make the router inflate anything
+            body = compression.inflated(body, coding, self.max_body_bytes(request.headers))
+            call.body_bytes = len(body)
         try:
-            parameters = _decode(request.body)
+            parameters = _decode(body)
         except (msgspec.MsgspecError, ValueError, RecursionError) as error:
             raise Unreadable("") from error
         if type(parameters) is not dict:
             raise Unreadable("")
         if operation is None:
             raise ApiError("UnknownOperationException")
-        if self._config.signatures == "verify":
-            self._keyring.verify(request.headers, request.body, self._now())
-        elif self._config.signatures == "parse":
-            read_claim(request.headers)
+        if not coding:
+            self._authenticate(request)
         check_shape(parameters, operation.shape)
         refuse_foreign_tables(parameters, operation.shape, self._config.region, self._config.account)
         return legacy.rewrite(parameters, operation.shape)
+
+    def _authenticate(self, request: Request) -> None:
+        query = request.target[2:]
+        if self._config.signatures == "parse":
+            query_signature.read(request.headers, query)
+        elif self._config.signatures == "verify" and query:
+            query_signature.verify(self._keyring, request.headers, query, request.body, self._now())
+        elif self._config.signatures == "verify":
+            self._keyring.verify(request.headers, request.body, self._now())
 
     def _inject(self, endpoint: str, operation: Operation, parameters: dict[str, Any], call: Call) -> None:
         """Raise the error that an installed fault wants; it is counted as one of the table that was asked for."""
@@ -261,6 +286,14 @@ class Front:
         return self._faults.version_of(self._router) or self.metrics.own_version
 
     # --- answers --------------------------------------------------------------------------------------------------------
+
+    async def _success(self, request: Request, body: bytes, via: Via, request_id: int) -> Response:
+        """SDKs expect the x-amz-crc32 of the compressed bytes: github.com/smithy-lang/smithy-rs/issues/129."""
+        if len(body) < compression.SMALLEST_BYTES or not compression.accepts_gzip(request.headers):
+            return self._response(200, body, via, request_id=request_id)
+        response = self._response(200, await asyncio.to_thread(compression.deflated, body), via, request_id=request_id)
+        response.headers.append("Content-Encoding: gzip")
+        return response
 
     def _response(self, status: int, body: bytes, via: Via, *, kind: str = _JSON, request_id: int = 0) -> Response:
         headers = [

@@ -22,7 +22,7 @@ _DATE_HERE, _NO_BODY = "19700101T000000Z", sha256(b"").hexdigest()
 _SIGNATURE_MARK, _SIGNATURE_LENGTH = "Signature=", 64
 _PART = re.compile(r"\s*([A-Za-z]+)=([^,\s]*)\s*(?:,|\Z)")
 _TIMESTAMP = re.compile(r"[0-9]{8}T[0-9]{6}Z\Z")
-_MUST_BE_SIGNED = ("host", "x-amz-date", "x-amz-target")
+MUST_BE_SIGNED = ("host", "x-amz-date", "x-amz-target")
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +68,7 @@ def read_claim(headers: Mapping[str, str]) -> Claim:
 
 def check_time(claim: Claim, stamp: str, at: float) -> None:
     """Raise InvalidSignature unless the request was signed within 15 minutes of ``at`` (UTC epoch seconds)."""
-    _check_moment(claim, stamp, _epoch(stamp), at)
+    _check_moment(claim, stamp, epoch_of(stamp), at)
 
 
 def _check_moment(claim: Claim, stamp: str, signed: float, at: float) -> None:
@@ -85,7 +85,8 @@ def _check_moment(claim: Claim, stamp: str, signed: float, at: float) -> None:
         )
 
 
-def _epoch(stamp: str) -> float:
+def epoch_of(stamp: str) -> float:
+    """An X-Amz-Date in UTC epoch seconds; raises IncompleteSignature."""
     if not _TIMESTAMP.match(stamp):
         raise _no_timestamp(stamp)
     try:
@@ -201,7 +202,7 @@ class Keyring:
         """The long way, for an Authorization whose first part has not been seen yet."""
         claim = read_claim(headers)
         check_time(claim, headers["x-amz-date"], at)
-        unsigned = tuple(name for name in _MUST_BE_SIGNED if name not in claim.signed_headers)
+        unsigned = tuple(name for name in MUST_BE_SIGNED if name not in claim.signed_headers)
         _refuse_unsigned(headers, unsigned)
         scope = f"{claim.date}/{claim.region}/{SERVICE}/aws4_request"
         others = tuple(name for name in claim.signed_headers if name != "x-amz-date")
@@ -218,7 +219,7 @@ class Keyring:
         stamp = headers["x-amz-date"]
         claim = known.claim
         if stamp != self._last_stamp[0]:
-            self._last_stamp = stamp, _epoch(stamp)
+            self._last_stamp = stamp, epoch_of(stamp)
         _check_moment(claim, stamp, self._last_stamp[1], at)
         if known.unsigned:
             _refuse_unsigned(headers, known.unsigned)

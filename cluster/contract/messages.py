@@ -6,7 +6,17 @@ are stored, so that only the router decodes them.
 
 import msgspec
 
-from cluster.contract.store import Bounds, ErrorKind, IndexRange, ItemKey, Table, WriteRequest
+from cluster.contract.store import (
+    WHOLE_RING,
+    Bounds,
+    ErrorKind,
+    IndexRange,
+    ItemKey,
+    Segment,
+    Sizes,
+    Table,
+    WriteRequest,
+)
 from cluster.replication.membership import Config, Member, Members
 from cluster.replication.messages import Committed, PeerMessage
 
@@ -135,6 +145,21 @@ class ReadPage(Said, frozen=True, kw_only=True):
     strong: bool
     limit: int | None
     after: ItemKey | None
+    segment: Segment = WHOLE_RING
+
+
+class CountItems(Said, frozen=True):
+    """Count a slice of a partition. Answered by :class:`Counted`."""
+
+    group: str
+    after: ItemKey | None
+
+
+class Counted(Said, frozen=True):
+    """The sizes of a slice, and its last key unless the partition ends there."""
+
+    sizes: Sizes
+    last: ItemKey | None
 
 
 class ReadIndex(Said, frozen=True):
@@ -397,6 +422,8 @@ Body = (
     | ReadItem
     | ReadRange
     | ReadPage
+    | CountItems
+    | Counted
     | ReadIndex
     | IndexRowsAre
     | WhatIndexes

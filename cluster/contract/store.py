@@ -12,6 +12,11 @@ import msgspec
 
 Item = dict[str, Any]
 """An item as DynamoDB JSON: attribute name → ``{"S": …}`` and so on (binary as base64 text)."""
+Segment = tuple[int, int]
+"""The first and the last position of a part of the ring."""
+WHOLE_RING: Segment = (0, 2**64 - 1)
+Sizes = dict[str, tuple[int, int]]
+"""Items and bytes, by the id of an index; "" stands for the table."""
 
 
 class KeyAttribute(msgspec.Struct, frozen=True):
@@ -281,8 +286,14 @@ class Store(Protocol):
         """Items of one partition key with sort keys within ``bounds``, after the sort key ``after``, at most ``limit``."""
         ...
 
-    async def scan(self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None) -> RangeAnswer:
-        """Items of the whole table in ring order, after ``after``."""
+    async def scan(
+        self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None, segment: Segment = WHOLE_RING
+    ) -> RangeAnswer:
+        """Items of ``segment`` in ring order, after ``after``. A node of an older version adds others of its partition."""
+        ...
+
+    async def sizes(self, table: Table) -> Sizes:
+        """The latest count of a table; empty until one is complete."""
         ...
 
     async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:

@@ -12,6 +12,7 @@ import msgspec
 from cluster.archive.hosting import Archive, NodeArchive
 from cluster.contract.messages import (
     Body,
+    CountItems,
     Damaged,
     DropReplica,
     FetchSnapshot,
@@ -39,6 +40,8 @@ from cluster.contract.store import ErrorKind, Evaluate, Item, Table, WriteReques
 from cluster.control import catalogue
 from cluster.faults.injection import FaultSet
 from cluster.node.autoadmin import Autoadmin
+from cluster.node.counting import count
+from cluster.node.expiry import Expiry
 from cluster.node.healer import Healer, HealingMetrics
 from cluster.node.hosting import Replicas
 from cluster.node.housekeeping import Housekeeping
@@ -126,6 +129,7 @@ class StorageNode:
             settings.name, items=self.items, log=self.log, keeping=self.keeping, groups=self.groups,
             archive=self.archive, resting=lambda: self.paused,
         )  # fmt: skip
+        self._expiry = Expiry(self, self.groups, lambda: self.paused)
         self.autoadmin = self._make_autoadmin()
         self.healer = self._make_healer()
         self._activation = IndexActivation(self.name, hub, lambda: not self.paused and self.autoadmin.leads())
@@ -172,7 +176,7 @@ class StorageNode:
             async with asyncio.TaskGroup() as tasks:
                 for work in (
                     self.log.run, self._tick, self._keep_hosting, self.keeping.fall,
-                    self._house.run, self._activation.run,
+                    self._house.run, self._expiry.run, self._activation.run,
                     self._keep_reporting, self.autoadmin.run, self._heal, self.scrub.run,
                 ):  # fmt: skip
                     tasks.create_task(work())
@@ -279,6 +283,8 @@ class StorageNode:
             return self._routes(body.known)
         if isinstance(body, WhatIndexes):
             return self._indexes(body.group)
+        if isinstance(body, CountItems):
+            return count(self.items, self._up(body.group), body.after)
         if isinstance(body, HostReplica):
             return await self.replicas.host(body)
         if isinstance(body, WhatDigest | WhatPrints | WhatRow):
@@ -397,7 +403,9 @@ class StorageNode:
         # Written down before anything is hosted: after a power-off, no older list may drop what was hosted by this one.
         self.items.set_fact("routes_version", version)
         self.replicas.take_routes(tables)
+        self._expiry.take_routes(tables)
         self._activation.take_routes(tables)
+        self._expiry.take_routes(tables)
         self._routes_version = version
 
     # --- snapshots ------------------------------------------------------------------------------------------------------

@@ -196,7 +196,9 @@ class Requests:
             )
         else:
             position = key_hash(body.after.partition_key) if body.after else 0
-            page = items.page(self._group.name, hash_=position, after=body.after, limit=body.limit)
+            page = items.page(
+                self._group.name, hash_=position, after=body.after, limit=body.limit, segment=body.segment
+            )
         return _items(page)
 
     def begin(self, body: Overwrite, reply: Callable[[Body], None]) -> bool:

@@ -25,6 +25,7 @@ from cluster.contract.messages import (
     Written,
 )
 from cluster.contract.store import (
+    WHOLE_RING,
     Bounds,
     ConditionFailed,
     ErrorKind,
@@ -36,6 +37,8 @@ from cluster.contract.store import (
     Partition,
     RangeAnswer,
     ReadAnswer,
+    Segment,
+    Sizes,
     StoreError,
     Table,
     Via,
@@ -55,6 +58,7 @@ from cluster.routing.leader_search import (
     for_eventual_read,
     for_leader,
 )
+from cluster.routing.sizes import TableSizes
 from cluster.routing.tables import TableCache
 from cluster.storage.table import PAGE_BYTES
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
@@ -62,7 +66,7 @@ from cluster.transport.hub import Hub, NoAnswer, Unreachable
 logger = logging.getLogger("cluster")
 
 DESCRIBE_SECONDS = 0.3
-"""A description waits so long for fresh facts, and then uses cached ones."""
+"""A description waits so long for the catalogue."""
 
 
 class _Answered(NamedTuple):
@@ -81,6 +85,7 @@ class RouterBack:
         self._patience = config.timing.request_timeout_seconds
         self._tables = TableCache(name, hub=hub, memds=memds)
         self._leaders: dict[str, str] = {}
+        self._sizes = TableSizes(name, hub)
         self._suspects = Suspects()
         self._fast_path = FastPath(
             name, hub=hub, zone_of=zone_of, leaders=self._leaders, suspects=self._suspects, patience=self._patience
@@ -131,12 +136,18 @@ class RouterBack:
                 return
 
     async def definition(self, name: str, *, at: float) -> Table | None:
-        """The table as the catalogue's leader has it; from the cache while that does not answer."""
+        """The table as the catalogue's leader has it; from the cache while that does not answer.
+
+        A settled table that was never changed always comes from the cache, so probing it does not depend on the catalogue.
+        """
+        cached = await self.table(name)
+        if cached is not None and cached.version == 0 and at - cached.created_at > catalogue.CREATE_SECONDS:
+            return cached
         try:
             async with asyncio.timeout(DESCRIBE_SECONDS):
                 found = await self.read(self._catalogue, catalogue.item_key(name), strong=True)
         except (StoreError, TimeoutError):
-            return await self.table(name)
+            return cached
         if found.item is None:
             return None
         self._tables.put(catalogue.table_in(found.item))
@@ -160,6 +171,10 @@ class RouterBack:
                 self._tables.put(catalogue.table_in(answer.result.new))
                 return catalogue.table_at(answer.result.new, at)
         raise StoreError(ErrorKind.NO_SUCH_TABLE, "no such table")
+
+    async def sizes(self, table: Table) -> Sizes:
+        """The latest count."""
+        return await self._sizes.of(table)
 
     async def delete_table(self, name: str) -> Table:
         """Take it out of the catalogue; the nodes drop it within a second."""
@@ -222,19 +237,26 @@ class RouterBack:
             _refuse(answer)
         return RangeAnswer(items=_items(answer.body.bodies), more=answer.body.more, via=answer.via)
 
-    async def scan(self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None) -> RangeAnswer:
-        """Items of the whole table in ring order: partition after partition until the page is full."""
+    async def scan(
+        self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None, segment: Segment = WHOLE_RING
+    ) -> RangeAnswer:
+        """Items of a segment in ring order: partition after partition until the page is full."""
+        lowest = catalogue.partition_of(table, segment[0])
         first = catalogue.locate(table, after.partition_key) if after else table.partitions[0]
         found: list[bytes] = []
         size = 0
         via = Via()
         for partition in table.partitions[table.partitions.index(first) :]:
+            if not lowest.start <= partition.start <= segment[1]:
+                continue
             left = None if limit is None else limit - len(found)
             if size >= PAGE_BYTES or left == 0:
                 return RangeAnswer(items=_items(tuple(found)), more=True, via=via)
             group = catalogue.group_of(table, partition)
             start = after if partition is first else None
-            answer = await self._ask(table, partition, ReadPage(group=group, strong=strong, limit=left, after=start))
+            answer = await self._ask(
+                table, partition, ReadPage(group=group, strong=strong, limit=left, after=start, segment=segment)
+            )
             if not isinstance(answer.body, ItemsAre):
                 _refuse(answer)
             found += answer.body.bodies

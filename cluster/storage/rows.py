@@ -5,13 +5,13 @@ A connection is typed Any: APSW types every column as whatever SQLite may hold, 
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from itertools import chain
+from itertools import chain, takewhile
 from typing import Any
 
 import apsw
 
 from cluster.contract.messages import Position, Row
-from cluster.contract.store import Bounds, ItemKey
+from cluster.contract.store import WHOLE_RING, Bounds, ItemKey, Segment
 from cluster.storage import system_rows
 from cluster.storage.number_order import ABOVE_NEGATIVES, INDEX, IS_NEGATIVE, RANK, is_negative, rank
 from cluster.storage.page_checksums import PageDamaged
@@ -111,10 +111,13 @@ def _between(
     yield from db.execute(query, values)
 
 
-def page(db: Any, number: int, after: Position | None, limit: int | None, *, numeric: bool) -> Page:
-    """Items of a group in ring order after a position; raises :class:`CorruptItem`."""
-    start = _stored(after)
-    return _page(_numbers_after(db, number, start) if numeric else db.execute(_PAGE, (number, *start)), limit)
+def page(
+    db: Any, number: int, after: Position | None, limit: int | None, *, numeric: bool, segment: Segment = WHOLE_RING
+) -> Page:
+    """Items of a group within ``segment``, in ring order after a position; raises :class:`CorruptItem`."""
+    start, last = max(_stored(after), _stored((segment[0], b"", b""))), segment[1] - HALF_RING
+    rows = _numbers_after(db, number, start) if numeric else db.execute(_PAGE, (number, *start))
+    return _page(takewhile(lambda row: row[0] <= last, rows), limit)
 
 
 def _numbers_after(db: Any, number: int, start: Position) -> Iterator[_Stored]:

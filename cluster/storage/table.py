@@ -14,7 +14,7 @@ import apsw
 import msgspec
 
 from cluster.contract.messages import Position, Row
-from cluster.contract.store import Bounds, ItemKey, Table
+from cluster.contract.store import WHOLE_RING, Bounds, ItemKey, Segment, Table
 from cluster.replication.membership import Config
 from cluster.replication.messages import NO_BALLOT, Ballot, Entry
 from cluster.storage import rows as reading
@@ -315,11 +315,15 @@ class ItemTable:
             )
         )
 
-    def page(self, group: str, *, hash_: int, after: ItemKey | None, limit: int | None) -> Page:
+    def page(
+        self, group: str, *, hash_: int, after: ItemKey | None, limit: int | None, segment: Segment = WHOLE_RING
+    ) -> Page:
         """Items of a group in ring order after ``after`` (whose hash is ``hash_``); raises :class:`CorruptItem`."""
         number = self._ids[group]
         place = (hash_, after.partition_key, after.sort_key) if after else None
-        return self._look(lambda db: reading.page(db, number, place, limit, numeric=self._numeric[group]))
+        return self._look(
+            lambda db: reading.page(db, number, place, limit, numeric=self._numeric[group], segment=segment)
+        )
 
     def system_places(self, group: str, kind: bytes, after: bytes = b"", limit: int = -1) -> list[Position]:
         """The places of a group's system rows of one kind, in ring order, after the sort key ``after``."""

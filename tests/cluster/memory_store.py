@@ -12,6 +12,7 @@ from cluster.api.model.attributes import key_of_item
 from cluster.api.model.capacity import item_bytes
 from cluster.config.topology import key_hash
 from cluster.contract.store import (
+    WHOLE_RING,
     Bounds,
     ErrorKind,
     Item,
@@ -19,6 +20,8 @@ from cluster.contract.store import (
     Partition,
     RangeAnswer,
     ReadAnswer,
+    Segment,
+    Sizes,
     StoreError,
     Table,
     Via,
@@ -67,6 +70,10 @@ class MemoryStore:
             raise StoreError(ErrorKind.NO_SUCH_TABLE)
         self.catalogue[name] = change(self.catalogue[name])
         return self.catalogue[name]
+
+    async def sizes(self, table: Table) -> Sizes:
+        stored = self.items[table.name].values()
+        return {"": (len(stored), sum(item_bytes(msgspec.json.decode(item)) for item in stored))}
 
     async def delete_table(self, name: str) -> Table:
         if name not in self.catalogue:
@@ -143,13 +150,15 @@ class MemoryStore:
             ]
         return self._page(table, keys, limit)
 
-    async def scan(self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None) -> RangeAnswer:
+    async def scan(
+        self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None, segment: Segment = WHOLE_RING
+    ) -> RangeAnswer:
         self._fail()
 
         def place(key: ItemKey) -> tuple[int, bytes, str]:
             return key_hash(key.partition_key), key.partition_key, _order(table)(key.sort_key)
 
-        keys = sorted(self.items[table.name], key=place)
+        keys = sorted((k for k in self.items[table.name] if segment[0] <= place(k)[0] <= segment[1]), key=place)
         return self._page(table, [k for k in keys if after is None or place(k) > place(after)], limit)
 
     def _page(self, table: Table, keys: list[ItemKey], limit: int | None) -> RangeAnswer:

@@ -278,7 +278,7 @@ def test_batches(client, world):
     world.store.failing = None
     assert "duplicates" in message(client.batch_write_item, RequestItems={"orders": writes[:1] * 2})
     error = refusal(client.batch_write_item, RequestItems={"orders": writes + writes[:1]})["Error"]
-    assert error["Message"] == "Too many items requested for the BatchWriteItem call"
+    assert "Member must have length less than or equal to 25" in error["Message"]
 
 
 @pytest.mark.parametrize(

@@ -2,7 +2,7 @@
 
 from cluster.api.expressions import binding
 from cluster.api.expressions.updates import Update
-from cluster.api.model.attributes import check_index_keys, key_attributes
+from cluster.api.model.attributes import check_depth, check_index_keys, key_attributes
 from cluster.api.model.capacity import MAX_ITEM_BYTES, item_bytes
 from cluster.api.model.errors import ApiError
 from cluster.contract.store import ConditionFailed, InvalidWrite, Item, Table, WriteRequest, WriteResult
@@ -51,6 +51,8 @@ def _updated(request: WriteRequest, table: Table, old: Item | None) -> WriteResu
     if old is None and update.only_removes:  # "Nothing happens" (API reference, AttributeValueUpdate)
         return WriteResult(old=None, new=None)
     touched = dict.fromkeys(str(steps[0]) for steps in update.paths(scope))
+    for name in touched:
+        check_depth(new.get(name, {}))
     return WriteResult(
         old=old,
         new=_fitting(new, "Item size to update has exceeded the maximum allowed size"),

@@ -5,7 +5,7 @@ from cluster.api.expressions.tokens import Expression, Token, TokenKind
 from cluster.api.model.errors import Invalid
 
 MAX_OPERATORS = 300
-MAX_PATH_STEPS = 33
+MAX_PATH_STEPS = 32  # developer guide, "Document paths"
 
 
 class Parser:
@@ -110,7 +110,7 @@ class Parser:
             else:
                 break
         if len(steps) > MAX_PATH_STEPS:
-            raise self.wrong("The document path has too many nesting elements")
+            raise self.wrong(f"The document path has too many nesting levels; nesting levels: {len(steps)}")
         return Path(tuple(steps))
 
     def _name(self) -> str:

@@ -77,9 +77,23 @@ def _check_null(value: Any, depth: int) -> bool:
     return True
 
 
+def _check_room(members: object, depth: int) -> None:
+    if members and depth + 1 >= MAX_DEPTH:
+        raise Invalid("Nesting Levels have exceeded supported limits")
+
+
+def check_depth(value: dict[str, Any], depth: int = 0) -> None:
+    """Raise Invalid when a value that was built of valid parts is nested too deeply."""
+    members = value["M"].values() if "M" in value else value.get("L", ())
+    _check_room(members, depth)
+    for member in members:
+        check_depth(member, depth + 1)
+
+
 def _check_map(value: Any, depth: int) -> dict[str, Any]:
     if type(value) is not dict:
         raise Unreadable("Unexpected field type")
+    _check_room(value, depth)
     for name, member in value.items():
         if len(name) > _SHORT_NAME:
             check_name(name)
@@ -88,7 +102,8 @@ def _check_map(value: Any, depth: int) -> dict[str, Any]:
 
 
 def _check_list(value: Any, depth: int) -> list[Any]:
-    for member in _list(value):
+    _check_room(_list(value), depth)
+    for member in value:
         check_value(member, depth + 1)
     return value  # type: ignore[no-any-return]  # _list has seen to it
 
@@ -133,8 +148,6 @@ def check_value(value: Any, depth: int = 0) -> None:
     check = _CHECKS.get(kind)
     if check is None:
         raise Invalid(f"Supplied AttributeValue is empty, {_NOT_ONE}")
-    if depth >= MAX_DEPTH:
-        raise Invalid("Nesting Levels have exceeded supported limits")
     value[kind] = check(inner, depth)
 
 

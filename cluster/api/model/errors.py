@@ -65,6 +65,8 @@ MEANINGS: dict[str, Meaning] = {
     ),
     "ResourceNotFoundException": _customer(_MODEL, "ResourceNotFoundException", "Requested resource not found"),
     "ResourceInUseException": _customer(_MODEL, "ResourceInUseException", "Table already exists"),
+    "TableNotFoundException": _customer(_MODEL, "TableNotFoundException"),
+    "PolicyNotFoundException": _customer(_MODEL, "PolicyNotFoundException", "The table has no resource-based policy"),
     "LimitExceededException": _customer(_MODEL, "LimitExceededException", retryable=True),
     "ValidationException": _customer("com.amazon.coral.validate#", "ValidationException"),
     "SerializationException": _customer(_CORAL, "SerializationException"),

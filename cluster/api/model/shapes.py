@@ -30,11 +30,19 @@ def check_shape(parameters: dict[str, Any], shape: Shape) -> None:
             raise Unreadable(f"{json_kind(value)} cannot be converted to {_WORDS[wanted]}")
 
 
-def constraint(value: object, field: str, rule: str) -> Invalid:
+class BrokenConstraint(Invalid):
+    """One value breaks a rule of the API's model. ``member``: the last part of its place."""
+
+    def __init__(self, place: str, complaint: str) -> None:
+        super().__init__(f"1 validation error detected: {complaint}")
+        self.member, self.complaint = place.rpartition(".")[2], complaint
+
+
+def constraint(value: object, field: str, rule: str) -> BrokenConstraint:
     """DynamoDB's complaint about one value. ``field`` as in the request (``TableName``)."""
     said = "null" if value is None else f"'{str(value)[:255]}'"
     place = field[0].lower() + field[1:]
-    return Invalid(f"1 validation error detected: Value {said} at '{place}' failed to satisfy constraint: {rule}")
+    return BrokenConstraint(place, f"Value {said} at '{place}' failed to satisfy constraint: {rule}")
 
 
 def required(parameters: dict[str, Any], field: str) -> Any:

@@ -12,7 +12,7 @@ from cluster.api.model import capacity
 from cluster.api.model.attributes import check_item, key_of, key_of_item
 from cluster.api.model.call import Call
 from cluster.api.model.errors import Invalid, Unreadable
-from cluster.api.model.shapes import Shape, capacity_mode, check_shape, checked_table_name, required
+from cluster.api.model.shapes import Shape, capacity_mode, check_shape, checked_table_name, constraint, required
 from cluster.api.operations.items import refuse_too_large, write
 from cluster.contract.store import ItemKey, ReadAnswer, StoreError, Table, WriteResult
 
@@ -26,6 +26,7 @@ _GET_SHAPE: Shape = {
     "AttributesToGet": list,
     "ExpressionAttributeNames": dict,
 }
+_NOT_EMPTY = "Member must have length greater than or equal to 1"
 _DUPLICATES = "Provided list of item keys contains duplicates"
 _Job = TypeVar("_Job")
 _Done = TypeVar("_Done")
@@ -81,10 +82,7 @@ async def _all(
 def _tables(parameters: dict[str, Any]) -> dict[str, Any]:
     tables: dict[str, Any] = required(parameters, "RequestItems")
     if not tables:
-        raise Invalid(
-            "1 validation error detected: Value '{}' at 'requestItems' failed to satisfy constraint: "
-            "Member must have length greater than or equal to 1"
-        )
+        raise constraint(tables, "RequestItems", _NOT_EMPTY)
     return tables
 
 
@@ -134,21 +132,21 @@ async def batch_get_item(call: Call, parameters: dict[str, Any]) -> dict[str, An
 
 async def _gets(call: Call, tables: dict[str, Any]) -> list[Get]:
     count = 0
-    for wanted in tables.values():
+    for name, wanted in tables.items():
         if type(wanted) is not dict:
             raise Unreadable("Unexpected field type")
         check_shape(wanted, _GET_SHAPE)
         count += len(required(wanted, "Keys"))
+        if len(wanted["Keys"]) > MAX_GETS:
+            rule = f"Member must have length less than or equal to {MAX_GETS}"
+            raise constraint(f"{len(wanted['Keys'])} keys", f"requestItems.{name}.member.keys", rule)
     if count > MAX_GETS:
         raise Invalid("Too many items requested for the BatchGetItem call")
     jobs: list[Get] = []
     for name, wanted in tables.items():
         keys = [check_item(key) for key in wanted["Keys"]]
         if not keys:
-            raise Invalid(
-                f"1 validation error detected: Value '[]' at 'requestItems.{name}.member.keys' failed to satisfy "
-                "constraint: Member must have length greater than or equal to 1"
-            )
+            raise constraint(keys, f"requestItems.{name}.member.keys", _NOT_EMPTY)
         paths = binding.bind(legacy.rewrite(wanted, _GET_SHAPE), binding.PROJECTION).projection
         table = await call.find(checked_table_name(name, "RequestItems"))
         strong = wanted.get("ConsistentRead") is True
@@ -177,9 +175,12 @@ async def batch_write_item(call: Call, parameters: dict[str, Any]) -> dict[str, 
 
 
 async def _writes(call: Call, tables: dict[str, Any]) -> list[Write]:
-    for requests in tables.values():
+    for name, requests in tables.items():
         if type(requests) is not list:
             raise Unreadable("Unexpected field type")
+        if not 1 <= len(requests) <= MAX_WRITES:
+            rules = f"Member must have length less than or equal to {MAX_WRITES}, {_NOT_EMPTY}"
+            raise constraint(name, "RequestItems", f"Map value must satisfy constraint: [{rules}]")
     if sum(map(len, tables.values())) > MAX_WRITES:
         raise Invalid("Too many items requested for the BatchWriteItem call")
     checked = [(name, [_checked_write(call, request) for request in requests]) for name, requests in tables.items()]

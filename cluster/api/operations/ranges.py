@@ -12,7 +12,7 @@ from cluster.api.model.call import Call
 from cluster.api.model.errors import Invalid
 from cluster.api.model.shapes import at_least_one, capacity_mode, choice, constraint, table_name
 from cluster.config.topology import key_hash
-from cluster.contract.store import Item, ItemKey, RangeAnswer, Table
+from cluster.contract.store import WHOLE_RING, Item, ItemKey, RangeAnswer, Table
 
 _SELECT = ("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES")
 _MAX_SEGMENTS = 1_000_000
@@ -109,10 +109,11 @@ async def scan(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     segment = _segment(parameters)
     table = await call.find(page.name)
     start = _start_key(parameters, table)
-    found = await call.store.scan(table, strong=page.strong, limit=page.limit, after=start)
+    part = WHOLE_RING if segment is None else (segment[0], segment[1] - 1)
+    found = await call.store.scan(table, strong=page.strong, limit=page.limit, after=start, segment=part)
     found = await _first_megabyte(found)
     items = found.items
-    if segment is not None:
+    if segment is not None:  # a node of an older version sends its whole partition
         low, high = segment
         items = tuple(i for i in items if low <= key_hash(partition_key_bytes(table, i[table.hash_key.name])) < high)
     return await _answer(call, page, table, found, items)

@@ -7,7 +7,7 @@ from cluster.api.model import table_settings
 from cluster.api.model.call import Call, no_such_table
 from cluster.api.model.errors import ApiError, Invalid, Unreadable
 from cluster.api.model.shapes import at_least_one, constraint, required, table_name
-from cluster.contract.store import ErrorKind, InvalidWrite, KeyAttribute, StoreError, Table
+from cluster.contract.store import ErrorKind, InvalidWrite, KeyAttribute, Sizes, StoreError, Table
 from cluster.control.catalogue import require_active
 
 _INVALID = "One or more parameter values were invalid: "
@@ -32,7 +32,7 @@ async def create_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
             raise ApiError("ResourceInUseException", f"Table already exists: {table.name}") from error
         raise
     call.table = created.name
-    return {"TableDescription": description(call, created)}
+    return {"TableDescription": description(call, created, {})}
 
 
 def new_table(parameters: dict[str, Any], *, table_id: str, at: float) -> Table:
@@ -99,8 +99,9 @@ def _member(element: Any, field: str) -> str:
     return value
 
 
-def description(call: Call, table: Table) -> dict[str, Any]:
-    """A table as DynamoDB describes it. Counts and sizes are 0, as on a table younger than six hours."""
+def description(call: Call, table: Table, sizes: Sizes) -> dict[str, Any]:
+    """A table as DynamoDB describes it."""
+    items, size = sizes.get("", (0, 0))
     keys = [(table.hash_key, "HASH")] + ([(table.range_key, "RANGE")] if table.range_key else [])
     described: dict[str, Any] = {
         "AttributeDefinitions": [{"AttributeName": k.name, "AttributeType": k.type} for k, _ in keys],
@@ -108,8 +109,8 @@ def description(call: Call, table: Table) -> dict[str, Any]:
         "KeySchema": [{"AttributeName": k.name, "KeyType": role} for k, role in keys],
         "TableStatus": table.status,
         "CreationDateTime": round(table.created_at, 3),
-        "TableSizeBytes": 0,
-        "ItemCount": 0,
+        "TableSizeBytes": size,
+        "ItemCount": items,
         "TableArn": call.arn(table.name),
         "TableId": table.id,
     }
@@ -118,7 +119,8 @@ def description(call: Call, table: Table) -> dict[str, Any]:
 
 async def describe_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """What is known of a table."""
-    return {"Table": description(call, await call.definition(table_name(parameters)))}
+    table = await call.definition(table_name(parameters))
+    return {"Table": description(call, table, await call.store.sizes(table))}
 
 
 async def update_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
@@ -132,7 +134,8 @@ async def update_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
             raise Invalid(f"{_INVALID}GlobalSecondaryIndexUpdates: this store has no global secondary indexes")
         return table_settings.updated(table, parameters, at)
 
-    return {"TableDescription": description(call, await call.redefine(name, change))}
+    table = await call.redefine(name, change)
+    return {"TableDescription": description(call, table, await call.store.sizes(table))}
 
 
 async def delete_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
@@ -147,7 +150,7 @@ async def delete_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
         if error.kind is ErrorKind.NO_SUCH_TABLE:
             raise ApiError("ResourceNotFoundException", no_such_table(name)) from error
         raise
-    return {"TableDescription": description(call, deleted) | {"TableStatus": "DELETING"}}
+    return {"TableDescription": description(call, deleted, {}) | {"TableStatus": "DELETING"}}
 
 
 async def list_tables(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:

@@ -1,0 +1,48 @@
+"""Gzip in requests and answers (pure). Source: RFC 9110, sections 8.4 and 12.5.3."""
+
+import re
+import zlib
+from collections.abc import Mapping
+
+from cluster.api.model.errors import ApiError, Unreadable
+
+SMALLEST_BYTES = 4096
+"""Shorter answers are not compressed."""
+_GZIP = 16 + zlib.MAX_WBITS
+_MAX_MEMBERS = 64
+_REFUSED = re.compile(r"\s*q=0(\.0*)?\s*")
+
+
+def inflated(body: bytes, coding: str, max_bytes: int) -> bytes:
+    """A request's body without its Content-Encoding. It never inflates more than ``max_bytes``."""
+    coding = coding.strip().lower()
+    if coding in ("", "identity"):
+        return body
+    if coding not in ("gzip", "x-gzip"):
+        raise Unreadable(f"Unsupported Content-Encoding {coding[:64]}: use gzip")
+    plain = bytearray()
+    for _ in range(_MAX_MEMBERS):
+        member = zlib.decompressobj(_GZIP)
+        try:
+            plain += member.decompress(body, max_bytes + 1 - len(plain))
+        except zlib.error:
+            break
+        if len(plain) > max_bytes:
+            raise ApiError("RequestEntityTooLargeException")
+        if not member.eof:
+            break
+        if not (body := member.unused_data):
+            return bytes(plain)
+    raise Unreadable(f"The body is not complete gzip of at most {_MAX_MEMBERS} members")
+
+
+def accepts_gzip(headers: Mapping[str, str]) -> bool:
+    """Whether a request's Accept-Encoding allows gzip."""
+    codings = (part.partition(";") for part in headers.get("accept-encoding", "").lower().split(","))
+    allowed = {name.strip(): not _REFUSED.fullmatch(weight) for name, _, weight in codings}
+    return allowed.get("gzip", allowed.get("*", False))
+
+
+def deflated(body: bytes) -> bytes:
+    """As gzip, at the fastest level."""
+    return zlib.compress(body, 1, _GZIP)

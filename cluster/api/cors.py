@@ -1,0 +1,20 @@
+"""Headers that let a page of any origin call the API (pure). Source: the Fetch standard, "CORS protocol"."""
+
+from collections.abc import Mapping
+
+_ANY_ORIGIN = "Access-Control-Allow-Origin: *"
+ANSWER_HEADERS = (
+    _ANY_ORIGIN,
+    # Not x-amz-crc32: a browser inflates the body before an SDK could check it.
+    "Access-Control-Expose-Headers: x-amzn-RequestId,x-amzn-ErrorType,x-amzn-ErrorMessage,Date",
+)
+
+
+def preflight(headers: Mapping[str, str]) -> list[str]:
+    """The headers of the answer to OPTIONS, which allow what was asked for."""
+    lines = [_ANY_ORIGIN, "Access-Control-Max-Age: 172800"]
+    for asked, allowed in (("method", "Methods"), ("headers", "Headers")):
+        value = headers.get(f"access-control-request-{asked}", "")
+        if value and value.isascii() and value.isprintable():
+            lines.append(f"Access-Control-Allow-{allowed}: {value}")
+    return lines

@@ -1,0 +1,80 @@
+"""Every constraint that a refused request breaks, in one answer (pure).
+
+An operation stops at the first fault. Only then are the other fields examined, so valid requests pay nothing.
+Source: the constraints in DynamoDB's API reference.
+"""
+
+import re
+from collections.abc import Iterator
+from itertools import islice
+from typing import Any
+
+from cluster.api.model.errors import Invalid
+from cluster.api.model.shapes import BrokenConstraint, Shape, constraint
+
+_MAX_COMPLAINTS = 10
+_MAX_ELEMENTS = 100
+_REQUIRED = ("TableName", "Key", "Item", "RequestItems", "KeySchema", "ResourceArn", "TimeToLiveSpecification")
+_STRUCTURES = {
+    "AttributeDefinitions": ("AttributeName", "AttributeType"),
+    "KeySchema": ("AttributeName", "KeyType"),
+    "ProvisionedThroughput": ("WriteCapacityUnits", "ReadCapacityUnits"),
+    "TimeToLiveSpecification": ("Enabled", "AttributeName"),
+}
+"""With their members, which are all required."""
+_CHOICES = {
+    "AttributeType": ("B", "N", "S"),
+    "BillingMode": ("PROVISIONED", "PAY_PER_REQUEST"),
+    "KeyType": ("HASH", "RANGE"),
+    "ReturnConsumedCapacity": ("INDEXES", "TOTAL", "NONE"),
+    "ReturnItemCollectionMetrics": ("SIZE", "NONE"),
+    "ReturnValues": ("ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW"),
+    "ReturnValuesOnConditionCheckFailure": ("ALL_OLD", "NONE"),
+    "Select": ("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES"),
+    "TableClass": ("STANDARD", "STANDARD_INFREQUENT_ACCESS"),
+}
+_NAMES = ("TableName", "IndexName")
+_NAME = "[a-zA-Z0-9_.-]+"
+_LENGTHS = {"AttributeName": (1, 255), "KeySchema": (1, 2)} | dict.fromkeys(_NAMES, (3, 255))
+_MINIMA = {"Limit": 1, "Segment": 0, "TotalSegments": 1, "ReadCapacityUnits": 1, "WriteCapacityUnits": 1}
+
+
+def gathered(first: Invalid, parameters: dict[str, Any], shape: Shape) -> Invalid:
+    """The answer to a request that was refused with ``first``. Broken constraints take precedence over other faults."""
+    fields = [field for field in shape if field in _REQUIRED or parameters.get(field) is not None]
+    found = list(islice((c for field in fields for c in _broken(field, parameters.get(field))), _MAX_COMPLAINTS))
+    if isinstance(first, BrokenConstraint) and all(first.member != other.member for other in found):
+        found.append(first)
+    if len(found) < 2:
+        return found[0] if found else first
+    return Invalid(f"{len(found)} validation errors detected: {'; '.join(broken.complaint for broken in found)}")
+
+
+def _broken(field: str, value: Any, within: str = "") -> Iterator[BrokenConstraint]:
+    place = within + field[0].lower() + field[1:]
+    for rule in _rules(field, value):
+        yield constraint(value, place, f"Member must {rule}")
+    structures = {f"{place}.": value}
+    if type(value) is list:
+        structures = {f"{place}.{number}.member.": each for number, each in enumerate(value[:_MAX_ELEMENTS], 1)}
+    for prefix, structure in structures.items():
+        if type(structure) is dict:
+            for member in _STRUCTURES.get(field, ()):
+                yield from _broken(member, structure.get(member), prefix)
+
+
+def _rules(field: str, value: Any) -> Iterator[str]:
+    if value is None:
+        yield "not be null"
+    elif field in _CHOICES and value not in _CHOICES[field]:
+        yield f"satisfy enum value set: [{', '.join(_CHOICES[field])}]"
+    elif field in _MINIMA and type(value) is int and value < _MINIMA[field]:
+        yield f"have value greater than or equal to {_MINIMA[field]}"
+    elif field in _LENGTHS and type(value) in (str, list) and value[:4] != "arn:":
+        shortest, longest = _LENGTHS[field]
+        if field in _NAMES and not re.fullmatch(_NAME, value):
+            yield f"satisfy regular expression pattern: {_NAME}"
+        if len(value) < shortest:
+            yield f"have length greater than or equal to {shortest}"
+        if len(value) > longest:
+            yield f"have length less than or equal to {longest}"

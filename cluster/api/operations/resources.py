@@ -1,0 +1,74 @@
+"""What is attached to a table: its tags, its policy, its backups and its streaming destinations (shell)."""
+
+from typing import Any
+from zlib import crc32
+
+from cluster.api.model import tags
+from cluster.api.model.call import Call
+from cluster.api.model.errors import ApiError, Invalid
+from cluster.api.model.shapes import checked_table_name, required, table_name
+from cluster.api.model.table_settings import with_option
+
+_TAGS_A_PAGE = 10
+_TOKEN_PREFIX = "after:"  # noqa: S105  # of a page
+
+
+def _table_in_arn(call: Call, parameters: dict[str, Any]) -> str:
+    arn = required(parameters, "ResourceArn")
+    if not arn.startswith(call.arn("")):
+        raise Invalid(f"Invalid TableArn: {arn[:1024]} does not have the form {call.arn('NAME')}")
+    return checked_table_name(arn, "ResourceArn")
+
+
+def _some(parameters: dict[str, Any], field: str) -> Any:
+    if not required(parameters, field):
+        raise Invalid(f"At least one element of {field} must be provided")
+    return parameters[field]
+
+
+async def tag_resource(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
+    """Add tags, or replace their values."""
+    name, given = _table_in_arn(call, parameters), _some(parameters, "Tags")
+    await call.redefine(name, lambda table: with_option(table, tags=tags.added(table.options.tags, given)))
+    return {}
+
+
+async def untag_resource(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
+    """Remove tags."""
+    name, keys = _table_in_arn(call, parameters), _some(parameters, "TagKeys")
+    await call.redefine(name, lambda table: with_option(table, tags=tags.removed(table.options.tags, keys)))
+    return {}
+
+
+async def list_tags_of_resource(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
+    """A page of tags in the order of their keys."""
+    token = parameters.get("NextToken") or _TOKEN_PREFIX
+    if not token.startswith(_TOKEN_PREFIX):
+        raise Invalid("Invalid NextToken: copy it from the previous answer")
+    table = await call.definition(_table_in_arn(call, parameters))
+    left = [{"Key": key, "Value": value} for key, value in table.options.tags if _TOKEN_PREFIX + key > token]
+    page = left[:_TAGS_A_PAGE]
+    return {"Tags": page} if page == left else {"Tags": page, "NextToken": _TOKEN_PREFIX + page[-1]["Key"]}
+
+
+async def get_resource_policy(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
+    """The policy that CreateTable was given. Nothing enforces it."""
+    policy = (await call.definition(_table_in_arn(call, parameters))).options.policy
+    if policy is None:
+        raise ApiError("PolicyNotFoundException")
+    return {"Policy": policy, "RevisionId": str(crc32(policy.encode()))}
+
+
+async def describe_continuous_backups(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
+    """Disabled: no operation restores a table. The archive is restored from the command line."""
+    name = table_name(parameters)
+    if await call.store.definition(name, at=call.now()) is None:
+        raise ApiError("TableNotFoundException", f"Table not found: {name}")
+    call.table = name
+    recovery = {"PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "DISABLED"}}
+    return {"ContinuousBackupsDescription": {"ContinuousBackupsStatus": "DISABLED", **recovery}}
+
+
+async def describe_streaming_destination(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
+    """No table streams to Kinesis."""
+    return {"TableName": (await call.definition(table_name(parameters))).name, "KinesisDataStreamDestinations": []}

@@ -1,0 +1,24 @@
+"""A replica counts one slice of its items for DescribeTable. That uses none of the customer's read units (shell)."""
+
+import msgspec
+
+from cluster.api.model.attributes import key_of_item
+from cluster.api.model.capacity import item_bytes
+from cluster.config.topology import key_hash
+from cluster.contract.messages import Counted, Refused
+from cluster.contract.store import ErrorKind, ItemKey
+from cluster.replica.group import HostedGroup
+from cluster.replication.roles import ITEMS
+from cluster.storage.table import ItemTable
+
+SLICE_ITEMS = 250
+
+
+def count(stored: ItemTable, group: HostedGroup | None, after: ItemKey | None) -> Counted | Refused:
+    """The slice that follows ``after``."""
+    if group is None or group.kept is not ITEMS or not group.is_warm():
+        return Refused(ErrorKind.UNAVAILABLE, "the replica holds no current items")
+    page = stored.page(group.name, hash_=key_hash(after.partition_key) if after else 0, after=after, limit=SLICE_ITEMS)
+    items = [msgspec.msgpack.decode(body) for body in page.bodies]
+    sizes = {"": (len(items), sum(map(item_bytes, items)))}
+    return Counted(sizes, key_of_item(group.table, items[-1]) if page.more else None)

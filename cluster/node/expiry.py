@@ -1,0 +1,129 @@
+"""Time to live: a partition's leader sweeps its items in slices, and deletes the expired ones through the log (shell).
+
+Source: DynamoDB's developer guide, "Using time to live (TTL) in DynamoDB".
+"""
+
+import asyncio
+import math
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+
+import apsw
+import msgspec
+
+from cluster.api.model.attributes import key_of_item, key_part
+from cluster.config.topology import key_hash
+from cluster.contract.messages import WriteItem
+from cluster.contract.store import Item, ItemKey, Table, WriteRequest
+from cluster.replica.buckets import write_units
+from cluster.replica.group import HostedGroup
+from cluster.replica.host import Host
+from cluster.storage.table import CorruptItem, TableDamaged
+
+SLICE_ITEMS = 100
+SLICE_SECONDS = 0.05
+REST_SECONDS = 1.0
+WRITE_SECONDS = 2.0
+WRITE_SHARE = 0.25
+"""Deletions use at most this share of a partition's write units."""
+FIVE_YEARS_SECONDS = 5 * 365.25 * 86_400
+
+
+def expires_at(item: Item, attribute: str, at: float) -> float:
+    """When an item expires. Never, unless the attribute is a number that is at most five years in the past."""
+    expiry = float(item.get(attribute, {}).get("N", math.inf))
+    return expiry if expiry >= at - FIVE_YEARS_SECONDS else math.inf
+
+
+def _deletion(table: Table, item: Item, attribute: str) -> WriteRequest:
+    """Its condition fails if the expiry has changed since ``item`` was read."""
+    parameters = {
+        "Key": key_part(table, item),
+        "ConditionExpression": "#expiry = :seen",
+        "ExpressionAttributeNames": {"#expiry": attribute},
+        "ExpressionAttributeValues": {":seen": item[attribute]},
+    }
+    return WriteRequest(operation="DeleteItem", parameters=parameters, shows=False)
+
+
+@dataclass(slots=True)
+class _Sweep:
+    """One pass over a partition. ``began``: the table's version and the applied LSN at its start; ``after`` None: it has ended."""
+
+    began: tuple[int, int] | None = None
+    after: ItemKey | None = None
+    earliest_expiry: float = math.inf
+    rests_until: float = -math.inf
+
+
+class Expiry:
+    """Of one storage node. It sets no timer unless a table has a time to live. ``resting``: whether the node is paused."""
+
+    def __init__(self, node: Host, groups: Mapping[str, HostedGroup], resting: Callable[[], bool]) -> None:
+        self._node, self._groups, self._resting = node, groups, resting
+        self._wanted = asyncio.Event()
+
+    def take_routes(self, tables: Iterable[Table]) -> None:
+        """Start or stop sweeping."""
+        if any(table.ttl_attribute for table in tables):
+            self._wanted.set()
+        else:
+            self._wanted.clear()
+
+    async def run(self) -> None:
+        """Give each partition that this node leads one slice in turn, until cancelled."""
+        sweeps: dict[HostedGroup, _Sweep] = {}
+        while await self._wanted.wait():
+            sweeps = {g: sweeps.get(g, _Sweep()) for g in self._groups.values() if g.table.ttl_attribute and g.leads()}
+            for group, sweep in sweeps.items():
+                if (attribute := group.table.ttl_attribute) and self._is_due(group, sweep):
+                    await self._slice(group, sweep, attribute)
+                    await asyncio.sleep(SLICE_SECONDS)
+            await asyncio.sleep(SLICE_SECONDS if any(sweep.after for sweep in sweeps.values()) else REST_SECONDS)
+
+    def _is_due(self, group: HostedGroup, sweep: _Sweep) -> bool:
+        if self._resting() or not group.leads() or asyncio.get_running_loop().time() < sweep.rests_until:
+            return False
+        return bool(sweep.after) or sweep.began != _state(group) or sweep.earliest_expiry < self._node.wall_clock()
+
+    async def _slice(self, group: HostedGroup, sweep: _Sweep, attribute: str) -> None:
+        now = asyncio.get_running_loop().time()
+        try:
+            writes = self._expired(group, sweep, attribute, now)
+        except CorruptItem as error:
+            self._node.scrub.met(group.name, error)
+            sweep.rests_until = now + REST_SECONDS
+        except TableDamaged as error:
+            self._node.condemn(str(error))
+        except apsw.Error:  # the disk refuses the changes that a read writes first
+            sweep.rests_until = now + REST_SECONDS
+        else:
+            # The next pass repeats a deletion that is refused.
+            await asyncio.gather(*(group.answer(write, now + WRITE_SECONDS) for write in writes))
+
+    def _expired(self, group: HostedGroup, sweep: _Sweep, attribute: str, now: float) -> list[WriteItem]:
+        """Advance ``sweep`` by one slice, and return the deletions."""
+        position = key_hash(sweep.after.partition_key) if sweep.after else 0
+        page = self._node.items.page(group.name, hash_=position, after=sweep.after, limit=SLICE_ITEMS)
+        if sweep.after is None:
+            sweep.began, sweep.earliest_expiry = _state(group), math.inf
+        table, at, cost_seconds = group.table, self._node.wall_clock(), 0.0
+        writes = []
+        for body in page.bodies:
+            item = msgspec.msgpack.decode(body)
+            sweep.after, expiry = key_of_item(table, item), expires_at(item, attribute, at)
+            sweep.earliest_expiry = min(sweep.earliest_expiry, expiry)
+            if expiry < at:
+                writes.append(WriteItem(group.name, sweep.after, _deletion(table, item, attribute)))
+                cost_seconds += write_units(len(body)) / (WRITE_SHARE * table.write_units_per_partition)
+                if cost_seconds >= REST_SECONDS:
+                    break
+        else:
+            if not page.more:
+                sweep.after, cost_seconds = None, REST_SECONDS
+        sweep.rests_until = now + cost_seconds
+        return writes
+
+
+def _state(group: HostedGroup) -> tuple[int, int]:
+    return group.table.version, group.replica.applied_lsn
