@@ -36,6 +36,8 @@ class FrameKind:
     LOST = 4
     FORMAT = 5
     """From zone to zone: the region writes the format ``id`` from now on."""
+    LEAVING = 6
+    """From zone to zone: the sender stops in a moment. It answers what is under way; ask it nothing more."""
 
 
 class Frame(msgspec.Struct, array_like=True, frozen=True, gc=False):

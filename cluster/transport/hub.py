@@ -27,6 +27,10 @@ MAX_SERVING = 1024
 """Asks that one component serves at the same time; more are refused."""
 LOOK_SECONDS = 0.02
 """An ask that is not answered fails so much later, at most, than it was to."""
+LEAVING_SECONDS = 5.0
+"""A zone that says it stops is not asked until its connection ends, or for this long."""
+LAST_ASKS_SECONDS = 0.05
+"""Time for that notice to arrive, and for the asks that crossed it."""
 MAX_HELD = 10_000
 """Frames kept for a paused component; older ones are lost."""
 
@@ -153,6 +157,8 @@ class Hub:
         self._held: dict[str, deque[tuple[Callable[[Frame], None], Frame]]] = {}
         self._pending: dict[int, _Pending] = {}
         self._ids: Iterator[int] = itertools.count(1)
+        self._leaving: dict[str, float] = {}
+        """Zones that are about to stop, and until when they are not asked."""
         self._looks = False
         self._running_loop: asyncio.AbstractEventLoop | None = None
         self.refusals: dict[str, int] = defaultdict(int)
@@ -214,6 +220,12 @@ class Hub:
     async def run(self, listening: asyncio.Event | None = None) -> None:
         """Be connected with the other zones until cancelled."""
         await self._carrier.run(listening)
+
+    async def leave(self) -> None:
+        """Tell the other zones to stop asking. A write that met a closing connection would have an unknown outcome."""
+        for zone in sorted(self.connected() - self.formats.behind):
+            self._carrier.send(zone, Frame(FrameKind.LEAVING, 0, self.zone, zone, LEAVING_SECONDS, None))
+        await asyncio.sleep(LAST_ASKS_SECONDS)
 
     # --- sending --------------------------------------------------------------------------------------------------------
 
@@ -298,6 +310,9 @@ class Hub:
             else:
                 self.loop.call_soon(self._arrive, frame)
             return
+        if zone in self._leaving and frame.kind == FrameKind.ASK and self.time() < self._leaving[zone]:
+            self._fail(frame.id, sent=False)
+            return
         unreadable = zone in self.formats.behind and not self.formats.older_reads(frame.body)
         try:
             refusal = "older_version" if unreadable else self._carrier.send(zone, frame)
@@ -317,7 +332,7 @@ class Hub:
     # --- receiving ------------------------------------------------------------------------------------------------------
 
     def _arrive(self, frame: Frame) -> None:
-        if (self._held or not self._paths.quiet) and frame.kind != FrameKind.FORMAT:
+        if (self._held or not self._paths.quiet) and frame.kind < FrameKind.FORMAT:
             if self._held and self._hold(frame.receiver, self._arrive, frame):
                 return
             if self._paths.severed(frame.sender, frame.receiver):
@@ -332,6 +347,8 @@ class Hub:
                 pending.then(frame.body)
         elif frame.kind == FrameKind.FORMAT:
             self.formats.upgrade()
+        elif frame.kind == FrameKind.LEAVING:
+            self._leaving[frame.sender] = self.time() + frame.seconds
         else:
             self._fail(frame.id, sent=frame.kind == FrameKind.LOST)
 
@@ -398,6 +415,7 @@ class Hub:
         """What was asked of a zone that is gone has an unknown outcome."""
         self.refusals[reason] += 1
         if zone is not None:
+            self._leaving.pop(zone, None)
             for number in [n for n, pending in self._pending.items() if self._zone_of.get(pending.receiver) == zone]:
                 self._fail(number, sent=True)
 

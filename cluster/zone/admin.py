@@ -9,7 +9,6 @@ from aiohttp import web
 
 from cluster.config import ClusterConfig
 from cluster.config.topology import Zone
-from cluster.control.catalogue import catalogue_table
 from cluster.routing.memds import MemDs
 from cluster.scrub.schedule import GroupScrub
 from cluster.transport.hub import Hub
@@ -71,12 +70,11 @@ class ZoneAdmin:
         missing = wanted_groups - {group for node in nodes.values() for group in node.groups}
         if missing:
             return f"replicas are being made: {', '.join(sorted(missing))}"
-        keeps_catalogue = catalogue_table(self.config).partitions[0].replicas
         for name, node in nodes.items():
-            for view in node.views():
-                # A replica that was removed while it was away hears no leader until it is told, and is nobody's matter.
-                if view.leader is None and (view.group in wanted_groups or name in keeps_catalogue):
-                    return f"{view.group} has no leader yet"
+            for group in node.groups.values():
+                # Only members count: a replica that was removed, or never joined, hears no leader.
+                if group.replica.leader_hint is None and name in group.partition.replicas:
+                    return f"{group.name} has no leader yet"
         return None
 
     def state(self) -> dict[str, Any]:

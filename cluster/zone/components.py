@@ -171,7 +171,9 @@ class ZoneComponents:
         raise error
 
     async def close(self) -> None:
-        """Stop everything in good order, leaders first: whoever is left goes on without waiting for a lease."""
+        """Stop without failing a request: routers finish theirs, leaders hand over, and the other zones stop asking."""
+        await asyncio.gather(*(self.stop(name, crash=False) for name in self.routers))
         await asyncio.gather(*(self._hand_over(name) for name in self._running))
+        await self.hub.leave()
         for name in [*self._running, *self._refused]:
             await self.stop(name, crash=False)

@@ -56,6 +56,7 @@ def promising(seed, mutation):
 
 SHOWN_BY = {"torn_tail": {Trouble.CRASH_IN_FSYNC, Trouble.CRASH}}
 FOUND_BY = {
+    "no_hand_over": {"deployment_serves"},
     "one_fsync": {"two_copies"},
     "lease_ignored": {"one_lease", "linearizable"},
     "torn_tail": {"durable_stays", "no_errors_in_the_log"},

@@ -33,10 +33,16 @@ def _torn_tail() -> list[Place]:
     return [(Wal, "_make_sound", lambda *_args, **_kwargs: True)]
 
 
+def _no_hand_over() -> list[Place]:
+    """A leader keeps its office until its process ends."""
+    return [(leading, "hand_over", lambda *_args: None)]
+
+
 MUTATIONS: dict[str, Callable[[], list[Place]]] = {
     "one_fsync": _one_fsync,
     "lease_ignored": _lease_ignored,
     "torn_tail": _torn_tail,
+    "no_hand_over": _no_hand_over,
 }
 
 

@@ -19,7 +19,7 @@ from fivenines.simulation.store.trace import Trace
 
 SAMPLE = 64
 REDIAL_SECONDS = (0.1, 0.9)
-_KINDS = ("tell", "ask", "answer", "gone", "lost")
+_KINDS = ("tell", "ask", "answer", "gone", "lost", "format", "leaving")
 """By :class:`FrameKind`."""
 
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from fivenines.simulation.checkers.answers import judge
 from fivenines.simulation.checkers.history import History, Kind, Operation, Outcome
 from fivenines.simulation.checkers.verdict import Verdict
-from fivenines.simulation.store import convergence
+from fivenines.simulation.store import convergence, deployment
 from fivenines.simulation.store.clients import SLOTS, Client, Habits
 from fivenines.simulation.store.nemesis import Ground, Strike, plan
 from fivenines.simulation.store.network import Weather
@@ -114,6 +114,7 @@ async def _live(seed: int, chosen: Options, stage: Stage, report: Report) -> Non
         for workload in workloads:
             await workload.judge()
         await convergence.judge(world, history, clients[0], keys=chosen.habits.keys, calm_at=calm_at)
+        await deployment.roll(world, clients[0])
     judge(history, SLOTS, stage.verdict, loop.time())
     report.broken = stage.verdict.broken
     report.elections = world.watch.agreement.elections

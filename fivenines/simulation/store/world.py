@@ -144,6 +144,15 @@ class World:
         async with self._changing[zone.zone.name]:
             await zone.end(crash=True)
 
+    async def restart(self, name: str) -> None:
+        """Stop a zone as planned, and start it again."""
+        zone = self.zones[name]
+        await zone.components.close()
+        await self.zones.pop(name).end(crash=False)
+        for node in zone.zone.nodes:
+            self.watch.closed(node.name)
+        await self._start_zone(name)
+
     async def zone_on(self, name: str) -> None:
         """Switch a zone on again, once nobody else holds it down."""
         self._down[name] -= 1
