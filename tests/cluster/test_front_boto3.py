@@ -130,9 +130,7 @@ def test_what_a_table_cannot_have_is_refused(client):
     extra = [*definitions, {"AttributeName": "n", "AttributeType": "N"}]
     assert "Number of attributes in KeySchema" in message(call, **base | {"AttributeDefinitions": extra})
     assert "must both be specified" in message(call, **base | {"BillingMode": "PROVISIONED"})
-    error = refusal(
-        client.update_time_to_live, TableName="orders", TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"}
-    )
+    error = refusal(client.create_backup, TableName="orders", BackupName="copy")
     assert error["Error"]["Code"] == "UnknownOperationException"
 
 
