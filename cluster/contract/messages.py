@@ -17,6 +17,7 @@ from cluster.contract.store import (
     Table,
     WriteRequest,
 )
+from cluster.contract.transactions import Attempt, Reason, Vote
 from cluster.replication.membership import Config, Member, Members
 from cluster.replication.messages import Committed, PeerMessage
 
@@ -411,7 +412,83 @@ class Refused(Said, frozen=True):
     message: str = ""
 
 
-ItemRequest = ReadItem | ReadRange | ReadPage | ReadIndex | WriteItem | Overwrite
+# --- transactions -------------------------------------------------------------------------------------------------------
+
+
+class BeginTransaction(Said, frozen=True):
+    """Start an attempt, unless the token has committed. Answered by :class:`TransactionIs`."""
+
+    group: str
+    token: str
+    fingerprint: bytes
+
+
+class DecideTransaction(Said, frozen=True):
+    """Commit with ``votes``, abort (no votes), or abort if abandoned (None). Answered by :class:`TransactionIs`."""
+
+    group: str
+    attempt: Attempt
+    votes: tuple[Vote, ...] | None
+
+
+class TransactionIs(Said, frozen=True):
+    """There are ``votes`` only if the attempt has committed."""
+
+    attempt: Attempt
+    votes: tuple[Vote, ...]
+
+
+class PrepareIntents(Said, frozen=True):
+    """Evaluate the actions and lock their items, all or none. Answered by :class:`IntentsPrepared` or :class:`Cancelled`."""
+
+    group: str
+    attempt: Attempt
+    actions: tuple[tuple[ItemKey, WriteRequest], ...]
+
+
+class IntentsPrepared(Said, frozen=True):
+    """For each action the item's size, and the item before and after if the request shows them."""
+
+    stamp: str
+    sizes: tuple[int, ...]
+    shown: tuple[tuple[bytes | None, bytes | None], ...]
+
+
+class FinishIntents(Said, frozen=True):
+    """Remove the attempt's intents at ``positions``, and apply those whose stamp is ``committed``. Answered by :class:`Written`."""
+
+    group: str
+    attempt: Attempt
+    positions: tuple[int, ...]
+    committed: tuple[str, ...]
+
+
+class ReadTogether(Said, frozen=True):
+    """Read items that have no intent, or only check that they are unchanged since an LSN.
+
+    Answered by :class:`ItemsTogether` or :class:`Cancelled`.
+    """
+
+    group: str
+    keys: tuple[ItemKey, ...]
+    unchanged_since: int | None = None
+
+
+class ItemsTogether(Said, frozen=True):
+    """The stored items as of ``lsn``."""
+
+    bodies: tuple[bytes | None, ...]
+    lsn: int
+
+
+class Cancelled(Said, frozen=True):
+    """One reason for each action or key."""
+
+    reasons: tuple[Reason, ...]
+
+
+TransactionRequest = BeginTransaction | DecideTransaction | PrepareIntents | FinishIntents | ReadTogether
+ItemRequest = TransactionRequest | ReadItem | ReadRange | ReadPage | ReadIndex | WriteItem | Overwrite
 """What routers ask about items; only the replicas of the item's group can answer."""
 
 Body = (
@@ -457,5 +534,10 @@ Body = (
     | Routes
     | NotLeader
     | Refused
+    | TransactionRequest
+    | TransactionIs
+    | IntentsPrepared
+    | ItemsTogether
+    | Cancelled
 )
 """Everything that may travel in a frame."""

@@ -4,7 +4,7 @@ The front turns a DynamoDB request into these values and calls a :class:`Store`;
 right replica and answers or raises :class:`StoreError`. Items are DynamoDB attribute maps: ``{"pk": {"S": "a"}}``.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from enum import StrEnum
 from typing import Any, Protocol
 
@@ -217,6 +217,22 @@ class WriteAnswer(msgspec.Struct, frozen=True, kw_only=True, gc=False):
     via: Via
 
 
+class Action(msgspec.Struct, frozen=True):
+    """One write or condition check of a transaction."""
+
+    table: Table
+    key: ItemKey
+    request: WriteRequest
+
+
+class TransactionAnswer(msgspec.Struct, frozen=True):
+    """Each action's item size in bytes, and its result. ``results`` is None when an earlier request with the token committed."""
+
+    sizes: tuple[int, ...]
+    results: tuple[WriteResult, ...] | None
+    via: Via
+
+
 class ErrorKind(StrEnum):
     """Why the back could not answer; ``cluster.api.model.errors`` maps each to status, DynamoDB error and whose fault it is."""
 
@@ -230,6 +246,9 @@ class ErrorKind(StrEnum):
     CORRUPT = "corrupt"
     DISK_FULL = "disk_full"
     INTERNAL = "internal"
+    CONFLICT = "conflict"
+    IN_PROGRESS = "in_progress"
+    TOKEN_MISMATCH = "token_mismatch"  # noqa: S105 (no secret)
 
 
 class StoreError(Exception):
@@ -306,6 +325,14 @@ class Store(Protocol):
 
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
         """Apply one write; raises :class:`StoreError`, :class:`ConditionFailed` or :class:`InvalidWrite`."""
+        ...
+
+    async def transact_write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
+        """Apply all actions or none, once for each token; raises TransactionCancelled, :class:`InvalidWrite` or :class:`StoreError`."""
+        ...
+
+    async def transact_read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
+        """The items as they all were at one moment; raises as :meth:`transact_write`."""
         ...
 
     def known(self, name: str) -> Table | None:

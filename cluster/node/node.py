@@ -49,9 +49,11 @@ from cluster.node.index_activation import IndexActivation
 from cluster.node.outgoing import Outgoing
 from cluster.node.read_barrier import ReadBarrier, committed_in
 from cluster.node.settings import NodeSettings
+from cluster.node.transaction_recovery import TransactionRecovery
 from cluster.replica.group import HostedGroup
 from cluster.replica.index_requests import index_sizes
 from cluster.replica.metrics import GroupView, NodeMetrics
+from cluster.replica.request_classes import WRITING
 from cluster.replication.membership import Members, names
 from cluster.replication.messages import HandOver, NeedSnapshot, PeerMessage
 from cluster.replication.roles import Kept
@@ -132,6 +134,7 @@ class StorageNode:
         self._expiry = Expiry(self, self.groups, lambda: self.paused)
         self.autoadmin = self._make_autoadmin()
         self.healer = self._make_healer()
+        self._transactions = TransactionRecovery(self, hub=hub, groups=self.groups, catalogue=settings.catalogue)
         self._activation = IndexActivation(self.name, hub, lambda: not self.paused and self.autoadmin.leads())
 
     # --- opening and closing --------------------------------------------------------------------------------------------
@@ -176,7 +179,7 @@ class StorageNode:
             async with asyncio.TaskGroup() as tasks:
                 for work in (
                     self.log.run, self._tick, self._keep_hosting, self.keeping.fall,
-                    self._house.run, self._expiry.run, self._activation.run,
+                    self._house.run, self._transactions.run, self._expiry.run, self._activation.run,
                     self._keep_reporting, self.autoadmin.run, self._heal, self.scrub.run,
                 ):  # fmt: skip
                     tasks.create_task(work())
@@ -301,7 +304,7 @@ class StorageNode:
         return await self._asked_of(group, body, deadline)
 
     async def _asked_of(self, group: HostedGroup, body: ItemRequest, deadline: float) -> Body:
-        operation = "write" if isinstance(body, WriteItem | Overwrite) else "read"
+        operation = "write" if isinstance(body, WRITING) else "read"
         if self._faults.node_fails(self.name, operation, group.table.name):
             return group.requests.refuse(body)
         if self._barrier.holds(group, body):
@@ -368,6 +371,7 @@ class StorageNode:
                 for node in self._settings.catalogue.partitions[0].replicas:
                     self._hub.tell(self.name, node, report)
                 self.replicas.rebuild()
+                self._transactions.look()
                 self.keeping.attempt(self.replicas.drop_removed)
                 self.keeping.attempt(self.replicas.take_definitions)
             await asyncio.sleep(REPORT_SECONDS)
@@ -406,6 +410,7 @@ class StorageNode:
         self._expiry.take_routes(tables)
         self._activation.take_routes(tables)
         self._expiry.take_routes(tables)
+        self._transactions.tables = tables
         self._routes_version = version
 
     # --- snapshots ------------------------------------------------------------------------------------------------------

@@ -156,6 +156,7 @@ class HostedGroup:
 
     def _role_changed(self, effect: RoleChanged) -> None:
         logger.info("%s %s is %s: %s", self._node.name, self.name, effect.role, effect.reason)
+        self.requests.participant.rows.forget()
         if effect.role == "leader":
             self._node.metrics.elections.inc()
 

@@ -1,12 +1,15 @@
-"""What a replica asks of the node that hosts it, and of the node's scrub (shell)."""
+"""What a replica asks of the node that hosts it, and what its requests ask of it (shell)."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from cluster.contract.messages import Position
+from cluster.contract.store import Partition, Table
 from cluster.replica.metrics import NodeMetrics
 from cluster.replication.membership import Members
-from cluster.replication.messages import NeedSnapshot, PeerMessage
+from cluster.replication.messages import Accepted, NeedSnapshot, PeerMessage, Rejected
+from cluster.replication.replica import Replica
+from cluster.replication.roles import Kept
 from cluster.storage.group_commit import GroupCommit
 from cluster.storage.table import CorruptItem, ItemTable
 
@@ -70,4 +73,30 @@ class Host(Protocol):
 
     def wall_clock(self) -> float:
         """UTC epoch seconds as the node believes."""
+        ...
+
+
+class Group(Protocol):
+    """What requests need of the replica that answers them."""
+
+    name: str
+    table: Table
+    partition: Partition
+    replica: Replica
+    kept: Kept
+
+    def leads(self) -> bool:
+        """Whether it may answer for the group now."""
+        ...
+
+    def is_warm(self) -> bool:
+        """Whether eventual reads are no older than usual."""
+        ...
+
+    async def propose(self, payload: bytes) -> Accepted | Rejected:
+        """Put ``payload`` in the log, if it leads."""
+        ...
+
+    def propose_then(self, payload: bytes, then: Callable[[Accepted | Rejected], None]) -> None:
+        """As :meth:`propose`; ``then`` hears the decision."""
         ...

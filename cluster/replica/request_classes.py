@@ -1,29 +1,42 @@
 """How a storage node's requests and answers are counted: operation classes and outcomes (pure)."""
 
 from cluster.contract.messages import (
+    BeginTransaction,
     Body,
+    Cancelled,
     ConditionFalse,
+    DecideTransaction,
+    FinishIntents,
     ItemRequest,
     Overwrite,
+    PrepareIntents,
     ReadItem,
     Refused,
+    TransactionRequest,
     WriteInvalid,
     WriteItem,
 )
 from cluster.contract.store import ErrorKind
+from cluster.contract.transactions import THROTTLED
+
+UNCOUNTED = BeginTransaction | DecideTransaction | FinishIntents
+"""The bookkeeping of transactions."""
+WRITING = WriteItem | Overwrite | PrepareIntents | UNCOUNTED
 
 
 def operation_of(body: ItemRequest) -> str:
-    """``write``, ``strong_read``, ``eventual_read`` or ``query``."""
+    """``write``, ``strong_read``, ``eventual_read``, ``transaction`` or ``query``."""
     if isinstance(body, WriteItem | Overwrite):
         return "write"
     if isinstance(body, ReadItem):
         return "strong_read" if body.strong else "eventual_read"
-    return "query"
+    return "transaction" if isinstance(body, TransactionRequest) else "query"
 
 
 _FAULT_OF = {
     ErrorKind.THROTTLED: "throttled",
+    ErrorKind.CONFLICT: "customer_fault",
+    ErrorKind.IN_PROGRESS: "customer_fault",
     ErrorKind.TABLE_EXISTS: "customer_fault",
     ErrorKind.NO_SUCH_TABLE: "customer_fault",
 }
@@ -33,4 +46,6 @@ def outcome_of(answer: Body) -> str:
     """``success``, ``throttled``, ``customer_fault`` or ``server_fault``."""
     if isinstance(answer, Refused):
         return _FAULT_OF.get(answer.kind, "server_fault")
+    if isinstance(answer, Cancelled):
+        return "throttled" if THROTTLED in answer.reasons else "customer_fault"
     return "customer_fault" if isinstance(answer, ConditionFalse | WriteInvalid) else "success"

@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Callable
-from typing import Protocol
 
 import msgspec
 
@@ -22,6 +21,7 @@ from cluster.contract.messages import (
     ReadPage,
     ReadRange,
     Refused,
+    TransactionRequest,
     WriteInvalid,
     WriteItem,
     Written,
@@ -32,19 +32,18 @@ from cluster.contract.store import (
     Evaluate,
     InvalidWrite,
     Item,
-    Partition,
     StoreError,
-    Table,
 )
 from cluster.replica.buckets import Bucket, read_units, write_units
-from cluster.replica.host import Host
+from cluster.replica.changes import changes_for
+from cluster.replica.host import Group, Host
 from cluster.replica.index_requests import read_index
 from cluster.replica.key_locks import KeyLocks
-from cluster.replica.request_classes import operation_of, outcome_of
+from cluster.replica.participant import NotLogged, Participant
+from cluster.replica.request_classes import UNCOUNTED, operation_of, outcome_of
 from cluster.replication.messages import Accepted, Rejected
-from cluster.replication.replica import Replica
-from cluster.replication.roles import ITEMS, Kept
-from cluster.storage.records import Change, encode_change
+from cluster.replication.roles import ITEMS
+from cluster.storage.records import encode_changes
 from cluster.storage.table import CorruptItem, Page, TableDamaged
 
 Writes = WriteItem | Overwrite
@@ -52,32 +51,6 @@ ANSWER_SECONDS = 0.1
 """So long before nobody waits any more, a read that waits for a damaged item gives up."""
 MENDED_ROWS = 100
 """A read of many items has as many rows looked at, and mended, at once."""
-
-
-class Group(Protocol):
-    """What requests need of the replica that answers them."""
-
-    name: str
-    table: Table
-    partition: Partition
-    replica: Replica
-    kept: Kept
-
-    def leads(self) -> bool:
-        """Whether it may answer for the group now."""
-        ...
-
-    def is_warm(self) -> bool:
-        """Whether eventual reads are no older than usual."""
-        ...
-
-    async def propose(self, payload: bytes) -> Accepted | Rejected:
-        """Put ``payload`` in the log, if it leads."""
-        ...
-
-    def propose_then(self, payload: bytes, then: Callable[[Accepted | Rejected], None]) -> None:
-        """As :meth:`propose`; ``then`` hears the decision."""
-        ...
 
 
 class Requests:
@@ -90,26 +63,41 @@ class Requests:
         self._counts: dict[tuple[str, str], Count] = {}
         self._reads = Bucket(group.table.read_units_per_partition)
         self._writes = Bucket(group.table.write_units_per_partition)
+        self.participant = Participant(
+            group, node=node, evaluate=evaluate, clock=clock, locks=self.locks, reads=self._reads, writes=self._writes
+        )
+        self._intents = self.participant.rows
 
     async def answer(self, body: ItemRequest, deadline: float) -> Body:
         """Answer a router, and count it. ``deadline``: on the loop's clock; after it nobody listens any more."""
         try:
             try:
-                answer = await self._write(body, deadline) if isinstance(body, Writes) else self._read(body)
+                if isinstance(body, Writes):
+                    answer = await self._write(body, deadline)
+                elif isinstance(body, TransactionRequest):
+                    answer = await self.participant.answer(body, deadline - ANSWER_SECONDS)
+                else:
+                    if body.strong and not self._intents.empty and self._group.leads():
+                        await self._intents.wait_for(self._intents.met_by(body), deadline - ANSWER_SECONDS)
+                    answer = self._read(body)
             except CorruptItem as error:
                 answer = await self._despite(error, body, deadline)
         except TableDamaged as error:
             self._node.metrics.corrupt.inc()
             self._node.condemn(str(error))
             answer = Refused(ErrorKind.CORRUPT, str(error))
+        except NotLogged as error:
+            answer = self._rejected(error.decision)
         except StoreError as error:
             answer = Refused(error.kind, str(error))
         self._note(body, answer)
         return answer
 
     def answer_at_once(self, body: ReadItem) -> Body | None:
-        """As :meth:`answer`, for a read of one item, which waits for nothing; None when it has to, because the item is damaged."""
+        """As :meth:`answer`, for a read of one item, which waits for nothing; None when it has to, because it is damaged or locked."""
         try:
+            if not self._intents.empty and body.strong and self._group.leads() and self._intents.locks(body.key):
+                return None
             answer = self._read(body)
         except (CorruptItem, TableDamaged):
             return None
@@ -122,7 +110,7 @@ class Requests:
     def _note(self, body: ItemRequest, answer: Body) -> None:
         if isinstance(answer, NotLeader):
             self._node.metrics.redirects.inc()
-        else:
+        elif not isinstance(body, UNCOUNTED):
             self._count(operation_of(body), outcome_of(answer))
 
     def _count(self, operation: str, outcome: str) -> None:
@@ -134,8 +122,9 @@ class Requests:
 
     def refuse(self, body: ItemRequest) -> Refused:
         """An injected failure of the storage, counted as one."""
-        self._count(operation_of(body), "server_fault")
-        return Refused(ErrorKind.INTERNAL, "storage failure")
+        refused = Refused(ErrorKind.INTERNAL, "storage failure")
+        self._note(body, refused)
+        return refused
 
     def _not_leader(self, reason: str = "not_leader") -> NotLeader:
         leader = self._group.replica.leader_hint
@@ -160,7 +149,7 @@ class Requests:
         while True:
             self._node.metrics.corrupt.inc()
             refused = Refused(ErrorKind.CORRUPT, str(error))
-            if isinstance(body, Writes) or not group.leads():
+            if isinstance(body, Writes | TransactionRequest) or not group.leads():
                 self._node.scrub.met(group.name, error)
                 return refused
             near = 1 if isinstance(body, ReadItem) else MENDED_ROWS
@@ -209,7 +198,7 @@ class Requests:
             return False
         try:
             payload = self._overwriting(body)
-        except (CorruptItem, TableDamaged):
+        except (CorruptItem, TableDamaged, StoreError):
             self.locks.release(body.key)
             return False
 
@@ -229,11 +218,13 @@ class Requests:
 
     def _overwriting(self, body: Overwrite) -> bytes:
         """The log's entry that makes it so; its cost is taken."""
+        if not self._intents.empty:
+            self._intents.must_be_free(body.key)
         position = body.position
         stored = self._node.items.get(self._group.name, position, body.key)
         self._writes.take(write_units(max(len(stored or b""), len(body.body or b""))))
-        change = Change(position, body.key.partition_key, body.key.sort_key, body.body, self._node.wall_clock())
-        return encode_change(change)
+        changes = changes_for(position, body.key, body.body, self._node.wall_clock())
+        return encode_changes(changes)
 
     async def _write(self, body: WriteItem | Overwrite, deadline: float) -> Body:
         # The lock is kept until the proposal is decided, also when nobody waits for the answer any more: otherwise the
@@ -265,6 +256,8 @@ class Requests:
         if isinstance(body, Overwrite):
             decision = await self._group.propose(self._overwriting(body))
             return _WRITTEN if isinstance(decision, Accepted) else self._rejected(decision)
+        if not self._intents.empty:
+            self._intents.must_be_free(body.key)
         position = key_hash(body.key.partition_key)
         stored = self._node.items.get(self._group.name, position, body.key)
         request = body.request
@@ -277,8 +270,8 @@ class Requests:
             return WriteInvalid(str(invalid))
         image = None if result.new is None else _encode(result.new)
         self._writes.take(write_units(max(len(stored or b""), len(image or b""))))
-        change = Change(position, body.key.partition_key, body.key.sort_key, image, self._node.wall_clock())
-        decision = await self._group.propose(encode_change(change))
+        changes = changes_for(position, body.key, image, self._node.wall_clock())
+        decision = await self._group.propose(encode_changes(changes))
         if isinstance(decision, Rejected):
             return self._rejected(decision)
         return Written(stored, image, result.updated) if request.shows else _WRITTEN

@@ -2,8 +2,7 @@
 
 import asyncio
 import logging
-from collections.abc import Callable, Mapping
-from typing import NamedTuple, NoReturn
+from collections.abc import Callable, Mapping, Sequence
 
 import msgspec
 
@@ -14,7 +13,6 @@ from cluster.contract.messages import (
     ItemIs,
     ItemRequest,
     ItemsAre,
-    NotLeader,
     ReadIndex,
     ReadItem,
     ReadPage,
@@ -26,6 +24,7 @@ from cluster.contract.messages import (
 )
 from cluster.contract.store import (
     WHOLE_RING,
+    Action,
     Bounds,
     ConditionFailed,
     ErrorKind,
@@ -41,37 +40,32 @@ from cluster.contract.store import (
     Sizes,
     StoreError,
     Table,
+    TransactionAnswer,
     Via,
     WriteAnswer,
     WriteRequest,
     WriteResult,
 )
 from cluster.control import catalogue
+from cluster.routing.coordinator import Coordinator
 from cluster.routing.fast_path import EVENTUAL_SECONDS, FastPath
 from cluster.routing.index_reads import read_index
 from cluster.routing.index_sizes import index_sizes
 from cluster.routing.leader_search import (
     ROUND_PAUSE_SECONDS,
-    SEARCH_SHARE,
-    Search,
-    Suspects,
     for_eventual_read,
-    for_leader,
 )
+from cluster.routing.leaders import Answered, Leaders, item_in, refuse
 from cluster.routing.sizes import TableSizes
 from cluster.routing.tables import TableCache
 from cluster.storage.table import PAGE_BYTES
-from cluster.transport.hub import Hub, NoAnswer, Unreachable
+from cluster.transactions import records
+from cluster.transport.hub import Hub
 
 logger = logging.getLogger("cluster")
 
 DESCRIBE_SECONDS = 0.3
 """A description waits so long for the catalogue."""
-
-
-class _Answered(NamedTuple):
-    body: Body
-    via: Via
 
 
 class RouterBack:
@@ -84,13 +78,20 @@ class RouterBack:
         self._config, self._hub, self._zone_of = config, hub, zone_of
         self._patience = config.timing.request_timeout_seconds
         self._tables = TableCache(name, hub=hub, memds=memds)
-        self._leaders: dict[str, str] = {}
+        self._leaders = Leaders(name, hub=hub, patience=self._patience, heard=self._forget)
         self._sizes = TableSizes(name, hub)
-        self._suspects = Suspects()
+        self._suspects = self._leaders.suspects
         self._fast_path = FastPath(
-            name, hub=hub, zone_of=zone_of, leaders=self._leaders, suspects=self._suspects, patience=self._patience
+            name,
+            hub=hub,
+            zone_of=zone_of,
+            leaders=self._leaders.known,
+            suspects=self._suspects,
+            patience=self._patience,
         )
         self._catalogue = catalogue.catalogue_table(config)
+        self._coordinator = Coordinator(self._leaders.ask, self._tables.find, self._catalogue)
+        self._first_transaction = asyncio.Lock()
         hub.attach(name, self._tables)
 
     # --- tables ---------------------------------------------------------------------------------------------------------
@@ -101,7 +102,7 @@ class RouterBack:
 
     async def tables(self) -> list[str]:
         """All table names, sorted."""
-        return sorted(table.name for table in await self._tables.all())
+        return sorted(table.name for table in await self._tables.all() if table.id != records.TABLE.id)
 
     async def create_table(self, table: Table) -> Table:
         """Let autoadmin place its partitions and add it to the catalogue, and wait until every partition has a leader."""
@@ -125,7 +126,7 @@ class RouterBack:
     async def _usable(self, table: Table, partition: Partition) -> None:
         while True:
             try:
-                await self._from_leader(
+                await self._leaders.ask(
                     table,
                     partition,
                     ReadPage(group=catalogue.group_of(table, partition), strong=True, limit=1, after=None),
@@ -191,8 +192,8 @@ class RouterBack:
         question = ReadItem(catalogue.group_of(table, partition), key, strong)
         answer = await self._ask(table, partition, question)
         if not isinstance(answer.body, ItemIs):
-            _refuse(answer)
-        return ReadAnswer(item=_item(answer.body.body), via=answer.via)
+            refuse(answer)
+        return ReadAnswer(item=item_in(answer.body.body), via=answer.via)
 
     def known(self, name: str) -> Table | None:
         """The table, if it is in the cache."""
@@ -234,7 +235,7 @@ class RouterBack:
         )
         answer = await self._ask(table, partition, question)
         if not isinstance(answer.body, ItemsAre):
-            _refuse(answer)
+            refuse(answer)
         return RangeAnswer(items=_items(answer.body.bodies), more=answer.body.more, via=answer.via)
 
     async def scan(
@@ -258,7 +259,7 @@ class RouterBack:
                 table, partition, ReadPage(group=group, strong=strong, limit=left, after=start, segment=segment)
             )
             if not isinstance(answer.body, ItemsAre):
-                _refuse(answer)
+                refuse(answer)
             found += answer.body.bodies
             size += sum(map(len, answer.body.bodies))
             via = answer.via
@@ -272,33 +273,50 @@ class RouterBack:
 
     async def index_sizes(self, table: Table) -> dict[str, tuple[int, int]]:
         """Items and bytes by index id."""
-        return await index_sizes(self._hub, self.name, table, self._leaders)
+        return await index_sizes(self._hub, self.name, table, self._leaders.known)
 
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
         """Apply one write; asked of one leader, and never again once it may have been made."""
         partition = catalogue.locate(table, key.partition_key)
         question = WriteItem(catalogue.group_of(table, partition), key, request)
-        answer = await self._from_leader(table, partition, question)
+        answer = await self._leaders.ask(table, partition, question)
         body = answer.body
         if isinstance(body, ConditionFalse):
-            raise ConditionFailed(_item(body.body))
+            raise ConditionFailed(item_in(body.body))
         if isinstance(body, WriteInvalid):
             raise InvalidWrite(body.message)
         if not isinstance(body, Written):
-            _refuse(answer)
-        result = WriteResult(old=_item(body.old), new=_item(body.new), updated=body.updated)
+            refuse(answer)
+        result = WriteResult(old=item_in(body.old), new=item_in(body.new), updated=body.updated)
         return WriteAnswer(result=result, via=answer.via)
+
+    async def transact_write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
+        """Apply all actions or none. The region's first transaction creates the table of records."""
+        self._hub.formats.require("transactions")
+        if await self.table(records.TABLE.name) is None:
+            async with self._first_transaction:
+                try:
+                    if self.known(records.TABLE.name) is None:
+                        await self.create_table(records.TABLE)
+                except StoreError as error:
+                    if error.kind is not ErrorKind.TABLE_EXISTS:
+                        raise
+        return await self._coordinator.write(actions, token, fingerprint)
+
+    async def transact_read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
+        """The items as they all were at one moment."""
+        return await self._coordinator.read(items)
 
     # --- asking ---------------------------------------------------------------------------------------------------------
 
     async def _ask(
         self, table: Table, partition: Partition, question: ReadItem | ReadRange | ReadPage | ReadIndex
-    ) -> _Answered:
+    ) -> Answered:
         if question.strong:
-            return await self._from_leader(table, partition, question)
+            return await self._leaders.ask(table, partition, question)
         return await self._from_any(table, partition, question)
 
-    async def _from_any(self, table: Table, partition: Partition, question: ItemRequest) -> _Answered:
+    async def _from_any(self, table: Table, partition: Partition, question: ItemRequest) -> Answered:
         """Another replica at once when one fails; only the last is given all the time that is left."""
         loop = asyncio.get_running_loop()
         give_up_at = loop.time() + self._patience
@@ -308,7 +326,7 @@ class RouterBack:
             left = give_up_at - loop.time()
             patience = left if index == len(nodes) - 1 else min(left, EVENTUAL_SECONDS)
             try:
-                answer = await self._one(node, partition, question, patience)
+                answer = await self._leaders.ask_node(node, partition, question, patience)
             except StoreError as failed:
                 error = failed
                 continue
@@ -319,80 +337,10 @@ class RouterBack:
         self._forget(table, error)
         raise error
 
-    async def _from_leader(self, table: Table, partition: Partition, question: ItemRequest) -> _Answered:
-        started = self._hub.time()
-        presumed = self._leaders.get(question.group)
-        search: Search | None = None
-        if presumed is not None and presumed in partition.replicas and not self._suspects.suspected(presumed, started):
-            node: str | None = presumed  # nearly every request ends here, and needs no search
-        else:
-            search, node = self._search(partition, presumed, started), None
-        while True:
-            if search is not None and (node := search.next_node()) is None:
-                if not search.new_round(self._hub.time()):
-                    break
-                await asyncio.sleep(ROUND_PAUSE_SECONDS)
-                continue
-            assert node is not None
-            try:
-                answer = await self._one(node, partition, question, started + self._patience - self._hub.time())
-            except NotAsked:
-                search = search or self._search(partition, presumed, started, asked=presumed)
-                continue
-            if not isinstance(answer.body, NotLeader):
-                self._leaders[question.group] = node
-                self._forget(table, answer.body)
-                return answer
-            search = search or self._search(partition, presumed, started, asked=presumed)
-            search.not_leader(node, answer.body.leader)
-        via = Via(node=search.to_blame(), partition=partition.id)
-        raise StoreError(ErrorKind.NO_LEADER, "no leader answers for the partition", via=via)
-
-    def _search(self, partition: Partition, presumed: str | None, at: float, *, asked: str | None = None) -> Search:
-        """A search for the leader, for a request that came at ``at``; ``asked``: who was asked already."""
-        search = Search(
-            for_leader(partition, presumed, self._suspects, at),
-            at + self._patience * SEARCH_SHARE,
-            [presumed] if presumed else [],
-        )
-        if asked is not None:
-            search.tried.add(asked)
-        return search
-
-    async def _one(self, node: str, partition: Partition, question: ItemRequest, patience: float) -> _Answered:
-        """Ask one node; raises NotAsked (certainly not done) or StoreError (perhaps done)."""
-        via = Via(node=node, partition=partition.id)
-        try:
-            body = await self._hub.ask(self.name, node, question, timeout_seconds=max(patience, 0.001))
-        except Unreachable as error:
-            self._suspects.add(node, asyncio.get_running_loop().time())
-            if not error.sent:
-                raise NotAsked(ErrorKind.UNREACHABLE, f"{node} is unreachable", via=via) from None
-            raise StoreError(ErrorKind.UNREACHABLE, f"{node} fell while it was asked", via=via) from None
-        except NoAnswer:
-            self._suspects.add(node, asyncio.get_running_loop().time())
-            raise StoreError(ErrorKind.TIMEOUT, f"{node} did not answer in time", via=via) from None
-        self._suspects.clear(node)
-        return _Answered(body, via)
-
     def _forget(self, table: Table, sign: Body | StoreError) -> None:
         """A node that does not host the partition: the route may be out of date."""
         if isinstance(sign, Refused | StoreError) and sign.kind == ErrorKind.UNAVAILABLE:
             self._tables.forget(table.name)
-
-
-class NotAsked(StoreError):
-    """The node could not be reached at all: another may be asked without harm."""
-
-
-def _refuse(answer: _Answered) -> NoReturn:
-    if isinstance(answer.body, Refused):
-        raise StoreError(answer.body.kind, answer.body.message, via=answer.via)
-    raise StoreError(ErrorKind.INTERNAL, f"unexpected {type(answer.body).__name__}", via=answer.via)
-
-
-def _item(body: bytes | None) -> Item | None:
-    return None if body is None else msgspec.msgpack.decode(body, type=dict)
 
 
 def _items(bodies: tuple[bytes, ...]) -> tuple[Item, ...]:

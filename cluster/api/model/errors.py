@@ -67,6 +67,19 @@ MEANINGS: dict[str, Meaning] = {
     "ResourceInUseException": _customer(_MODEL, "ResourceInUseException", "Table already exists"),
     "TableNotFoundException": _customer(_MODEL, "TableNotFoundException"),
     "PolicyNotFoundException": _customer(_MODEL, "PolicyNotFoundException", "The table has no resource-based policy"),
+    "TransactionCanceledException": _customer(_MODEL, "TransactionCanceledException"),
+    "TransactionThrottled": Meaning(_MODEL + "TransactionCanceledException", 400, False, Outcome.THROTTLED),
+    "TransactionConflictException": _customer(
+        _MODEL, "TransactionConflictException", "Transaction is ongoing for the item"
+    ),
+    "TransactionInProgressException": _customer(
+        _MODEL, "TransactionInProgressException", "The transaction with this token is in progress", retryable=True
+    ),
+    "IdempotentParameterMismatchException": _customer(
+        _MODEL,
+        "IdempotentParameterMismatchException",
+        "The token was used with other parameters in the last 10 minutes",
+    ),
     "LimitExceededException": _customer(_MODEL, "LimitExceededException", retryable=True),
     "ValidationException": _customer("com.amazon.coral.validate#", "ValidationException"),
     "SerializationException": _customer(_CORAL, "SerializationException"),
@@ -100,6 +113,9 @@ KINDS: dict[ErrorKind, str] = {
     ErrorKind.THROTTLED: "ProvisionedThroughputExceededException",
     ErrorKind.NO_SUCH_TABLE: "ResourceNotFoundException",
     ErrorKind.TABLE_EXISTS: "ResourceInUseException",
+    ErrorKind.CONFLICT: "TransactionConflictException",
+    ErrorKind.IN_PROGRESS: "TransactionInProgressException",
+    ErrorKind.TOKEN_MISMATCH: "IdempotentParameterMismatchException",
     ErrorKind.CORRUPT: "InternalServerError",
     ErrorKind.DISK_FULL: "InternalServerError",
     ErrorKind.INTERNAL: "InternalServerError",

@@ -1,0 +1,50 @@
+"""The values of transactions, as the front, routers and storage nodes share them (pure)."""
+
+from collections.abc import Sequence
+
+import msgspec
+
+CONDITION_CHECK = "ConditionCheck"
+"""The operation of a write that only tests its condition."""
+MAX_BYTES = 4 * 1024 * 1024
+"""Of all items of a transaction (API reference, TransactWriteItems and TransactGetItems)."""
+TOO_LARGE = "Transaction request cannot be larger than 4 MB"
+
+
+class Attempt(msgspec.Struct, frozen=True, array_like=True):
+    """One try at the transaction with this token. ``stamp`` tells it from every other try."""
+
+    token: str
+    stamp: str
+
+
+class Vote(msgspec.Struct, frozen=True, array_like=True):
+    """A prepared action: where its intent is, the intent's stamp, and the item's size in bytes."""
+
+    table: str
+    table_id: str
+    position: int
+    stamp: str
+    size: int = 0
+
+
+class Reason(msgspec.Struct, frozen=True, array_like=True):
+    """Why an action cancels its transaction, with DynamoDB's code. ``item``: as stored, when a condition was false on it."""
+
+    code: str
+    message: str = ""
+    item: bytes | None = None
+
+
+NO_REASON = Reason("None")
+CONFLICT = Reason("TransactionConflict", "Transaction is ongoing for the item")
+THROTTLED = Reason("ThrottlingError", "Throughput exceeds the current capacity of your table or index")
+
+
+class TransactionCancelled(Exception):
+    """Nothing was changed. There is one reason for each action, in the request's order."""
+
+    def __init__(self, reasons: Sequence[Reason]) -> None:
+        codes = ", ".join(reason.code for reason in reasons)
+        super().__init__(f"Transaction cancelled, please refer cancellation reasons for specific reasons [{codes}]")
+        self.reasons = reasons

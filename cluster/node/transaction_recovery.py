@@ -1,0 +1,92 @@
+"""A node's leaders finish the intents that coordinators left behind, and delete the records of expired tokens (shell)."""
+
+import asyncio
+import contextlib
+from collections.abc import Iterator, Mapping
+
+from cluster.contract.messages import Position
+from cluster.contract.store import StoreError, Table
+from cluster.contract.transactions import Attempt, Vote
+from cluster.replica.group import HostedGroup
+from cluster.replica.host import Host
+from cluster.replica.participant import NotLogged
+from cluster.routing.coordinator import Coordinator
+from cluster.routing.leaders import Leaders
+from cluster.storage.table import CorruptItem, TableDamaged
+from cluster.transactions import intents, records
+from cluster.transport.hub import Hub
+
+ASK_SECONDS = 1.5
+EXPIRED_AT_ONCE = 500
+"""Records of one partition in one round."""
+
+
+class TransactionRecovery:
+    """Of one node. It has no timer: the node calls :meth:`look` every second."""
+
+    def __init__(self, node: Host, *, hub: Hub, groups: Mapping[str, HostedGroup], catalogue: Table) -> None:
+        self._node, self._groups = node, groups
+        self.tables: tuple[Table, ...] = ()
+        """The routes, as the node last heard them."""
+        self._coordinator = Coordinator(Leaders(node.name, hub=hub, patience=ASK_SECONDS).ask, self._find, catalogue)
+        self._due: asyncio.Queue[HostedGroup] = asyncio.Queue()
+        self._busy: set[str] = set()
+
+    def look(self) -> None:
+        """Start a round for each group that may need one."""
+        for name, group in self._groups.items():
+            if not group.requests.participant.rows.empty and name not in self._busy and group.leads():
+                self._busy.add(name)
+                self._due.put_nowait(group)
+
+    async def run(self) -> None:
+        """Until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            while True:
+                tasks.create_task(self._round(await self._due.get()))
+
+    async def _find(self, name: str) -> Table | None:
+        return next((table for table in self.tables if table.name == name), None)
+
+    async def _round(self, group: HostedGroup) -> None:
+        with self._trying(group):
+            if group.leads() and group.table.id == records.TABLE.id:
+                expired = group.requests.participant.rows.older_than(records.TOKEN_SECONDS)[:EXPIRED_AT_ONCE]
+                await asyncio.gather(*(self._expire(group, place) for place in expired))
+            elif group.leads():
+                await asyncio.gather(*(self._recover(group, *overdue) for overdue in self._overdue(group).items()))
+        self._busy.discard(group.name)
+
+    def _overdue(self, group: HostedGroup) -> dict[Attempt, list[Vote]]:
+        rows, table = group.requests.participant.rows, group.table
+        held: dict[Attempt, list[Vote]] = {}
+        for place in rows.older_than(intents.OVERDUE_SECONDS):
+            with self._trying(group):
+                if (intent := rows.read(place, intents.Intent)) is not None:
+                    held.setdefault(intent.attempt, []).append(Vote(table.name, table.id, place[0], intent.stamp))
+        return held
+
+    async def _recover(self, group: HostedGroup, attempt: Attempt, held: list[Vote]) -> None:
+        with self._trying(group):
+            await self._coordinator.recover(attempt, held)
+
+    async def _expire(self, group: HostedGroup, place: Position) -> None:
+        """An intent without a record counts as aborted, so a committed record stays until all its intents are applied."""
+        participant = group.requests.participant
+        with self._trying(group):
+            record = participant.rows.read(place, records.Record) if group.leads() else None
+            if record is not None and await self._coordinator.finish(record.attempt, record.votes, record.votes):
+                await participant.expire(place, record)
+            else:
+                participant.rows.postpone(place)
+
+    @contextlib.contextmanager
+    def _trying(self, group: HostedGroup) -> Iterator[None]:
+        """A later round repeats what fails."""
+        try:
+            with contextlib.suppress(StoreError, NotLogged):
+                yield
+        except CorruptItem as error:
+            self._node.scrub.met(group.name, error)
+        except TableDamaged as error:
+            self._node.condemn(str(error))

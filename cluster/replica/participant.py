@@ -1,0 +1,230 @@
+"""A leader's part in transactions: it prepares and finishes intents, keeps records, and reads items together (shell)."""
+
+import asyncio
+from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from contextlib import ExitStack, asynccontextmanager
+
+from msgspec.msgpack import encode
+
+from cluster.archive.backlog import SPENT_REASON
+from cluster.config.topology import key_hash
+from cluster.contract.messages import (
+    BeginTransaction,
+    Body,
+    Cancelled,
+    DecideTransaction,
+    FinishIntents,
+    IntentsPrepared,
+    ItemsTogether,
+    Position,
+    PrepareIntents,
+    ReadTogether,
+    TransactionIs,
+    TransactionRequest,
+    WriteInvalid,
+    Written,
+)
+from cluster.contract.store import ErrorKind, Evaluate, ItemKey, StoreError
+from cluster.contract.transactions import CONDITION_CHECK, CONFLICT, NO_REASON, THROTTLED, TOO_LARGE, Attempt
+from cluster.control.catalogue import partition_of
+from cluster.replica.buckets import Bucket, read_units, write_units
+from cluster.replica.changes import changes_for
+from cluster.replica.host import Group, Host
+from cluster.replica.key_locks import KeyLocks
+from cluster.replica.transaction_rows import TransactionRows
+from cluster.replication.messages import Accepted, Rejected
+from cluster.storage.records import Change, changes_of, encode_changes
+from cluster.storage.system_rows import beside, item_beside
+from cluster.transactions import intents, records
+from cluster.transactions.intents import Evaluated, Intent
+from cluster.transactions.records import Record
+
+
+class NotLogged(Exception):
+    """The replica does not lead, or its group rejected the entry."""
+
+    def __init__(self, decision: Rejected | None = None) -> None:
+        super().__init__()
+        self.decision = decision or Rejected(0, "not_leader")
+
+
+class Participant:
+    """Of one replica, whose locks and buckets it shares with plain requests."""
+
+    def __init__(
+        self,
+        group: Group,
+        *,
+        node: Host,
+        evaluate: Evaluate,
+        clock: Callable[[], float],
+        locks: KeyLocks,
+        reads: Bucket,
+        writes: Bucket,
+    ) -> None:
+        self._group, self._node, self._evaluate, self._clock = group, node, evaluate, clock
+        self._locks, self._reads, self._writes = locks, reads, writes
+        self.rows = TransactionRows(group.name, node, clock)
+
+    async def answer(self, body: TransactionRequest, until: float) -> Body:
+        """Raises :class:`NotLogged` and :class:`StoreError`. A read waits for intents ``until`` then, on the loop's clock."""
+        if isinstance(body, ReadTogether):
+            return await self._read(body, until)
+        if isinstance(body, FinishIntents):
+            return await self._finish(body)
+        if isinstance(body, DecideTransaction):
+            return await self._decide(body)
+        self._must_lead(())
+        if self._node.sheds_writes():
+            raise StoreError(ErrorKind.UNAVAILABLE, SPENT_REASON)
+        if isinstance(body, BeginTransaction):
+            return await self._begin(body)
+        keys = [key for key, _ in body.actions]
+        async with self._holding([beside(intents.KIND, key) for key in keys], keys):
+            return await self._prepare(body)
+
+    # --- records --------------------------------------------------------------------------------------------------------
+
+    async def _begin(self, body: BeginTransaction) -> Body:
+        place = records.place_of(body.token)
+        async with self._holding([place]):
+            old = self.rows.read(place, Record)
+            new = records.begin(old, Attempt(body.token, self._stamp()), body.fingerprint, self.rows.age(place))
+            if new is not old:
+                await self._log([Change(*place, encode(new), self._node.wall_clock())])
+            return TransactionIs(new.attempt, new.votes)
+
+    async def _decide(self, body: DecideTransaction) -> Body:
+        place = records.place_of(body.attempt.token)
+        async with self._holding([place]):
+            old = self.rows.read(place, Record)
+            new = records.decide(old, body.attempt, body.votes, self.rows.age(place))
+            if new is not old:
+                await self._log([Change(*place, encode(new), self._node.wall_clock())])
+            return TransactionIs(body.attempt, records.outcome(new, body.attempt))
+
+    async def expire(self, place: Position, record: Record) -> None:
+        """Delete a record whose intents are all finished, unless it has changed meanwhile."""
+        async with self._holding([place]):
+            if self.rows.read(place, Record) == record:
+                await self._log([Change(*place, None, self._node.wall_clock())])
+
+    # --- intents --------------------------------------------------------------------------------------------------------
+
+    async def _prepare(self, body: PrepareIntents) -> Body:
+        if not self._writes.admits(self._clock()):
+            return Cancelled((THROTTLED,) * len(body.actions))
+        stamp, at, stored_bytes = self._stamp(), self._node.wall_clock(), 0
+        results, changes, shown = [], [], []
+        for key, request in body.actions:
+            place = beside(intents.KIND, key)
+            held = self.rows.read(place, Intent)
+            if held is not None and held.attempt.token == body.attempt.token:
+                raise StoreError(ErrorKind.IN_PROGRESS)
+            if held is not None and self.rows.conflicts(key):
+                results.append(Evaluated(CONFLICT))
+                continue
+            stored = self._node.items.get(self._group.name, place[0], key)
+            result = intents.evaluate_action(self._evaluate, request, self._group.table, stored)
+            stored_bytes += max(len(stored or b""), len(result.image or b""))
+            if stored_bytes > intents.MAX_STORED_BYTES:
+                return WriteInvalid(TOO_LARGE)
+            intent = Intent(body.attempt, stamp, request.operation != CONDITION_CHECK, result.image)
+            results.append(result)
+            changes.append(Change(*place, encode(intent), at))
+            shown.append((stored, result.image if intent.writes else stored) if request.shows else (None, None))
+        self._writes.take(2 * sum(write_units(result.size) for result in results))
+        if any(result.reason != NO_REASON for result in results):
+            return Cancelled(tuple(result.reason for result in results))
+        await self._log(changes)
+        return IntentsPrepared(stamp, tuple(result.size for result in results), tuple(shown))
+
+    async def _finish(self, body: FinishIntents) -> Body:
+        self._must_lead(body.positions)
+        places = [place for place in self.rows.places() if place[0] in body.positions and self._own(place, body)]
+        async with self._holding(places, map(item_beside, places)):
+            changes, at = [], self._node.wall_clock()
+            for place in places:
+                if (intent := self._own(place, body)) is not None:
+                    changes.append(Change(*place, None, at))
+                    if intents.applies(intent, body.committed):
+                        changes += changes_for(place[0], item_beside(place), intent.image, at)
+            if changes:
+                await self._log(changes)
+        return Written(None, None, ())
+
+    def _own(self, place: Position, body: FinishIntents) -> Intent | None:
+        intent = self.rows.read(place, Intent)
+        return intent if intent is not None and intent.attempt == body.attempt else None
+
+    # --- reads ----------------------------------------------------------------------------------------------------------
+
+    async def _read(self, body: ReadTogether, until: float) -> Body:
+        positions = [key_hash(key.partition_key) for key in body.keys]
+        self._must_lead(positions)
+        if body.unchanged_since is None:
+            await self.rows.wait_for([beside(intents.KIND, key) for key in body.keys], until)
+            self._must_lead(positions)
+        changed = self._changed(body)
+        reasons = tuple(CONFLICT if key in changed or self.rows.conflicts(key) else NO_REASON for key in body.keys)
+        if CONFLICT in reasons:
+            return Cancelled(reasons)
+        if body.unchanged_since is not None:
+            return ItemsTogether((), body.unchanged_since)
+        if not self._reads.admits(self._clock()):
+            return Cancelled((THROTTLED,) * len(body.keys))
+        found = [self._node.items.get(self._group.name, *item) for item in zip(positions, body.keys, strict=True)]
+        sizes = [len(item or b"") for item in found]
+        if sum(sizes) > intents.MAX_STORED_BYTES:
+            return WriteInvalid(TOO_LARGE)
+        self._reads.take(2 * sum(read_units(size, strong=True) for size in sizes))
+        return ItemsTogether(tuple(found), self._group.replica.applied_lsn)
+
+    def _changed(self, body: ReadTogether) -> set[ItemKey]:
+        """Keys that may have been written since the first read. Only the log shows an item that came and went."""
+        replica, since = self._group.replica, body.unchanged_since
+        if since is None or since == replica.applied_lsn:
+            return set()
+        if since + 1 < replica.first_lsn:
+            return set(body.keys)
+        entries = replica.entries(since + 1, replica.applied_lsn)
+        return {ItemKey(c.partition_key, c.sort_key) for entry in entries for c in changes_of(entry.payload)}
+
+    # --- the log --------------------------------------------------------------------------------------------------------
+
+    def _stamp(self) -> str:
+        """Differs between any two writes of one row, because each holds the row's lock until it is applied. Never an address."""
+        return f"{self._group.name}@{self._group.replica.applied_lsn}"
+
+    def _must_lead(self, positions: Iterable[int]) -> None:
+        group = self._group
+        if not group.leads():
+            raise NotLogged
+        if any(partition_of(group.table, position).id != group.partition.id for position in positions):
+            raise StoreError(ErrorKind.UNAVAILABLE, "another partition holds the item")
+
+    @asynccontextmanager
+    async def _holding(self, places: Sequence[Position], items: Iterable[ItemKey] = ()) -> AsyncIterator[None]:
+        """Lead, with the locks of system rows and items. All take them in one order, so there is no deadlock."""
+        keys = [*(ItemKey(b"", place[2]) for place in places), *items]
+        with ExitStack() as stack:
+            for key in sorted(keys, key=lambda key: (key.partition_key, key.sort_key)):
+                await self._locks.hold(key)
+                stack.callback(self._locks.release, key)
+            self._must_lead(place[0] for place in places)
+            yield
+
+    async def _log(self, changes: Sequence[Change]) -> None:
+        if self._node.log.full:
+            raise StoreError(ErrorKind.DISK_FULL, "no space left on the leader's disk")
+        future: asyncio.Future[Accepted | Rejected] = asyncio.get_running_loop().create_future()
+
+        def decided(decision: Accepted | Rejected) -> None:
+            if isinstance(decision, Accepted):
+                self.rows.applied(changes)  # before any other request can look
+            if not future.done():
+                future.set_result(decision)
+
+        self._group.propose_then(encode_changes(changes), decided)
+        if isinstance(decision := await future, Rejected):
+            raise NotLogged(decision)

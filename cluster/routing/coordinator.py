@@ -1,0 +1,234 @@
+"""Coordinates transactions: begin, prepare, decide, finish (shell).
+
+A coordinator keeps nothing that matters. When it dies, the leaders that hold its intents run :meth:`Coordinator.recover`.
+"""
+
+import asyncio
+import contextlib
+from collections.abc import Awaitable, Callable, Iterable, Sequence
+from typing import NamedTuple, TypeVar
+
+from cluster.config.topology import key_hash
+from cluster.contract.messages import (
+    BeginTransaction,
+    Cancelled,
+    DecideTransaction,
+    FinishIntents,
+    IntentsPrepared,
+    ItemIs,
+    ItemRequest,
+    ItemsTogether,
+    PrepareIntents,
+    ReadItem,
+    ReadTogether,
+    Refused,
+    TransactionIs,
+    WriteInvalid,
+    Written,
+)
+from cluster.contract.store import (
+    Action,
+    ErrorKind,
+    InvalidWrite,
+    ItemKey,
+    Partition,
+    ReadAnswer,
+    StoreError,
+    Table,
+    TransactionAnswer,
+    WriteResult,
+)
+from cluster.contract.transactions import (
+    MAX_BYTES,
+    NO_REASON,
+    THROTTLED,
+    TOO_LARGE,
+    Attempt,
+    TransactionCancelled,
+    Vote,
+)
+from cluster.control import catalogue
+from cluster.routing.leaders import Answered, item_in, refuse
+from cluster.transactions import records
+
+T = TypeVar("T")
+READ_TRIES = 3
+"""A read that meets a write starts again, before the customer hears of a conflict."""
+
+
+class _Share(NamedTuple):
+    """The actions of one partition, by their numbers in the request."""
+
+    table: Table
+    partition: Partition
+    group: str
+    numbers: list[int]
+
+
+class Coordinator:
+    """``ask`` asks a partition's leader; ``find`` looks a table up in routes that may be behind the ``catalogue_table``."""
+
+    def __init__(
+        self,
+        ask: Callable[[Table, Partition, ItemRequest], Awaitable[Answered]],
+        find: Callable[[str], Awaitable[Table | None]],
+        catalogue_table: Table,
+    ) -> None:
+        self._ask_leader, self._find, self._catalogue = ask, find, catalogue_table
+
+    async def write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
+        """As :meth:`cluster.contract.store.Store.transact_write`."""
+        home = await self._home(token)
+        answer = await self._ask(home, BeginTransaction(home.group, token, fingerprint))
+        begun = _expect(answer, TransactionIs)
+        if begun.votes:
+            return TransactionAnswer(tuple(vote.size for vote in begun.votes), None, answer.via)
+        attempt, writes = begun.attempt, [(action.key, action.request) for action in actions]
+        positions = [key_hash(action.key.partition_key) for action in actions]
+        shares = _shares(zip((action.table for action in actions), positions, strict=True))
+        answers = await asyncio.gather(
+            *(self._ask(share, PrepareIntents(share.group, attempt, _part(writes, share))) for share in shares)
+        )
+        votes, results = _prepared(shares, answers, positions)
+        try:
+            _all_agree(shares, answers, IntentsPrepared)
+            _must_fit(votes)
+        except (StoreError, TransactionCancelled, InvalidWrite):
+            # Only this coordinator could commit, so the intents need not wait for the record.
+            await asyncio.gather(self._abort(attempt), self.finish(attempt, votes, ()))
+            raise
+        try:
+            committed = await self._decide(attempt, votes)
+        except StoreError:
+            committed = await self._decide(attempt, votes)  # the record's next leader may know
+        await self.finish(attempt, votes, committed)
+        if not committed:
+            raise StoreError(ErrorKind.TIMEOUT, "the transaction took too long and was aborted", via=answer.via)
+        return TransactionAnswer(tuple(vote.size for vote in votes), results, answers[0].via)
+
+    async def recover(self, attempt: Attempt, held: Sequence[Vote]) -> None:
+        """Finish ``held`` intents as their record says; raises :class:`StoreError` while the attempt may still commit."""
+        await self.finish(attempt, held, await self._decide(attempt, None))
+
+    async def finish(self, attempt: Attempt, held: Sequence[Vote], committed: Sequence[Vote]) -> bool:
+        """Apply the ``held`` intents that are ``committed``, and drop the others. True when all are gone, or their tables are."""
+        try:
+            found = [(await self._table(vote.table, vote.table_id), vote.position) for vote in held]
+        except StoreError:
+            return False
+        places = [(table, position) for table, position in found if table is not None]
+        positions, stamps = [position for _, position in places], tuple(dict.fromkeys(v.stamp for v in committed))
+        answers = await asyncio.gather(
+            *(self._ask(s, FinishIntents(s.group, attempt, _part(positions, s), stamps)) for s in _shares(places))
+        )
+        return all(isinstance(answer.body, Written) for answer in answers)
+
+    async def read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
+        """As :meth:`cluster.contract.store.Store.transact_read`."""
+        shares = _shares((table, key_hash(key.partition_key)) for table, key in items)
+        keys = [key for _, key in items]
+        for _ in range(READ_TRIES - 1):
+            try:
+                return await self._read(shares, keys)
+            except TransactionCancelled as cancelled:
+                if THROTTLED in cancelled.reasons:
+                    raise
+        return await self._read(shares, keys)
+
+    async def _read(self, shares: Sequence[_Share], keys: Sequence[ItemKey]) -> list[ReadAnswer]:
+        """Read all, then check that none has changed or is about to: they were all so at the moment between the two rounds."""
+        answers = await asyncio.gather(*(self._ask(s, ReadTogether(s.group, _part(keys, s))) for s in shares))
+        parts = list(zip(shares, _all_agree(shares, answers, ItemsTogether), strict=True))
+        if len(shares) > 1:
+            checks = (self._ask(s, ReadTogether(s.group, _part(keys, s), part.lsn)) for s, part in parts)
+            _all_agree(shares, await asyncio.gather(*checks), ItemsTogether)
+        found = {
+            number: ReadAnswer(item=item_in(body), via=answer.via)
+            for (share, part), answer in zip(parts, answers, strict=True)
+            for number, body in zip(share.numbers, part.bodies, strict=True)
+        }
+        return [found[number] for number in range(len(keys))]
+
+    async def _decide(self, attempt: Attempt, votes: tuple[Vote, ...] | None) -> tuple[Vote, ...]:
+        home = await self._home(attempt.token)
+        return _expect(await self._ask(home, DecideTransaction(home.group, attempt, votes)), TransactionIs).votes
+
+    async def _abort(self, attempt: Attempt) -> None:
+        with contextlib.suppress(StoreError):  # then it is aborted later, as abandoned
+            await self._decide(attempt, ())
+
+    async def _home(self, token: str) -> _Share:
+        """The partition of a token's record."""
+        table = await self._table(records.TABLE.name, records.TABLE.id)
+        if table is None:
+            raise StoreError(ErrorKind.UNAVAILABLE, "the table of transactions is not there yet")
+        return _shares([(table, records.place_of(token)[0])])[0]
+
+    async def _table(self, name: str, table_id: str) -> Table | None:
+        """None only when the catalogue's leader says that the table is gone."""
+        table = await self._find(name)
+        if table is None or table.id != table_id:
+            question = ReadItem(catalogue.GROUP, catalogue.item_key(name), strong=True)
+            answer = await self._ask_leader(self._catalogue, self._catalogue.partitions[0], question)
+            item = item_in(_expect(answer, ItemIs).body)
+            table = None if item is None else catalogue.table_in(item)
+        return table if table is not None and table.id == table_id else None
+
+    async def _ask(self, share: _Share, question: ItemRequest) -> Answered:
+        try:
+            return await self._ask_leader(share.table, share.partition, question)
+        except StoreError as error:
+            return Answered(Refused(error.kind, str(error)), error.via)
+
+
+def _shares(places: Iterable[tuple[Table, int]]) -> list[_Share]:
+    shares: dict[str, _Share] = {}
+    for number, (table, position) in enumerate(places):
+        partition = catalogue.partition_of(table, position)
+        group = catalogue.group_of(table, partition)
+        shares.setdefault(group, _Share(table, partition, group, [])).numbers.append(number)
+    return list(shares.values())
+
+
+def _part(values: Sequence[T], share: _Share) -> tuple[T, ...]:
+    return tuple(values[number] for number in share.numbers)
+
+
+def _expect(answer: Answered, kind: type[T]) -> T:
+    if isinstance(answer.body, WriteInvalid):
+        raise InvalidWrite(answer.body.message)
+    if not isinstance(answer.body, kind):
+        refuse(answer)
+    return answer.body
+
+
+def _all_agree(shares: Sequence[_Share], answers: Sequence[Answered], kind: type[T]) -> list[T]:
+    """The answers, if all are of ``kind``. A failure goes before a cancellation, whose reasons would be incomplete."""
+    agreed = [_expect(answer, kind) for answer in answers if not isinstance(answer.body, Cancelled)]
+    if len(agreed) == len(answers):
+        return agreed
+    reasons = [NO_REASON for share in shares for _ in share.numbers]
+    for share, answer in zip(shares, answers, strict=True):
+        if isinstance(answer.body, Cancelled):
+            for number, reason in zip(share.numbers, answer.body.reasons, strict=True):
+                reasons[number] = reason
+    raise TransactionCancelled(reasons)
+
+
+def _prepared(
+    shares: Sequence[_Share], answers: Sequence[Answered], positions: Sequence[int]
+) -> tuple[tuple[Vote, ...], tuple[WriteResult, ...]]:
+    """The votes and results of the actions that were prepared, in the request's order."""
+    votes, results = {}, {}
+    for share, (body, _) in zip(shares, answers, strict=True):
+        if isinstance(body, IntentsPrepared):
+            for number, size, (old, new) in zip(share.numbers, body.sizes, body.shown, strict=True):
+                votes[number] = Vote(share.table.name, share.table.id, positions[number], body.stamp, size)
+                results[number] = WriteResult(old=item_in(old), new=item_in(new))
+    order = sorted(votes)
+    return tuple(votes[number] for number in order), tuple(results[number] for number in order)
+
+
+def _must_fit(votes: Sequence[Vote]) -> None:
+    if sum(vote.size for vote in votes) > MAX_BYTES:
+        raise InvalidWrite(TOO_LARGE)

@@ -1,0 +1,1 @@
+"""The decisions of two-phase commit: records, intents and their limits (pure)."""

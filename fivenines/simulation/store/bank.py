@@ -1,0 +1,158 @@
+"""A workload of transactions: transfers between accounts in two tables, beside plain writes and strong reads (shell)."""
+
+import asyncio
+import contextlib
+from collections.abc import Callable, Coroutine
+from typing import Any, TypeVar
+
+from cluster.contract.store import Action, ErrorKind, Item, ItemKey, KeyAttribute, StoreError, Table, WriteRequest
+from cluster.contract.transactions import TransactionCancelled
+from cluster.routing.router import RouterBack
+from cluster.transactions import intents
+from fivenines.simulation.checkers.bank import Account, Books
+from fivenines.simulation.store.world import World
+
+T = TypeVar("T")
+TABLES = ("bank0", "bank1")
+ACCOUNTS = range(4)
+CUSTOMERS = 3
+OVERDRAFT = 20
+_FAILURES = (StoreError, ConnectionError, TimeoutError)
+
+
+class Bank:
+    """Satisfies :class:`fivenines.simulation.store.workloads.Workload`."""
+
+    def __init__(self, world: World) -> None:
+        self._world, self._draw, self._books = world, world.draw("bank"), Books()
+        self._now = asyncio.get_running_loop().time
+
+    async def run(self, until: float) -> None:
+        """Open the bank and serve its customers."""
+        await asyncio.gather(*(self._create(name, until) for name in TABLES))
+        await asyncio.gather(*(self._customer(until) for _ in range(CUSTOMERS)))
+
+    async def judge(self) -> None:
+        """No intent remains, and the books are right."""
+        for node in self._world.nodes().values():
+            for name, group in node.groups.items():
+                if group.leads() and (left := node.items.system_places(name, intents.KIND)):
+                    self._world.verdict.breaks("no_intent_remains", self._now(), f"{name} holds {left}")
+        try:
+            await self._through(self._audit)
+        except (*_FAILURES, TransactionCancelled) as error:
+            self._world.verdict.breaks("calm_serves", self._now(), f"in the end the bank cannot be read: {error!r}")
+
+    async def _create(self, name: str, until: float) -> None:
+        key = KeyAttribute("pk", "S")
+        table = Table(name=name, id=name, hash_key=key, range_key=None, partitions=(), created_at=0.0)
+        while self._now() < until:
+            await asyncio.sleep(0.5)
+            with contextlib.suppress(*_FAILURES):
+                if await self._through(lambda router: router.table(name)) is not None:
+                    return
+                await self._through(lambda router: router.create_table(table))
+
+    async def _customer(self, until: float) -> None:
+        while self._now() < until:
+            # Customers act at nearly the same moments, so that few requests make many races.
+            await asyncio.sleep(1.0 - self._now() % 1.0 + self._draw.uniform(0.001, self._draw.choice([0.02, 0.3])))
+            with contextlib.suppress(*_FAILURES, TransactionCancelled):
+                if self._draw.random() < 0.45:
+                    await self._transfer(until)
+                else:
+                    await self._through(self._draw.choice([self._audit, self._look, self._annotate]))
+
+    async def _through(self, work: Callable[[RouterBack], Coroutine[Any, Any, T]]) -> T:
+        zone = self._draw.choice(self._world.config.zones)
+        if (router := self._world.router(zone)) is None:
+            raise ConnectionError(zone)
+        result: T = await self._world.through(zone, work(router))
+        return result
+
+    def _entry(self, *accounts: int) -> str:
+        name = f"e{len(self._books.accounts_of)}"
+        self._books.accounts_of[name] = accounts
+        return name
+
+    async def _transfer(self, until: float) -> None:
+        """Retry with the token after a failure, and sometimes after a success whose answer got lost."""
+        (source, target), amount = self._draw.sample(ACCOUNTS, 2), self._draw.randint(1, OVERDRAFT)
+        entry = self._entry(source, target)
+
+        async def send(router: RouterBack) -> None:
+            actions = [await booking(router, source, -amount, entry), await booking(router, target, amount, entry)]
+            dies = self._now() < until - 15.0 and self._draw.random() < 0.15
+            async with asyncio.timeout(self._draw.uniform(0.0, self._draw.choice([0.03, 0.3])) if dies else None):
+                await router.transact_write(actions, entry, b"")
+
+        for _ in range(self._draw.randint(1, 6)):
+            try:
+                await self._through(send)
+            except _FAILURES:
+                await asyncio.sleep(self._draw.random())
+                continue
+            except TransactionCancelled:
+                self._world.note("cancelled", entry)
+                self._books.cancelled.add(entry)
+                return
+            self._world.note("transfer", entry)
+            self._books.happened.add(entry)
+            if self._draw.random() < 0.8:
+                return
+
+    async def _annotate(self, router: RouterBack) -> None:
+        """A plain write, which no transaction may overwrite."""
+        number = self._draw.choice(ACCOUNTS)
+        entry = self._entry(number)
+        action = await booking(router, number, 0, entry)
+        await router.write(action.table, action.key, action.request)
+        self._books.happened.add(entry)
+
+    async def _audit(self, router: RouterBack) -> None:
+        before = set(self._books.happened)
+        found = await router.transact_read([await account(router, number) for number in ACCOUNTS])
+        self._saw({number: answer.item for number, answer in enumerate(found)}, before)
+
+    async def _look(self, router: RouterBack) -> None:
+        for number in self._draw.sample(ACCOUNTS, len(ACCOUNTS)):
+            before = set(self._books.happened)
+            self._saw({number: (await router.read(*await account(router, number), strong=True)).item}, before)
+
+    def _saw(self, items: dict[int, Item | None], before: set[str]) -> None:
+        seen = {number: account_in(item) for number, item in items.items()}
+        for promise, text in self._books.problems(seen, before, whole=len(seen) == len(ACCOUNTS)):
+            self._world.verdict.breaks(promise, self._now(), text)
+        self._books.happened.update(entry for one in seen.values() for entry in one.entries)
+
+
+async def account(router: RouterBack, number: int) -> tuple[Table, ItemKey]:
+    """Where an account is."""
+    table = await router.table(TABLES[number % len(TABLES)])
+    if table is None:
+        raise StoreError(ErrorKind.NO_SUCH_TABLE)
+    return table, ItemKey(str(number).encode())
+
+
+async def booking(router: RouterBack, number: int, amount: int, entry: str) -> Action:
+    """The update that adds ``amount`` to an account, within its overdraft."""
+    parameters = {
+        "Key": {"pk": {"S": str(number)}},
+        "UpdateExpression": "ADD balance :amount SET entries = list_append(if_not_exists(entries, :none), :entry)",
+        "ConditionExpression": "attribute_not_exists(balance) OR balance >= :least",
+        "ExpressionAttributeValues": {
+            ":amount": {"N": str(amount)},
+            ":least": {"N": str(-OVERDRAFT - amount)},
+            ":none": {"L": []},
+            ":entry": {"L": [{"S": entry}]},
+        },
+    }
+    table, key = await account(router, number)
+    return Action(table, key, WriteRequest(operation="UpdateItem", parameters=parameters, shows=False))
+
+
+def account_in(item: Item | None) -> Account:
+    """An account as its item has it."""
+    if item is None:
+        return Account(0, ())
+    return Account(int(item["balance"]["N"]), tuple(entry["S"] for entry in item["entries"]["L"]))
