@@ -12,7 +12,7 @@ SECONDS ?= 600
 # Images for containers often forbid it; then each of the stack's processes would compile every module anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help install up test wheel prove simulate fuzz lint bench pictures lock clean check-python
+.PHONY: help install up test wheel prove prove-simulated prove-live simulate fuzz lint bench pictures lock clean check-python
 .DEFAULT_GOAL := help
 
 help:  ## this list
@@ -31,8 +31,13 @@ test: .venv/dev.ok  ## everything proved: the rooms side by side, then the whole
 wheel: .venv/run.ok  ## the package by pip with the newest dependencies, in an empty folder: it starts, and a drill passes
 	@.ci/wheel
 
-prove: .venv/dev.ok  ## what takes longer: kill tests, long searches, the specification (needs spin and gcc), power-offs on real processes
-	@$(BIN)/python -m pytest -q -n 3 -m "proof and not end_to_end" $(ARGS)
+prove: prove-simulated prove-live  ## what takes longer: kill tests, long searches, the specification (needs spin and gcc), power-offs on real processes
+
+prove-simulated: .venv/dev.ok
+	@$(BIN)/python -m pytest -q -n 2 --dist worksteal -m proof tests/simulation $(ARGS)
+
+prove-live: .venv/dev.ok
+	@$(BIN)/python -m pytest -q -n 3 --dist worksteal -m "proof and not end_to_end" --ignore tests/simulation $(ARGS)
 	@$(BIN)/python -m pytest -q -m "proof and end_to_end" $(ARGS)
 
 simulate: .venv/dev.ok  ## SEEDS=100 worlds in virtual time, each twice, every promise checked

@@ -37,6 +37,7 @@ class Resolver(asyncio.DatagramProtocol):
         self.server = server
         """``IP:port``, None: the machine's own way."""
         self._transport: asyncio.DatagramTransport | None = None
+        self._ipv6, self._ipv6_until = False, 0.0
         self._opening = asyncio.Lock()
         self._waiting: dict[int, tuple[bytes, asyncio.Future[bytes]]] = {}
         self._domains = {f".{_plain(domain)}": Resolver(other) for domain, other in (domains or {}).items()}
@@ -64,10 +65,17 @@ class Resolver(asyncio.DatagramProtocol):
         found = {name: await self._addresses(name) for name in sorted({name for name, _ in answer.services})}
         return tuple(sorted((address, port) for name, port in answer.services for address in found[name]))
 
+    def _has_ipv6(self) -> bool:
+        """The kernel's routes are read once a second, not for each probe."""
+        now = asyncio.get_running_loop().time()
+        if now >= self._ipv6_until:
+            self._ipv6, self._ipv6_until = has_ipv6(), now + 1.0
+        return self._ipv6
+
     async def _addresses(self, name: str) -> tuple[str, ...]:
         if self._server is None:
             return await machine_addresses(name)
-        ipv6 = asyncio.ensure_future(self._more(name)) if has_ipv6() else None
+        ipv6 = asyncio.ensure_future(self._more(name)) if self._has_ipv6() else None
         try:
             found = (await self._ask(name, "A")).addresses
             if ipv6 is not None and found and (await asyncio.wait({ipv6}, timeout=LATER_SECONDS))[0]:

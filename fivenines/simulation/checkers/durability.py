@@ -39,8 +39,8 @@ class _Stored:
             self.promised = max(self.promised, append.promised)
             if append.entries:
                 first = append.entries[0].lsn
-                for lsn in [lsn for lsn in self.entries if lsn >= first]:
-                    del self.entries[lsn]
+                while self.entries and next(reversed(self.entries)) >= first:  # they are in the order of LSNs
+                    self.entries.popitem()
                 self.entries.update((entry.lsn, entry.ballot) for entry in append.entries)
 
     def sure(self) -> dict[int, Ballot]:
