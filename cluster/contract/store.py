@@ -319,10 +319,6 @@ class Store(Protocol):
         """Items in the order of a secondary index; raises UNAVAILABLE while a partition has not built it."""
         ...
 
-    async def index_sizes(self, table: Table) -> dict[str, tuple[int, int]]:
-        """Items and bytes by index id, as far as the partitions answer."""
-        ...
-
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
         """Apply one write; raises :class:`StoreError`, :class:`ConditionFailed` or :class:`InvalidWrite`."""
         ...

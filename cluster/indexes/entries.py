@@ -1,9 +1,10 @@
 """What an item contributes to a secondary index (pure)."""
 
+from math import ceil
 from typing import NamedTuple
 
 from cluster.api.model.attributes import index_key_problem, key_attributes
-from cluster.api.model.capacity import item_bytes
+from cluster.api.model.capacity import WRITE_UNIT_BYTES, item_bytes
 from cluster.contract.store import Index, Item, Table
 from cluster.indexes.keys import index_key
 
@@ -32,3 +33,12 @@ def projected(table: Table, index: Index, item: Item) -> Item:
     if index.projection == "ALL":
         return item
     return {name: item[name] for name in (*key_names(table, index), *index.included) if name in item}
+
+
+def index_write_units(table: Table, index: Index, old: Item | None, new: Item | None) -> float:
+    """A changed key costs a deletion and a put, and an unchanged projection nothing (guide, "Global secondary indexes")."""
+    before, after = entry_of(table, index, old), entry_of(table, index, new)
+    units = [ceil(entry.size / WRITE_UNIT_BYTES) for entry in (before, after) if entry]
+    if old and new and before and after and before.key == after.key:
+        return 0.0 if projected(table, index, old) == projected(table, index, new) else float(max(units))
+    return float(sum(units))

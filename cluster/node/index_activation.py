@@ -43,7 +43,7 @@ class IndexActivation:
         ready = set.intersection(*await asyncio.gather(*(self._ready(table, part) for part in table.partitions)))
         indexes = tuple(replace(index, status="ACTIVE") if index.id in ready else index for index in table.indexes)
         if indexes != table.indexes:
-            await redefine(self._hub, self._node, [self._node], table, replace(table, indexes=indexes))
+            await redefine(self._hub, self._node, [self._node], table, replace(table, indexes=indexes, updated_at=None))
 
     async def _ready(self, table: Table, partition: Partition) -> set[str]:
         group = catalogue.group_of(table, partition)

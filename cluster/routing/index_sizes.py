@@ -5,19 +5,19 @@ import contextlib
 from collections.abc import Mapping
 
 from cluster.contract.messages import IndexesAre, WhatIndexes
-from cluster.contract.store import Partition, Table
+from cluster.contract.store import Partition, Sizes, Table
 from cluster.control import catalogue
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 ASK_SECONDS = 0.3
 
 
-async def index_sizes(hub: Hub, router: str, table: Table, leaders: Mapping[str, str]) -> dict[str, tuple[int, int]]:
+async def index_sizes(hub: Hub, router: str, table: Table, leaders: Mapping[str, str]) -> Sizes:
     """Items and bytes by index id. A partition counts when any of its replicas answers with a complete index."""
 
-    async def of(partition: Partition) -> dict[str, tuple[int, int]]:
+    async def of(partition: Partition) -> Sizes:
         group = catalogue.group_of(table, partition)
-        sizes: dict[str, tuple[int, int]] = {}
+        sizes: Sizes = {}
         for node in sorted(partition.replicas, key=lambda node: node != leaders.get(group)):
             if all(index.id in sizes for index in table.indexes):
                 break
@@ -27,7 +27,7 @@ async def index_sizes(hub: Hub, router: str, table: Table, leaders: Mapping[str,
                     sizes = answer.sizes | sizes
         return sizes
 
-    totals: dict[str, tuple[int, int]] = {}
+    totals: Sizes = {}
     for sizes in await asyncio.gather(*map(of, table.partitions)):
         for index, (count, size) in sizes.items():
             before = totals.get(index, (0, 0))

@@ -175,7 +175,7 @@ class RouterBack:
 
     async def sizes(self, table: Table) -> Sizes:
         """The latest count."""
-        return await self._sizes.of(table)
+        return await self._sizes.of(table) | await index_sizes(self._hub, self.name, table, self._leaders.known)
 
     async def delete_table(self, name: str) -> Table:
         """Take it out of the catalogue; the nodes drop it within a second."""
@@ -270,10 +270,6 @@ class RouterBack:
     async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
         """Items in the order of a secondary index."""
         return await read_index(self._ask, table, index, wanted)
-
-    async def index_sizes(self, table: Table) -> dict[str, tuple[int, int]]:
-        """Items and bytes by index id."""
-        return await index_sizes(self._hub, self.name, table, self._leaders.known)
 
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
         """Apply one write; asked of one leader, and never again once it may have been made."""

@@ -9,10 +9,13 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import aiohttp
+from msgspec.structs import replace
 
 from canary.client.signature import CONTENT_TYPE, Signer
+from cluster.api.model import index_definitions, key_schemas
+from cluster.api.model.attributes import index_key_problem, key_attributes
 from cluster.archive.restore import Restored
-from cluster.contract.store import Item, Table
+from cluster.contract.store import Index, Item, Table
 from fivenines.commands.times import moment_of
 
 BATCH_ITEMS = 25
@@ -77,19 +80,30 @@ class StoreWriter:
 
     async def create(self, table: Table, name: str) -> None:
         """Create ``name`` as ``table`` is defined, and wait until it can be used."""
-        keys = [table.hash_key, *([table.range_key] if table.range_key else [])]
         wanted: dict[str, Any] = {
             "TableName": name,
-            "AttributeDefinitions": [{"AttributeName": key.name, "AttributeType": key.type} for key in keys],
-            "KeySchema": [
-                {"AttributeName": key.name, "KeyType": role} for key, role in zip(keys, ("HASH", "RANGE"), strict=False)
-            ],
+            "AttributeDefinitions": key_schemas.attribute_definitions(table),
+            "KeySchema": key_schemas.key_schema(key_attributes(table)),
+            **index_definitions.listed(table),
             "BillingMode": table.billing_mode,
         }
         if table.billing_mode == "PROVISIONED":
             units = {"ReadCapacityUnits": table.read_units, "WriteCapacityUnits": table.write_units}
             wanted["ProvisionedThroughput"] = units
         await self.call("CreateTable", wanted)
+        await self._wait_until_active(name)
+
+    async def add_index(self, table: Table, name: str, index: Index) -> None:
+        """Begin the backfill of one of ``table``'s global indexes in ``name``."""
+        wanted = {
+            "TableName": name,
+            "AttributeDefinitions": key_schemas.attribute_definitions(replace(table, indexes=(index,))),
+            index_definitions.UPDATES: [{"Create": index_definitions.definition(index)}],
+        }
+        await self.call("UpdateTable", wanted)
+        await self._wait_until_active(name)
+
+    async def _wait_until_active(self, name: str) -> None:
         give_up_at = time.monotonic() + ACTIVE_SECONDS
         while True:
             described = (await self.call("DescribeTable", {"TableName": name}))["Table"]
@@ -150,11 +164,17 @@ async def write_table(
     timeout = aiohttp.ClientTimeout(total=30)
     async with aiohttp.ClientSession(timeout=timeout) as session:
         writer = StoreWriter(endpoint, session, signer)
-        await writer.create(restored.table, name)
+        table, items = restored.table, restored.items()
+        # An item that is older than an index can have an invalid key for it. That index would refuse the item, so it comes last.
+        late = [index for index in table.indexes if any(index_key_problem(index, item) for item in items)]
+        await writer.create(replace(table, indexes=tuple(i for i in table.indexes if i not in late)), name)
         try:
-            return await writer.write(name, restored.items(), progress)
+            written = await writer.write(name, items, progress)
         except BaseExceptionGroup as group:
             raise next(iter(_leaves(group))) from group
+        for index in late:
+            await writer.add_index(table, name, index)
+        return written
 
 
 def _leaves(group: BaseExceptionGroup[BaseException]) -> Iterator[BaseException]:

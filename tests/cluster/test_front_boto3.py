@@ -123,7 +123,7 @@ def test_what_a_table_cannot_have_is_refused(client):
         "BillingMode": "PAY_PER_REQUEST",
     }
     call = client.create_table
-    assert "no global secondary indexes" in message(call, **base, GlobalSecondaryIndexes=[index])
+    assert "Duplicate index name" in message(call, **base, GlobalSecondaryIndexes=[index, index])
     assert "no local secondary indexes" in message(call, **base, LocalSecondaryIndexes=[index])
     streams = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
     assert "no streams" in message(call, **base, StreamSpecification=streams)

@@ -1,4 +1,4 @@
-"""Turns a KeyConditionExpression into a partition key and bounds of the sort key (pure)."""
+"""Turns a KeyConditionExpression into a partition key and bounds of the sort key, or into a range of an index (pure)."""
 
 from typing import Any
 
@@ -16,9 +16,10 @@ from cluster.api.expressions.conditions import (
     Not,
 )
 from cluster.api.expressions.paths import Scope
-from cluster.api.model.attributes import key_bytes, partition_key_bytes
+from cluster.api.model.attributes import index_key_problem, key_bytes, partition_key_bytes
 from cluster.api.model.errors import Invalid
-from cluster.contract.store import Bounds, KeyAttribute, Table
+from cluster.contract.store import Bounds, Index, IndexRange, KeyAttribute, Table
+from cluster.indexes.keys import beginning, collection_prefix, encoded
 
 _UNSUPPORTED = "Query key condition not supported"
 _MIRRORED = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "="}
@@ -26,24 +27,79 @@ _MIRRORED = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "=": "="}
 
 def query_of(condition: Condition, scope: Scope, table: Table) -> tuple[bytes, Bounds]:
     """The partition key's bytes and the sort key's bounds; raises Invalid."""
-    by_name: dict[str, Condition] = {}
-    for part in condition.parts if isinstance(condition, All) else (condition,):
-        name = _subject(part, scope)
-        if name in by_name:
-            raise Invalid("KeyConditionExpressions must only contain one condition per key")
-        by_name[name] = part
-    first = by_name.pop(table.hash_key.name, None)
-    if first is None:
-        raise Invalid(f"Query condition missed key schema element: {table.hash_key.name}")
-    operator, given = _operation(first, scope, table.hash_key)
-    if operator != "=":
-        raise Invalid(_UNSUPPORTED)
-    partition_key = partition_key_bytes(table, given[0])
+    by_name = _by_name(condition, scope)
+    partition_key = partition_key_bytes(table, _take_equal(by_name, scope, table.hash_key))
     if not by_name:
         return partition_key, Bounds()
     if table.range_key is None or set(by_name) != {table.range_key.name}:
         raise Invalid(_UNSUPPORTED)
     return partition_key, _bounds(*_operation(by_name[table.range_key.name], scope, table.range_key), table.range_key)
+
+
+def index_query_of(condition: Condition, scope: Scope, table: Table, index: Index) -> IndexRange:
+    """The keys of the index that the condition selects; raises Invalid.
+
+    Every attribute of the partition key needs a value. Those of the sort key count from the left, without a gap, and only the last
+    condition may be an inequality (developer guide, "Multi-attribute key schema").
+    """
+    by_name = _by_name(condition, scope)
+    values = {key.name: _take_equal(by_name, scope, key) for key in index.hash_keys}
+    if problem := index_key_problem(index, values):
+        raise Invalid(problem)
+    prefix, used = collection_prefix(index, values), index.range_keys[: len(by_name)]
+    if set(by_name) != {key.name for key in used}:
+        raise Invalid(_UNSUPPORTED)
+    for key in used[:-1]:
+        prefix += encoded(key, _take_equal(by_name, scope, key))
+    lower, upper = prefix, _above(prefix)
+    for key in used[-1:]:
+        lower, upper = _index_bounds(prefix, *_operation(by_name[key.name], scope, key), key)
+    shared = values.get(table.hash_key.name)
+    return IndexRange(lower=lower, upper=upper, partition_key=partition_key_bytes(table, shared) if shared else None)
+
+
+def _index_bounds(prefix: bytes, operator: str, given: list[dict[str, Any]], key: KeyAttribute) -> tuple[bytes, bytes]:
+    if operator == "begins_with" and key.type == "N":
+        raise Invalid(_UNSUPPORTED)
+    encode = beginning if operator == "begins_with" else encoded
+    first, beyond = prefix + encode(key, given[0]), _above(prefix + encode(key, given[-1]))
+    open_ended = {
+        "<": (prefix, first),
+        "<=": (prefix, beyond),
+        ">": (beyond, _above(prefix)),
+        ">=": (first, _above(prefix)),
+    }
+    return open_ended.get(operator, (first, beyond))
+
+
+def _above(prefix: bytes) -> bytes:
+    above = after_prefix(prefix)
+    assert above is not None, "an index's keys begin with a zero byte"
+    return above
+
+
+def _by_name(condition: Condition, scope: Scope) -> dict[str, Condition]:
+    """The condition on each attribute. SDKs put every AND in parentheses, so they nest."""
+    by_name: dict[str, Condition] = {}
+    parts = [condition]
+    while parts:
+        if isinstance(part := parts.pop(), All):
+            parts += reversed(part.parts)
+        elif (name := _subject(part, scope)) in by_name:
+            raise Invalid("KeyConditionExpressions must only contain one condition per key")
+        else:
+            by_name[name] = part
+    return by_name
+
+
+def _take_equal(by_name: dict[str, Condition], scope: Scope, key: KeyAttribute) -> dict[str, Any]:
+    """Remove the key's condition, which must be an equality, and return its value."""
+    if key.name not in by_name:
+        raise Invalid(f"Query condition missed key schema element: {key.name}")
+    operator, given = _operation(by_name.pop(key.name), scope, key)
+    if operator != "=":
+        raise Invalid(_UNSUPPORTED)
+    return given[0]
 
 
 def _subject(part: Condition, scope: Scope) -> str:
@@ -65,7 +121,7 @@ def _subject(part: Condition, scope: Scope) -> str:
 
 def _operator(part: Condition) -> str:
     """The operator if a key condition may not use it."""
-    names: dict[type, str] = {AnyOf: "OR", Not: "NOT", In: "IN", All: "AND"}
+    names: dict[type, str] = {AnyOf: "OR", Not: "NOT", In: "IN"}
     if isinstance(part, Exists):
         return "attribute_exists" if part.wanted else "attribute_not_exists"
     if isinstance(part, Call):

@@ -6,7 +6,7 @@ Sizes after the developer guide: names and values; a number is 1 + one byte per 
 from math import ceil
 from typing import Any
 
-from cluster.contract.store import Item
+from cluster.contract.store import Index, Item
 
 MAX_ITEM_BYTES = 400 * 1024
 READ_UNIT_BYTES = 4096
@@ -64,9 +64,14 @@ def read_units(size: int, *, strong: bool) -> float:
     return float(units) if strong else units / 2
 
 
-def consumed(table: str, units: float, mode: str) -> dict[str, Any]:
+def consumed(table: str, units: float, mode: str, indexes: dict[Index, float] | None = None) -> dict[str, Any]:
     """The ``ConsumedCapacity`` that ``ReturnConsumedCapacity`` = ``mode`` (TOTAL or INDEXES) asks for."""
     answer: dict[str, Any] = {"TableName": table, "CapacityUnits": units}
     if mode == "INDEXES":
         answer["Table"] = {"CapacityUnits": units}
+    for index, used in (indexes or {}).items():
+        answer["CapacityUnits"] += used
+        if used and mode == "INDEXES":
+            field = "LocalSecondaryIndexes" if index.local else "GlobalSecondaryIndexes"
+            answer.setdefault(field, {})[index.name] = {"CapacityUnits": used}
     return answer

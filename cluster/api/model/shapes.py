@@ -82,7 +82,11 @@ def checked_table_name(given: str | None, field: str = "TableName") -> str:
     """A table's name, taken out of its ARN if that was given."""
     if given is None:
         raise constraint(None, field, "Member must not be null")
-    name = _ARN.sub("", given) if given.startswith("arn:") else given
+    return checked_name(_ARN.sub("", given) if given.startswith("arn:") else given, field)
+
+
+def checked_name(name: str, field: str) -> str:
+    """The name of a table or an index."""
     if _TABLE_NAME.match(name):
         return name
     if not 3 <= len(name) <= 255:

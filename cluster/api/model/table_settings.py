@@ -11,7 +11,7 @@ from cluster.api.model import tags
 from cluster.api.model.call import Call
 from cluster.api.model.errors import Invalid
 from cluster.api.model.shapes import Shape, check_shape, choice, constraint
-from cluster.contract.store import Table, TableOptions
+from cluster.contract.store import Index, Table, TableOptions
 
 SHAPE: Shape = {
     "ProvisionedThroughput": dict,
@@ -26,12 +26,12 @@ SHAPE: Shape = {
 _INVALID = "One or more parameter values were invalid: "
 _MODES = ("PROVISIONED", "PAY_PER_REQUEST")
 _CLASSES = ("STANDARD", "STANDARD_INFREQUENT_ACCESS")
-_UNITS = {
+UNITS = {
     "ProvisionedThroughput": ("ReadCapacityUnits", "WriteCapacityUnits"),
     "OnDemandThroughput": ("MaxReadRequestUnits", "MaxWriteRequestUnits"),
     "WarmThroughput": ("ReadUnitsPerSecond", "WriteUnitsPerSecond"),
 }
-_NO_LIMIT = -1
+NO_LIMIT = -1
 _MAX_LONG = 2**63 - 1
 _ON_DEMAND_WARM_UNITS = (12_000, 4_000)
 _MAX_POLICY_BYTES = 20 * 1024
@@ -84,8 +84,8 @@ def updated(table: Table, parameters: dict[str, Any], at: float) -> Table:
         raise Invalid(
             f"{_INVALID}Table is already encrypted {'with this key' if new.options.kms_key else 'by default'}"
         )
-    warm = _warm_units(table)
-    if any(after < before for before, after in zip(warm, _units(parameters, "WarmThroughput", warm), strict=True)):
+    warm = warm_units(table)
+    if any(after < before for before, after in zip(warm, given_units(parameters, "WarmThroughput", warm), strict=True)):
         raise Invalid(f"{_INVALID}Decreasing WarmThroughput is not supported")
     if new.options.table_class != table.options.table_class:
         new = with_option(new, class_changed_at=at)
@@ -105,7 +105,7 @@ def throughput(parameters: dict[str, Any], mode: str) -> tuple[int, int]:
                 f"{_INVALID}Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST"
             )
         return 0, 0
-    units = _units(parameters, "ProvisionedThroughput", (0, 0))
+    units = given_units(parameters, "ProvisionedThroughput", (0, 0))
     if not all(units):
         raise Invalid(
             f"{_INVALID}ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED"
@@ -113,13 +113,13 @@ def throughput(parameters: dict[str, Any], mode: str) -> tuple[int, int]:
     return units
 
 
-def _units(parameters: dict[str, Any], field: str, before: tuple[int, int]) -> tuple[int, int]:
+def given_units(parameters: dict[str, Any], field: str, before: tuple[int, int]) -> tuple[int, int]:
     """The read and write units in ``field``; one that is left out stays as ``before``."""
-    given, (reads, writes) = parameters.get(field) or {}, _UNITS[field]
+    given, (reads, writes) = parameters.get(field) or {}, UNITS[field]
     check_shape(given, {reads: int, writes: int})
     for name in (reads, writes):
         units = given.get(name)
-        if units is not None and not 1 <= units <= _MAX_LONG and (field, units) != ("OnDemandThroughput", _NO_LIMIT):
+        if units is not None and not 1 <= units <= _MAX_LONG and (field, units) != ("OnDemandThroughput", NO_LIMIT):
             bound = "greater than or equal to 1" if units < 1 else f"less than or equal to {_MAX_LONG}"
             raise constraint(units, f"{field}.{name[0].lower()}{name[1:]}", f"Member must have value {bound}")
     return given.get(reads) or before[0], given.get(writes) or before[1]
@@ -161,17 +161,18 @@ def _with_options(table: Table, parameters: dict[str, Any]) -> Table:
             raise Invalid(f"{_INVALID}KMSMasterKeyId is longer than {_MAX_KMS_KEY} characters")
         table = with_option(table, kms_key=key if encryption.get("Enabled") else None)
     if parameters.get("OnDemandThroughput"):
-        before = table.options.on_demand_limits or (_NO_LIMIT, _NO_LIMIT)
-        table = with_option(table, on_demand_limits=_units(parameters, "OnDemandThroughput", before))
+        before = table.options.on_demand_limits or (NO_LIMIT, NO_LIMIT)
+        table = with_option(table, on_demand_limits=given_units(parameters, "OnDemandThroughput", before))
     if parameters.get("WarmThroughput"):
-        table = with_option(table, warm_units=_units(parameters, "WarmThroughput", _warm_units(table)))
+        table = with_option(table, warm_units=given_units(parameters, "WarmThroughput", warm_units(table)))
     return table
 
 
-def _warm_units(table: Table) -> tuple[int, int]:
+def warm_units(table: Table, index: Index | None = None) -> tuple[int, int]:
+    """The WarmThroughput of the table, or of one of its indexes."""
     default = _ON_DEMAND_WARM_UNITS if table.billing_mode == "PAY_PER_REQUEST" else (0, 0)
-    reads, writes = table.options.warm_units or default
-    return max(reads, table.read_units), max(writes, table.write_units)
+    reads, writes = (index or table.options).warm_units or default
+    return max(reads, (index or table).read_units), max(writes, (index or table).write_units)
 
 
 def _on_demand_since(table: Table) -> float | None:
@@ -189,10 +190,10 @@ def described(call: Call, table: Table) -> dict[str, Any]:
     for field, units in (
         ("ProvisionedThroughput", (table.read_units, table.write_units)),
         ("OnDemandThroughput", options.on_demand_limits),
-        ("WarmThroughput", _warm_units(table)),
+        ("WarmThroughput", warm_units(table)),
     ):
         if units is not None:
-            shown[field] = dict(zip(_UNITS[field], units, strict=True))
+            shown[field] = dict(zip(UNITS[field], units, strict=True))
     shown["WarmThroughput"]["Status"] = table.status
     shown["ProvisionedThroughput"] |= {
         "NumberOfDecreasesToday": _decreases_today(options, call.now()),

@@ -13,6 +13,7 @@ from cluster.api.model.attributes import check_item, key_of, key_of_item
 from cluster.api.model.call import Call
 from cluster.api.model.errors import Invalid, Unreadable
 from cluster.api.model.shapes import Shape, capacity_mode, check_shape, checked_table_name, constraint, required
+from cluster.api.operations import write_reports
 from cluster.api.operations.items import refuse_too_large, write
 from cluster.contract.store import ItemKey, ReadAnswer, StoreError, Table, WriteResult
 
@@ -158,20 +159,26 @@ async def _gets(call: Call, tables: dict[str, Any]) -> list[Get]:
 async def batch_write_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Up to 25 puts and deletes in several tables, each on its own."""
     mode, tables = capacity_mode(parameters), _tables(parameters)
+    wants_collections = write_reports.wants_collections(parameters)
     jobs = await _writes(call, tables)
 
     async def do(job: Write) -> WriteResult:
         return await write(call, job.table, job.key, job.operation, job.parameters | {"ReturnConsumedCapacity": mode})
 
     left: dict[str, list[Any]] = {}
-    units: dict[str, float] = {}
+    done: list[tuple[Write, WriteResult]] = []
     for job, result in await _all(call, jobs, do):
-        name = job.table.name
         if isinstance(result, StoreError):
-            left.setdefault(name, []).append(job.given)
+            left.setdefault(job.table.name, []).append(job.given)
         else:
-            units[name] = units.get(name, 0.0) + capacity.write_units(result.old, result.new)
-    return {"UnprocessedItems": left, **_consumed(units, mode)}
+            done.append((job, result))
+    answer: dict[str, Any] = {"UnprocessedItems": left}
+    if mode != "NONE":
+        answer["ConsumedCapacity"] = write_reports.consumed(((job.table, result) for job, result in done), mode)
+    written = ((job.table, job.parameters.get("Item") or job.parameters["Key"]) for job, _ in done)
+    if wants_collections and (metrics := await write_reports.collections(call, written)):
+        answer["ItemCollectionMetrics"] = metrics
+    return answer
 
 
 async def _writes(call: Call, tables: dict[str, Any]) -> list[Write]:

@@ -9,10 +9,12 @@ from cluster.api.model.attributes import check_item, key_attributes, key_of, key
 from cluster.api.model.call import Call
 from cluster.api.model.errors import ApiError, Invalid
 from cluster.api.model.shapes import capacity_mode, choice, required, table_name
+from cluster.api.operations import write_reports
 from cluster.contract.store import ConditionFailed, InvalidWrite, Item, ItemKey, Table, WriteRequest, WriteResult
 
 _RETURN_VALUES = ("ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW")
 _ON_FAILURE = ("ALL_OLD", "NONE")
+_REPORTS = ("ReturnValues", "ReturnConsumedCapacity", "ReturnItemCollectionMetrics")
 _EVALUATED = (
     "Item",
     "Key",
@@ -43,30 +45,30 @@ async def get_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
 
 async def put_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Create or replace an item."""
-    name, mode = table_name(parameters), capacity_mode(parameters)
+    name = _written_table(parameters)
     returned = _old_or_none(parameters)
     item = check_item(required(parameters, "Item"))
     binding.bind(parameters, binding.CONDITION)
     refuse_too_large(call, item)
     table = await call.find(name)
     result = await write(call, table, key_of_item(table, item), "PutItem", parameters)
-    return _answer(result, name, mode, result.old if returned == "ALL_OLD" else None)
+    return await _answer(call, table, parameters, result, result.old if returned == "ALL_OLD" else None)
 
 
 async def delete_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Delete an item if there is one."""
-    name, mode = table_name(parameters), capacity_mode(parameters)
+    name = _written_table(parameters)
     returned = _old_or_none(parameters)
     key_given = check_item(required(parameters, "Key"))
     binding.bind(parameters, binding.CONDITION)
     table = await call.find(name)
     result = await write(call, table, key_of(table, key_given), "DeleteItem", parameters)
-    return _answer(result, name, mode, result.old if returned == "ALL_OLD" else None)
+    return await _answer(call, table, parameters, result, result.old if returned == "ALL_OLD" else None)
 
 
 async def update_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Change an item, or create it."""
-    name, mode = table_name(parameters), capacity_mode(parameters)
+    name = _written_table(parameters)
     returned = choice(parameters, "ReturnValues", _RETURN_VALUES, "NONE")
     choice(parameters, "ReturnValuesOnConditionCheckFailure", _ON_FAILURE, "NONE")
     key_given = check_item(required(parameters, "Key"))
@@ -85,7 +87,7 @@ async def update_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     shown = result.new if returned.endswith("NEW") else result.old if returned.endswith("OLD") else None
     if shown is not None and returned.startswith("UPDATED"):
         shown = project(shown, paths)
-    return _answer(result, name, mode, shown)
+    return await _answer(call, table, parameters, result, shown)
 
 
 def refuse_too_large(call: Call, item: Item) -> None:
@@ -97,9 +99,7 @@ def refuse_too_large(call: Call, item: Item) -> None:
 async def write(call: Call, table: Table, key: ItemKey, operation: str, parameters: dict[str, Any]) -> WriteResult:
     """Send one write to the store; a failed condition or an impossible update becomes its API error."""
     evaluated = {name: parameters[name] for name in _EVALUATED if parameters.get(name) is not None}
-    shows = (
-        parameters.get("ReturnValues", "NONE") != "NONE" or parameters.get("ReturnConsumedCapacity", "NONE") != "NONE"
-    )
+    shows = any(parameters.get(field, "NONE") != "NONE" for field in _REPORTS)
     blind = operation != "UpdateItem" and binding.CONDITION not in evaluated
     try:
         request = WriteRequest(operation=operation, parameters=evaluated, blind=blind, shows=shows)
@@ -121,9 +121,22 @@ def _old_or_none(parameters: dict[str, Any]) -> str:
     return returned
 
 
-def _answer(result: WriteResult, name: str, mode: str, shown: Item | None) -> dict[str, Any]:
+def _written_table(parameters: dict[str, Any]) -> str:
+    """The table's name. The wanted reports are checked here, before anything is written."""
+    name = table_name(parameters)
+    capacity_mode(parameters)
+    write_reports.wants_collections(parameters)
+    return name
+
+
+async def _answer(
+    call: Call, table: Table, parameters: dict[str, Any], result: WriteResult, shown: Item | None
+) -> dict[str, Any]:
     answer: dict[str, Any] = {"Attributes": shown} if shown else {}
-    if mode != "NONE":
-        units = capacity.write_units(result.old, result.new)
-        answer["ConsumedCapacity"] = capacity.consumed(name, units, mode)
+    if (mode := capacity_mode(parameters)) != "NONE":
+        (answer["ConsumedCapacity"],) = write_reports.consumed([(table, result)], mode)
+    if table.indexes and write_reports.wants_collections(parameters):
+        written = result.new or result.old or parameters["Key"]
+        if metrics := await write_reports.collections(call, [(table, written)]):
+            (answer["ItemCollectionMetrics"],) = metrics[table.name]
     return answer

@@ -4,15 +4,20 @@ import asyncio
 from dataclasses import dataclass
 from typing import Any
 
+from msgspec.structs import replace
+
 from cluster.api.expressions import binding, keys
 from cluster.api.expressions.projections import project
 from cluster.api.model import capacity
 from cluster.api.model.attributes import check_item, key_attributes, key_of, key_part, partition_key_bytes
 from cluster.api.model.call import Call
 from cluster.api.model.errors import Invalid
-from cluster.api.model.shapes import at_least_one, capacity_mode, choice, constraint, table_name
+from cluster.api.model.shapes import at_least_one, capacity_mode, checked_name, choice, constraint, table_name
+from cluster.api.operations import index_pages
 from cluster.config.topology import key_hash
-from cluster.contract.store import WHOLE_RING, Item, ItemKey, RangeAnswer, Table
+from cluster.contract.store import WHOLE_RING, Index, IndexRange, Item, ItemKey, KeyAttribute, RangeAnswer, Table
+from cluster.indexes.entries import key_names, projected
+from cluster.indexes.keys import ring_prefix
 
 _SELECT = ("SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES", "ALL_PROJECTED_ATTRIBUTES")
 _MAX_SEGMENTS = 1_000_000
@@ -32,15 +37,16 @@ class Page:
     limit: int | None
     strong: bool
     bound: binding.Bound
+    index: str | None
 
 
 def _page(parameters: dict[str, Any], *kinds: str) -> Page:
     name = table_name(parameters)
-    if parameters.get("IndexName") is not None:
-        raise Invalid(f"The table does not have the specified index: {parameters['IndexName']}")
-    default = "ALL_ATTRIBUTES" if parameters.get(binding.PROJECTION) is None else "SPECIFIC_ATTRIBUTES"
+    index = None if parameters.get("IndexName") is None else checked_name(parameters["IndexName"], "IndexName")
+    everything = "ALL_ATTRIBUTES" if index is None else "ALL_PROJECTED_ATTRIBUTES"
+    default = everything if parameters.get(binding.PROJECTION) is None else "SPECIFIC_ATTRIBUTES"
     select = choice(parameters, "Select", _SELECT, default)
-    if select == "ALL_PROJECTED_ATTRIBUTES":
+    if select == "ALL_PROJECTED_ATTRIBUTES" and index is None:
         raise Invalid(
             "One or more parameter values were invalid: ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName"
         )
@@ -52,7 +58,7 @@ def _page(parameters: dict[str, Any], *kinds: str) -> Page:
         )
     limit = at_least_one(parameters, "Limit")
     bound = binding.bind(parameters, *kinds, binding.FILTER, binding.PROJECTION)
-    return Page(name, capacity_mode(parameters), select, limit, parameters.get("ConsistentRead") is True, bound)
+    return Page(name, capacity_mode(parameters), select, limit, parameters.get("ConsistentRead") is True, bound, index)
 
 
 def _start_key(parameters: dict[str, Any], table: Table) -> ItemKey | None:
@@ -71,8 +77,14 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     condition = page.bound.condition(binding.KEY_CONDITION)
     if condition is None:
         raise Invalid("Either the KeyConditions or KeyConditionExpression parameter must be specified in the request.")
+    forward = parameters.get("ScanIndexForward") is not False
+    if page.index is not None:
+        table, index = await index_pages.find(call, page.name, page.index)
+        _refuse_keys_in_filter(parameters, page, index.keys)
+        wanted = replace(keys.index_query_of(condition, page.bound.scope, table, index), forward=forward)
+        return await _from_index(call, parameters, page, table, index, wanted=wanted)
     table = await call.find(page.name)
-    _refuse_keys_in_filter(parameters, page, table)
+    _refuse_keys_in_filter(parameters, page, key_attributes(table))
     partition_key, bounds = keys.query_of(condition, page.bound.scope, table)
     start = _start_key(parameters, table)
     if start is not None and start.partition_key != partition_key:
@@ -82,7 +94,7 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
         partition_key,
         bounds,
         strong=page.strong,
-        forward=parameters.get("ScanIndexForward") is not False,
+        forward=forward,
         limit=page.limit,
         after=None if start is None else start.sort_key,
     )
@@ -90,12 +102,17 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     return await _answer(call, page, table, found, found.items)
 
 
-def _refuse_keys_in_filter(parameters: dict[str, Any], page: Page, table: Table) -> None:
+def _filtered(parameters: dict[str, Any], page: Page) -> set[str]:
+    """The top-level attributes that the filter reads."""
     text = parameters.get(binding.FILTER)
     if text is None:
-        return
-    tops = {page.bound.scope.names.get(top, top) for top in binding.parse(binding.FILTER, text, limited=False).tops}
-    for attribute in key_attributes(table):
+        return set()
+    return {page.bound.scope.names.get(top, top) for top in binding.parse(binding.FILTER, text, limited=False).tops}
+
+
+def _refuse_keys_in_filter(parameters: dict[str, Any], page: Page, attributes: tuple[KeyAttribute, ...]) -> None:
+    tops = _filtered(parameters, page)
+    for attribute in attributes:
         if attribute.name in tops:
             raise Invalid(
                 "Filter Expression can only contain non-primary key attributes: "
@@ -107,6 +124,10 @@ async def scan(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """A page of the whole table, or of one segment of it."""
     page = _page(parameters)
     segment = _segment(parameters)
+    if page.index is not None:
+        table, index = await index_pages.find(call, page.name, page.index)
+        lower, upper = map(ring_prefix, segment or (0, _RING))
+        return await _from_index(call, parameters, page, table, index, wanted=IndexRange(lower=lower, upper=upper))
     table = await call.find(page.name)
     start = _start_key(parameters, table)
     part = WHOLE_RING if segment is None else (segment[0], segment[1] - 1)
@@ -168,13 +189,37 @@ async def _kept(page: Page, items: tuple[Item, ...]) -> list[Item]:
     return kept
 
 
-async def _answer(call: Call, page: Page, table: Table, found: RangeAnswer, items: tuple[Item, ...]) -> dict[str, Any]:
-    call.via = found.via
-    kept = await _kept(page, items)
-    answer: dict[str, Any] = {"Count": len(kept), "ScannedCount": len(items)}
+def _shown(page: Page, kept: list[Item], scanned: int) -> dict[str, Any]:
+    answer: dict[str, Any] = {"Count": len(kept), "ScannedCount": scanned}
     if page.select != "COUNT":
         paths = page.bound.projection
         answer["Items"] = kept if paths is None else [project(item, paths) for item in kept]
+    return answer
+
+
+async def _from_index(
+    call: Call, parameters: dict[str, Any], page: Page, table: Table, index: Index, *, wanted: IndexRange
+) -> dict[str, Any]:
+    named = [str(steps[0]) for steps in page.bound.projection or ()]
+    whole = index_pages.fetches(table, index, page.select, named, _filtered(parameters, page))
+    wanted = replace(wanted, limit=page.limit, strong=page.strong, whole=whole)
+    wanted = index_pages.resumed(table, index, wanted, parameters.get("ExclusiveStartKey"))
+    found = await _first_megabyte(await index_pages.read(call, table, index, wanted))
+    call.via = found.via
+    kept = await _kept(page, found.items)
+    if whole and page.select == "ALL_PROJECTED_ATTRIBUTES":
+        kept = [projected(table, index, item) for item in kept]
+    answer = _shown(page, kept, len(found.items))
+    if found.more:
+        answer["LastEvaluatedKey"] = {name: found.items[-1][name] for name in key_names(table, index)}
+    if page.mode != "NONE":
+        answer["ConsumedCapacity"] = index_pages.consumed(table, index, wanted, found.items, page.mode)
+    return answer
+
+
+async def _answer(call: Call, page: Page, table: Table, found: RangeAnswer, items: tuple[Item, ...]) -> dict[str, Any]:
+    call.via = found.via
+    answer = _shown(page, await _kept(page, items), len(items))
     if found.more and found.items:
         answer["LastEvaluatedKey"] = key_part(table, found.items[-1])
     if page.mode != "NONE":

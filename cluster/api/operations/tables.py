@@ -3,23 +3,19 @@
 import uuid
 from typing import Any
 
-from cluster.api.model import table_settings
+from msgspec.structs import replace
+
+from cluster.api.model import index_definitions, key_schemas, table_settings
+from cluster.api.model.attributes import key_attributes
 from cluster.api.model.call import Call, no_such_table
-from cluster.api.model.errors import ApiError, Invalid, Unreadable
-from cluster.api.model.shapes import at_least_one, constraint, required, table_name
-from cluster.contract.store import ErrorKind, InvalidWrite, KeyAttribute, Sizes, StoreError, Table
+from cluster.api.model.errors import ApiError, Invalid
+from cluster.api.model.shapes import at_least_one, table_name
+from cluster.contract.store import ErrorKind, Index, InvalidWrite, Sizes, StoreError, Table
 from cluster.control.catalogue import require_active
 
-_INVALID = "One or more parameter values were invalid: "
-_KEY_TYPES = ("B", "N", "S")
-_MAX_KEY_NAME = 255  # API reference, KeySchemaElement
 _ENDPOINT_CACHE_MINUTES = 1440
 _ACCOUNT_UNITS = 80_000
 _TABLE_UNITS = 40_000
-_NOT_SERVED = {
-    "GlobalSecondaryIndexes": "global secondary indexes",
-    "LocalSecondaryIndexes": "local secondary indexes",
-}
 
 
 async def create_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
@@ -38,75 +34,26 @@ async def create_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
 def new_table(parameters: dict[str, Any], *, table_id: str, at: float) -> Table:
     """The table that a CreateTable asks for; raises Invalid."""
     name = table_name(parameters)
-    hash_key, range_key = _keys(parameters)
-    for field, what in _NOT_SERVED.items():
-        if parameters.get(field):
-            raise Invalid(f"{_INVALID}{field}: this store has no {what}")
+    (hash_key,), range_keys = key_schemas.parsed(parameters, key_schemas.defined_types(parameters))
     table = Table(
         name=name,
         id=table_id,
         hash_key=hash_key,
-        range_key=range_key,
+        range_key=range_keys[0] if range_keys else None,
         partitions=(),
         created_at=at,
         status="CREATING",
     )
-    return table_settings.created(table, parameters)
-
-
-def _keys(parameters: dict[str, Any]) -> tuple[KeyAttribute, KeyAttribute | None]:
-    types = {}
-    for definition in required(parameters, "AttributeDefinitions"):
-        name, kind = _member(definition, "AttributeName"), _member(definition, "AttributeType")
-        if kind not in _KEY_TYPES:
-            rule = f"Member must satisfy enum value set: [{', '.join(_KEY_TYPES)}]"
-            raise constraint(kind, "attributeDefinitions.1.member.attributeType", rule)
-        if not 1 <= len(name) <= _MAX_KEY_NAME:
-            rule = f"Member must have length between 1 and {_MAX_KEY_NAME}"
-            raise constraint(name, "attributeDefinitions.1.member.attributeName", rule)
-        if name in types:
-            raise Invalid(f"{_INVALID}Duplicate AttributeName in AttributeDefinitions: {name}")
-        types[name] = kind
-    schema = [(_member(e, "AttributeName"), _member(e, "KeyType")) for e in required(parameters, "KeySchema")]
-    if [role for _, role in schema] not in (["HASH"], ["HASH", "RANGE"]):
-        raise Invalid(
-            "Invalid KeySchema: The first KeySchemaElement is not a HASH key type"
-            if not schema or schema[0][1] != "HASH"
-            else "Invalid KeySchema: The second KeySchemaElement is not a RANGE key type"
-        )
-    names = [name for name, _ in schema]
-    if len(set(names)) != len(names):
-        raise Invalid("Both the Hash Key and the Range Key element in the KeySchema have the same name")
-    if any(name not in types for name in names):
-        raise Invalid(
-            f"{_INVALID}Some index key attributes are not defined in AttributeDefinitions. "
-            f"Keys: [{', '.join(names)}], AttributeDefinitions: [{', '.join(types)}]"
-        )
-    has_indexes = any(parameters.get(field) for field in _NOT_SERVED)
-    if len(types) != len(names) and not has_indexes:
-        raise Invalid(
-            f"{_INVALID}Number of attributes in KeySchema does not exactly match number of attributes defined in "
-            "AttributeDefinitions"
-        )
-    keys = [KeyAttribute(name, types[name]) for name in names]
-    return keys[0], keys[1] if len(keys) > 1 else None
-
-
-def _member(element: Any, field: str) -> str:
-    value = element.get(field) if type(element) is dict else None
-    if type(value) is not str:
-        raise Unreadable("Unexpected field type")
-    return value
+    return index_definitions.created(table_settings.created(table, parameters), parameters)
 
 
 def description(call: Call, table: Table, sizes: Sizes) -> dict[str, Any]:
     """A table as DynamoDB describes it."""
     items, size = sizes.get("", (0, 0))
-    keys = [(table.hash_key, "HASH")] + ([(table.range_key, "RANGE")] if table.range_key else [])
     described: dict[str, Any] = {
-        "AttributeDefinitions": [{"AttributeName": k.name, "AttributeType": k.type} for k, _ in keys],
+        "AttributeDefinitions": key_schemas.attribute_definitions(table),
         "TableName": table.name,
-        "KeySchema": [{"AttributeName": k.name, "KeyType": role} for k, role in keys],
+        "KeySchema": key_schemas.key_schema(key_attributes(table)),
         "TableStatus": table.status,
         "CreationDateTime": round(table.created_at, 3),
         "TableSizeBytes": size,
@@ -114,7 +61,11 @@ def description(call: Call, table: Table, sizes: Sizes) -> dict[str, Any]:
         "TableArn": call.arn(table.name),
         "TableId": table.id,
     }
-    return described | table_settings.described(call, table)
+    return (
+        described
+        | table_settings.described(call, table)
+        | index_definitions.described(table, call.arn(table.name), sizes)
+    )
 
 
 async def describe_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
@@ -127,15 +78,18 @@ async def update_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]
     """Change a table's definition; reads and writes go on."""
     name, at = table_name(parameters), call.now()
     table_settings.check_update(parameters)
+    deleted: list[Index] = []
 
     def change(table: Table) -> Table:
         require_active(table)
-        if parameters.get("GlobalSecondaryIndexUpdates"):
-            raise Invalid(f"{_INVALID}GlobalSecondaryIndexUpdates: this store has no global secondary indexes")
-        return table_settings.updated(table, parameters, at)
+        new = index_definitions.updated(table_settings.updated(table, parameters, at), parameters, at)
+        kept = {index.id for index in new.indexes}
+        deleted[:] = [replace(index, status="DELETING") for index in table.indexes if index.id not in kept]
+        return new
 
     table = await call.redefine(name, change)
-    return {"TableDescription": description(call, table, await call.store.sizes(table))}
+    shown = replace(table, indexes=(*table.indexes, *deleted))
+    return {"TableDescription": description(call, shown, await call.store.sizes(table))}
 
 
 async def delete_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:

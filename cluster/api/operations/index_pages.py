@@ -1,0 +1,79 @@
+"""Query and Scan of a secondary index: what may be asked of it, its cursors and its cost (shell). Source: the API reference, Query."""
+
+from collections.abc import Collection, Sequence
+from typing import Any
+
+from cluster.api.model import capacity
+from cluster.api.model.attributes import check_item, index_key_problem, key_of, key_part
+from cluster.api.model.call import Call
+from cluster.api.model.errors import Invalid
+from cluster.contract.store import ErrorKind, Index, IndexRange, Item, RangeAnswer, StoreError, Table
+from cluster.indexes.entries import key_names, projected
+from cluster.indexes.keys import index_key
+
+_INVALID = "One or more parameter values were invalid: "
+
+
+async def find(call: Call, table_name: str, name: str) -> tuple[Table, Index]:
+    """The table and its index. The router's cache may not have a new index yet, so the catalogue is asked before a refusal."""
+    for look_up in (call.find, call.definition):
+        table = await look_up(table_name)
+        for index in table.indexes:
+            if index.name == name:
+                return table, index
+    raise Invalid(f"The table does not have the specified index: {name}")
+
+
+def fetches(table: Table, index: Index, select: str, shown: Collection[str], filtered: Collection[str]) -> bool:
+    """Whether the table's items are needed for the attributes that are shown or filtered. Only a local index fetches them."""
+    if index.projection == "ALL":
+        return False
+    held = {*key_names(table, index), *index.included}
+    if index.local:
+        return select == "ALL_ATTRIBUTES" or not held.issuperset((*shown, *filtered))
+    if select == "ALL_ATTRIBUTES":
+        raise Invalid(
+            f"{_INVALID}Select type ALL_ATTRIBUTES is not supported for global secondary index {index.name} "
+            "because its projection type is not ALL"
+        )
+    if missing := sorted(set(shown) - held):
+        raise Invalid(f"{_INVALID}Global secondary index {index.name} does not project [{', '.join(missing)}]")
+    return False
+
+
+def resumed(table: Table, index: Index, wanted: IndexRange, start: Item | None) -> IndexRange:
+    """The part of the range after an ExclusiveStartKey."""
+    if start is None:
+        return wanted
+    if set(check_item(start)) != set(key_names(table, index)) or index_key_problem(index, start):
+        raise Invalid("The provided starting key is invalid: The provided key element does not match the schema")
+    key_of(table, key_part(table, start))
+    key = index_key(table, index, start)
+    if not wanted.lower <= key < wanted.upper:
+        raise Invalid("The provided starting key is outside query boundaries based on provided conditions")
+    return wanted.after(key)
+
+
+async def read(call: Call, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
+    """A page. An index that is being backfilled, or was just deleted, is the customer's error and no outage."""
+    if wanted.strong and not index.local:
+        raise Invalid("Consistent reads are not supported on global secondary indexes")
+    try:
+        return await call.store.read_index(table, index, wanted)
+    except StoreError as error:
+        if error.kind is not ErrorKind.UNAVAILABLE and index.status == "ACTIVE":
+            raise
+        if index.status == "CREATING":
+            raise Invalid(f"Cannot read from backfilling global secondary index: {index.name}") from error
+        if all(other.id != index.id for other in (await call.definition(table.name)).indexes):
+            raise Invalid(f"The table does not have the specified index: {index.name}") from error
+        raise
+
+
+def consumed(table: Table, index: Index, wanted: IndexRange, items: Sequence[Item], mode: str) -> dict[str, Any]:
+    """The index's entries count together, and each fetched item by itself (guide, "Local secondary indexes")."""
+    size = sum(capacity.item_bytes(projected(table, index, item)) for item in items)
+    fetched = (capacity.read_units(capacity.item_bytes(item), strong=wanted.strong) for item in items if wanted.whole)
+    return capacity.consumed(
+        table.name, sum(fetched, 0.0), mode, {index: capacity.read_units(size, strong=wanted.strong)}
+    )
