@@ -7,12 +7,12 @@ from typing import Any
 from cluster.api.model import table_settings
 from cluster.api.model.call import Call
 from cluster.api.model.shapes import EXPRESSION_FIELDS, Shape
-from cluster.api.operations import batches, items, ranges, resources, tables, time_to_live
+from cluster.api.operations import batches, items, ranges, resources, tables, time_to_live, transactions
 
 TARGET_PREFIX = "DynamoDB_20120810."
 MAX_BODY_BYTES = 16 * 1024 * 1024
 SMALL_BODY_BYTES = 4 * 1024 * 1024
-"""Enough for a 400 KB item in the longest JSON escapes; only batches may be larger."""
+"""Enough for a 400 KB item in the longest JSON escapes; only batches and transactions may be larger."""
 
 Run = Callable[[Call, dict[str, Any]], Awaitable[dict[str, Any]]]
 
@@ -74,6 +74,8 @@ _CREATE: Shape = _SETTINGS | {
     "ResourcePolicy": str,
 }
 _BATCH: Shape = {"RequestItems": dict, "ReturnConsumedCapacity": str, "ReturnItemCollectionMetrics": str}
+_TRANSACT: Shape = {"TransactItems": list, "ReturnConsumedCapacity": str}
+_TRANSACT_WRITE: Shape = _TRANSACT | {"ClientRequestToken": str, "ReturnItemCollectionMetrics": str}
 _GET: Shape = EXPRESSION_FIELDS | {
     "Key": dict,
     "ConsistentRead": bool,
@@ -100,6 +102,10 @@ OPERATIONS: dict[str, Operation] = {
         batches.batch_get_item, _BATCH, "eventual_read", "read", get=True, max_body_bytes=MAX_BODY_BYTES
     ),
     "BatchWriteItem": Operation(batches.batch_write_item, _BATCH, "write", "write", max_body_bytes=MAX_BODY_BYTES),
+    "TransactGetItems": Operation(transactions.transact_get_items, _TRANSACT, "transaction", "read"),
+    "TransactWriteItems": Operation(
+        transactions.transact_write_items, _TRANSACT_WRITE, "transaction", "write", max_body_bytes=MAX_BODY_BYTES
+    ),
     "CreateTable": Operation(tables.create_table, _CREATE, "control", "write"),
     "DescribeTable": Operation(tables.describe_table, _TABLE, "control", "read"),
     "UpdateTable": Operation(tables.update_table, _UPDATE_TABLE, "control", "write"),

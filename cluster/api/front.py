@@ -27,6 +27,7 @@ from cluster.api.model import complaints
 from cluster.api.model.call import Call
 from cluster.api.model.errors import KINDS, MEANINGS, ApiError, Invalid, Outcome, Unreadable, by_status
 from cluster.api.model.shapes import check_shape, refuse_foreign_tables
+from cluster.api.operations.transactions import first_table
 from cluster.api.seen import IDS_MAX, SeenRequests
 from cluster.api.signature import Keyring
 from cluster.config import ClusterConfig
@@ -256,6 +257,7 @@ class Front:
     def _inject(self, endpoint: str, operation: Operation, parameters: dict[str, Any], call: Call) -> None:
         """Raise the error that an installed fault wants; it is counted as one of the table that was asked for."""
         named = parameters.get("TableName") or next(iter(parameters.get("RequestItems") or ()), None)
+        named = named or first_table(parameters)
         status = self._faults.error_for(self._router, endpoint, operation.side, named)
         if status is not None:
             call.table = named if isinstance(named, str) else ""

@@ -45,6 +45,5 @@ class TransactionCancelled(Exception):
     """Nothing was changed. There is one reason for each action, in the request's order."""
 
     def __init__(self, reasons: Sequence[Reason]) -> None:
-        codes = ", ".join(reason.code for reason in reasons)
-        super().__init__(f"Transaction cancelled, please refer cancellation reasons for specific reasons [{codes}]")
+        super().__init__(", ".join(reason.code for reason in reasons))
         self.reasons = reasons

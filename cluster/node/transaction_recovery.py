@@ -4,6 +4,8 @@ import asyncio
 import contextlib
 from collections.abc import Iterator, Mapping
 
+import apsw
+
 from cluster.contract.messages import Position
 from cluster.contract.store import StoreError, Table
 from cluster.contract.transactions import Attempt, Vote
@@ -84,7 +86,7 @@ class TransactionRecovery:
     def _trying(self, group: HostedGroup) -> Iterator[None]:
         """A later round repeats what fails."""
         try:
-            with contextlib.suppress(StoreError, NotLogged):
+            with contextlib.suppress(StoreError, NotLogged, apsw.Error):
                 yield
         except CorruptItem as error:
             self._node.scrub.met(group.name, error)

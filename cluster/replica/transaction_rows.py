@@ -39,8 +39,10 @@ class TransactionRows:
     def places(self) -> dict[Position, float]:
         """Each row's place and time, oldest first."""
         if self._since is None:
-            listed = (self._node.items.system_places(self._group, kind) for kind in (intents.KIND, records.KIND))
-            self._since = dict.fromkeys((place for places in listed for place in places), self._clock())
+            listed, now = self._node.items.system_places, self._clock()
+            # An intent that has outlived its leader is overdue at once.
+            inherited = dict.fromkeys(listed(self._group, intents.KIND), now - intents.OVERDUE_SECONDS)
+            self._since = inherited | dict.fromkeys(listed(self._group, records.KIND), now)
             self.empty = not self._since
         return self._since
 
@@ -73,8 +75,8 @@ class TransactionRows:
 
     def age(self, place: Position) -> float:
         """In seconds; 0 when there is no such row."""
-        now = self._clock()
-        return now - self.places().get(place, now)
+        since = self.places().get(place)
+        return 0.0 if since is None else self._clock() - since
 
     def older_than(self, seconds: float) -> list[Position]:
         """Oldest first."""

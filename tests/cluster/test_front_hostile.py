@@ -113,7 +113,7 @@ def test_a_good_request_by_hand_is_served(world):
         (lambda w: signed(w, b'{"TableName": "orders", "Item": {"pk": "a"}}'), "SerializationException", "malformed"),
         (lambda w: signed(w, b'{"TableName": "orders", "Item": {"pk": {"B": "***"}}}'), "SerializationException", "malformed"),
         (lambda w: signed(w, GOOD, operation="FlyToTheMoon"), "UnknownOperationException", "unknown_operation"),
-        (lambda w: signed(w, GOOD, operation="TransactWriteItems"), "UnknownOperationException", "unknown_operation"),
+        (lambda w: signed(w, GOOD, operation="ExecuteStatement"), "UnknownOperationException", "unknown_operation"),
     ],
 )  # fmt: skip
 def test_refusals_are_named_and_counted(world, make, expected, reason):

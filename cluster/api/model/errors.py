@@ -33,6 +33,12 @@ class Meaning:
 
 _MODEL = "com.amazonaws.dynamodb.v20120810#"
 _CORAL = "com.amazon.coral.service#"
+_CAPITAL_MESSAGE = (
+    "TransactionCanceledException",
+    "TransactionInProgressException",
+    "IdempotentParameterMismatchException",
+)
+"""The API's model spells their field with a capital."""
 _THROTTLED = (
     "The level of configured provisioned throughput for the table was exceeded. "
     "Consider increasing your provisioning level with the UpdateTable API."
@@ -135,7 +141,8 @@ class ApiError(Exception):
 
     def body(self) -> dict[str, Any]:
         """The JSON body."""
-        return {"__type": self.meaning.type, "message": self.message, **(self.extra or {})}
+        field = "Message" if self.meaning.type.endswith(_CAPITAL_MESSAGE) else "message"
+        return {"__type": self.meaning.type, field: self.message, **(self.extra or {})}
 
 
 class Invalid(ApiError):

@@ -3,6 +3,7 @@
 from typing import Any
 
 from cluster.api.expressions import binding
+from cluster.api.expressions.paths import Steps
 from cluster.api.expressions.projections import project
 from cluster.api.model import capacity
 from cluster.api.model.attributes import check_item, key_attributes, key_of, key_of_item
@@ -75,6 +76,16 @@ async def update_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     bound = binding.bind(parameters, binding.UPDATE, binding.CONDITION)
     table = await call.find(name)
     key = key_of(table, key_given)
+    paths = updated_paths(table, bound)
+    result = await write(call, table, key, "UpdateItem", parameters)
+    shown = result.new if returned.endswith("NEW") else result.old if returned.endswith("OLD") else None
+    if shown is not None and returned.startswith("UPDATED"):
+        shown = project(shown, paths)
+    return await _answer(call, table, parameters, result, shown)
+
+
+def updated_paths(table: Table, bound: binding.Bound) -> list[Steps]:
+    """What an update changes; raises Invalid when that is part of the key."""
     paths = bound.update.paths(bound.scope) if bound.update else []
     keys = {attribute.name for attribute in key_attributes(table)}
     for steps in paths:
@@ -83,11 +94,7 @@ async def update_item(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
                 "One or more parameter values were invalid: "
                 f"Cannot update attribute {steps[0]}. This attribute is part of the key"
             )
-    result = await write(call, table, key, "UpdateItem", parameters)
-    shown = result.new if returned.endswith("NEW") else result.old if returned.endswith("OLD") else None
-    if shown is not None and returned.startswith("UPDATED"):
-        shown = project(shown, paths)
-    return await _answer(call, table, parameters, result, shown)
+    return paths
 
 
 def refuse_too_large(call: Call, item: Item) -> None:

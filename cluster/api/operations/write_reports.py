@@ -16,14 +16,14 @@ from cluster.indexes.entries import index_write_units
 _GIGABYTE = 1024**3
 
 
-def consumed(writes: Iterable[tuple[Table, WriteResult]], mode: str) -> list[dict[str, Any]]:
-    """The ConsumedCapacity of each table."""
+def consumed(writes: Iterable[tuple[Table, WriteResult]], mode: str, *, times: int = 1) -> list[dict[str, Any]]:
+    """The ConsumedCapacity of each table. An item costs its units so many ``times``, its index entries once."""
     by_table: dict[str, tuple[Table, list[WriteResult]]] = {}
     for table, result in writes:
         by_table.setdefault(table.name, (table, []))[1].append(result)
     reports = []
     for table, results in by_table.values():
-        own = sum(capacity.write_units(result.old, result.new) for result in results)
+        own = times * sum(capacity.write_units(result.old, result.new) for result in results)
         indexes = {
             index: sum(index_write_units(table, index, r.old, r.new) for r in results) for index in table.indexes
         }

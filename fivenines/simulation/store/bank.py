@@ -27,9 +27,13 @@ class Bank:
         self._world, self._draw, self._books = world, world.draw("bank"), Books()
         self._now = asyncio.get_running_loop().time
 
+    async def open(self, until: float) -> None:
+        """Create the tables."""
+        await asyncio.gather(*(self._create(name, until) for name in TABLES))
+
     async def run(self, until: float) -> None:
         """Open the bank and serve its customers."""
-        await asyncio.gather(*(self._create(name, until) for name in TABLES))
+        await self.open(until)
         await asyncio.gather(*(self._customer(until) for _ in range(CUSTOMERS)))
 
     async def judge(self) -> None:
