@@ -2,7 +2,7 @@
 
 import msgspec
 
-from cluster.api.model.attributes import key_of_item
+from cluster.api.model.attributes import key_of, key_part
 from cluster.api.model.capacity import item_bytes
 from cluster.config.topology import key_hash
 from cluster.contract.messages import Counted, Refused
@@ -21,4 +21,4 @@ def count(stored: ItemTable, group: HostedGroup | None, after: ItemKey | None) -
     page = stored.page(group.name, hash_=key_hash(after.partition_key) if after else 0, after=after, limit=SLICE_ITEMS)
     items = [msgspec.msgpack.decode(body) for body in page.bodies]
     sizes = {"": (len(items), sum(map(item_bytes, items)))}
-    return Counted(sizes, key_of_item(group.table, items[-1]) if page.more else None)
+    return Counted(sizes, key_of(group.table, key_part(group.table, items[-1])) if page.more else None)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import apsw
 import msgspec
 
-from cluster.api.model.attributes import key_of_item, key_part
+from cluster.api.model.attributes import key_of, key_part
 from cluster.config.topology import key_hash
 from cluster.contract.messages import WriteItem
 from cluster.contract.store import Item, ItemKey, Table, WriteRequest
@@ -111,7 +111,7 @@ class Expiry:
         writes = []
         for body in page.bodies:
             item = msgspec.msgpack.decode(body)
-            sweep.after, expiry = key_of_item(table, item), expires_at(item, attribute, at)
+            sweep.after, expiry = key_of(table, key_part(table, item)), expires_at(item, attribute, at)
             sweep.earliest_expiry = min(sweep.earliest_expiry, expiry)
             if expiry < at:
                 writes.append(WriteItem(group.name, sweep.after, _deletion(table, item, attribute)))

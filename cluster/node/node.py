@@ -127,6 +127,9 @@ class StorageNode:
             self, settings.scrub, hub=hub, groups=self.groups, archive=self.archive, clock=clock, resting=lambda: self.paused
         )  # fmt: skip
         self.replicas.recover(settings.catalogue)
+        self._make_background_work(settings, hub)
+
+    def _make_background_work(self, settings: NodeSettings, hub: Hub) -> None:
         self._house = Housekeeping(
             settings.name, items=self.items, log=self.log, keeping=self.keeping, groups=self.groups,
             archive=self.archive, resting=lambda: self.paused,

@@ -9,13 +9,16 @@ from msgspec.structs import replace
 from cluster.api.model.table_settings import with_option
 from cluster.config.topology import key_hash
 from cluster.contract.messages import MembersAre
-from cluster.contract.store import ConditionFailed, InvalidWrite, StoreError, WriteRequest
+from cluster.contract.store import ConditionFailed, Index, InvalidWrite, KeyAttribute, StoreError, WriteRequest
 from cluster.control import catalogue
 from cluster.node import counting, expiry
 from cluster.replica.group import HostedGroup
 from tests.cluster.small_region import key
 from tests.cluster.storage_world import table
 from tests.cluster.test_table_creation import NEW, after
+
+VIOLATED = (Index(name="late", id="late", hash_keys=(KeyAttribute("v", "N"),), status="CREATING"),)
+"""An index that comes after the items, whose ``v`` is text."""
 
 
 def changed(item, **changes):
@@ -97,6 +100,7 @@ async def test_only_expired_items_are_deleted(region, monkeypatch):
 
     async def put(pk, value):
         item = {"pk": {"S": pk}, "sk": {"S": "s"}, "until": {"S" if isinstance(value, str) else "N": str(value)}}
+        item |= {"v": {"S": "text"}} if pk != "renewed" else {}
         await store.write(canary, key(pk), WriteRequest(operation="PutItem", parameters={"Item": item}))
 
     async def renewing(group, body, deadline):
@@ -113,7 +117,7 @@ async def test_only_expired_items_are_deleted(region, monkeypatch):
     kept = {"renewed": now, "text": str(now), "milliseconds": now * 1000, "ancient": now - 1830 * 86_400}
     expiring = {f"k{days}": now - days * 86_400 for days in range(0, 1825, 91)} | {"soon": now + 3}
     await asyncio.gather(*(put(*pair) for pair in (kept | expiring).items()))
-    await store.redefine("canary", lambda t: replace(t, ttl_attribute="until"), at=now)
+    await store.redefine("canary", lambda t: replace(t, ttl_attribute="until", indexes=VIOLATED), at=now)
     await until(swept)
     assert time.time() > now + 3
 
@@ -124,10 +128,15 @@ async def test_counts_and_segments_cover_each_item_once(region, monkeypatch):
     monkeypatch.setattr(counting, "SLICE_ITEMS", 4)
     store, canary, names = region.store(), await region.table(), [f"k{number:02}" for number in range(40)]
     await asyncio.gather(*(region.put(name, "value") for name in names))
+    await store.redefine("canary", lambda t: replace(t, indexes=VIOLATED), at=time.time())
+
+    async def indexed():
+        return [index.status for index in (await region.table()).indexes] == ["ACTIVE"]
 
     async def counted():
         return (await store.sizes(canary)).get("") == (40, 40 * len("pk" + "k00" + "sk" + "s" + "v" + "value"))
 
+    await until(indexed)
     await until(counted)
     seen = []
     for first in range(0, 2**64, 2**62):
