@@ -15,6 +15,10 @@ report: null
 # One region: zones, routers, storage nodes, names, tables.
 cluster:
   region: local
+  # The regions of tables with `global: eventual` or `global: strong`. `region` is one of them, by default the first.
+  regions: []
+  # One of three regions that votes, but serves no global table.
+  witness: null
   zones: [az1, az2, az3]
   routers_per_zone: 2
   nodes_per_zone: 3
@@ -31,6 +35,8 @@ cluster:
   transport_port: 7000
   # Each zone process: /ready, /state, /faults.
   admin_port: 7001
+  # Region to region.
+  gateway_port: 7002
   # /metrics of every storage node.
   metrics_port: 9100
   # UDP and TCP, on 127.0.0.1.

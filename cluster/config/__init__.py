@@ -1,7 +1,7 @@
 """The store's section of ``fivenines.yaml``."""
 
 from pathlib import Path
-from typing import Literal, Self
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
@@ -15,9 +15,14 @@ class Frozen(BaseModel):
 class TableConfig(Frozen):
     """A table that exists from the start. Partition key ``pk`` (S) and, if wanted, sort key ``sk`` (S)."""
 
+    model_config = ConfigDict(validate_by_name=True, serialize_by_alias=True)
+
     name: str
     partitions: int = Field(3, ge=1, le=64)
     sort_key: bool = True
+    global_mode: Literal["eventual", "strong"] | None = Field(
+        None, alias="global", description="replicate it between cluster.regions; eventual: the last writer wins"
+    )
     write_units_per_partition: float = Field(
         1000.0, gt=0, description="a partition's ceiling of write units per second (DynamoDB: 1,000)"
     )
@@ -107,6 +112,10 @@ class ClusterConfig(Frozen):
     """One region: zones, routers, storage nodes, names, tables."""
 
     region: str = "local"
+    regions: tuple[Annotated[str, Field(pattern=r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$")], ...] = Field(
+        (), max_length=5, description="the regions of global tables; `region` is one of them, by default the first"
+    )
+    witness: str | None = Field(None, description="one of three regions that votes, but serves no global table")
     zones: tuple[str, ...] = ("az1", "az2", "az3")
     routers_per_zone: int = Field(2, ge=1, le=8)
     nodes_per_zone: int = Field(3, ge=1, le=8)
@@ -120,6 +129,7 @@ class ClusterConfig(Frozen):
     https_port: int = Field(8443, description="HTTPS of every endpoint, told apart by SNI")
     transport_port: int = Field(7000, description="zone to zone")
     admin_port: int = Field(7001, description="each zone process: /ready, /state, /faults")
+    gateway_port: int = Field(7002, description="region to region")
     metrics_port: int = Field(9100, description="/metrics of every storage node")
     dns_port: int = Field(10053, description="UDP and TCP, on 127.0.0.1")
     dns_admin_port: int = Field(10054)
@@ -150,3 +160,51 @@ class ClusterConfig(Frozen):
                 " members that are well; make it at least as long"
             )
         return self
+
+    @model_validator(mode="before")
+    @classmethod
+    def _the_first_region_is_the_default(cls, given: Any) -> Any:
+        regions = given.get("regions") if isinstance(given, dict) else None
+        return {"region": regions[0], **given} if regions and isinstance(regions, list | tuple) else given
+
+    @model_validator(mode="after")
+    def _regions_suit_the_tables(self) -> Self:
+        count = len(self.regions)
+        if len(set(self.regions)) < count:
+            raise ValueError("regions names a region twice")
+        if count and self.region not in self.regions:
+            raise ValueError(f"region '{self.region}' is not in regions: add it there, or leave region out")
+        if self.witness is not None and (count != 3 or self.witness not in self.regions):
+            raise ValueError(f"witness '{self.witness}' must be one of exactly three regions")
+        for table in self.tables:
+            if table.global_mode == "eventual" and count < 2:
+                raise ValueError(f"table '{table.name}' is global: name at least two regions")
+            if table.global_mode == "strong" and count != 3:
+                raise ValueError(f"table '{table.name}' is strong: name exactly three regions (one may be the witness)")
+        return self
+
+    @property
+    def region_names(self) -> tuple[str, ...]:
+        """All regions, also when there is only one."""
+        return self.regions or (self.region,)
+
+    def regions_of(self, table: TableConfig) -> tuple[str, ...]:
+        """The regions that store the table's items. The witness stores those of strong tables."""
+        if table.global_mode is None:
+            return (self.region,)
+        return tuple(name for name in self.regions if name != self.witness or table.global_mode == "strong")
+
+    def in_region(self, name: str) -> "ClusterConfig":
+        """The configuration of one region. ``region`` keeps its folders; the others get ``regions/NAME/`` beside them."""
+        if name not in self.region_names:
+            raise ValueError(f"No region '{name}'. Configured: {', '.join(self.region_names)}.")
+        if name == self.region:
+            return self
+
+        def own(folder: Path) -> Path:
+            return folder.parent / "regions" / name / folder.name
+
+        directory, prefix = self.archive.directory, self.archive.prefix.strip("/")
+        archive = {"directory": directory and own(directory), "prefix": f"{prefix or 'region'}-{name}"}
+        folders = {"data_dir": own(self.data_dir), "certificates_dir": own(self.certificates_dir)}
+        return self.model_copy(update={"region": name, "archive": self.archive.model_copy(update=archive), **folders})

@@ -2,12 +2,15 @@
 
 ``many`` loopback: zone *i*, router *j* → 127.0.i.j; storage node *j* → 127.0.i.(10+j); the zone itself → 127.0.i.100.
 ``single`` loopback: everything on 127.0.0.1 with a port of its own: port + 100·i + 10·j; clients learn router ports from SRV records.
+Region *r* (from 0) has 127.r.x.x, or ports that are 4,000·r higher. The ports of its name server are always that much higher.
 """
 
 import hashlib
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from cluster.config import ClusterConfig
+
+REGION_PORTS = 4000
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,11 +118,13 @@ def endpoint_host(endpoint: str, *, region: str, account: str, domain: str) -> s
 
 def build(config: ClusterConfig, *, single: bool) -> Topology:
     """The topology of ``config``; ``single`` says that only 127.0.0.1 can be had."""
+    region = config.region_names.index(config.region)
+    shift = REGION_PORTS * region
 
     def at(zone: int, member: int, port: int) -> Address:
         if single:
-            return Address("127.0.0.1", port + 100 * zone + 10 * (member % 10 if member < 100 else 0))
-        return Address(f"127.0.{zone}.{member}", port)
+            return Address("127.0.0.1", port + shift + 100 * zone + 10 * (member % 10 if member < 100 else 0))
+        return Address(f"127.{region}.{zone}.{member}", port)
 
     def router(zone_name: str, i: int, j: int) -> Router:
         http = {name: at(i, j, config.http_port + k) for k, name in enumerate(config.endpoints)}
@@ -143,8 +148,19 @@ def build(config: ClusterConfig, *, single: bool) -> Topology:
         e: endpoint_host(e, region=config.region, account=config.account, domain=config.domain)
         for e in config.endpoints
     }
-    dns, dns_admin = Address("127.0.0.1", config.dns_port), Address("127.0.0.1", config.dns_admin_port)
+    dns, dns_admin = Address("127.0.0.1", config.dns_port + shift), Address("127.0.0.1", config.dns_admin_port + shift)
     return Topology(zones, hosts, dns, dns_admin, single)
+
+
+def gateways(config: ClusterConfig, *, single: bool) -> Topology:
+    """The network between regions. Each zone of each region is in it as ``REGION/ZONE``, with one component of that name."""
+    zones = []
+    for region in config.region_names:
+        its = config.model_copy(update={"region": region, "transport_port": config.gateway_port})
+        for zone in build(its, single=single).zones:
+            name = f"{region}/{zone.name}"
+            zones.append(Zone(name, (), (), name, zone.transport, zone.admin))
+    return replace(build(config, single=single), zones=tuple(zones))
 
 
 RING_END = 2**64 - 1
