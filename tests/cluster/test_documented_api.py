@@ -346,3 +346,21 @@ def test_a_foreign_arn_never_reaches_the_local_table(table, key, foreign):
     assert outcome(client.batch_write_item, RequestItems={foreign: [{"DeleteRequest": {"Key": key}}]}) == INVALID
     assert outcome(client.batch_get_item, RequestItems={foreign: {"Keys": [key]}}) == INVALID
     assert client.get_item(TableName=ARN, Key=key, ConsistentRead=True)["Item"] == key | ITEM
+
+
+@pytest.mark.parametrize("forward", [True, False])
+@pytest.mark.parametrize(
+    ("operator", "inside"), [("LT", [-1]), ("LE", [-1, 0]), ("EQ", [0]), ("GE", [0, 1]), ("GT", [1])]
+)
+def test_a_start_key_must_meet_the_key_condition(table, key, operator, inside, forward):
+    asked = {"table": table, "key": key, "sort": when(operator, 0), "ScanIndexForward": forward}
+    for start in (-1, 0, 1):
+        assert outcome(query, **asked, ExclusiveStartKey=key | {"sk": start}) == ("ok" if start in inside else INVALID)
+
+
+def test_a_page_that_reaches_its_limit_names_its_last_key(table, key):
+    """Also when nothing follows: the next page is then empty, and the last."""
+    assert query(table, key, Limit=1)["LastEvaluatedKey"] == key
+    assert "LastEvaluatedKey" not in query(table, key, Limit=2)
+    last = query(table, key, Limit=1, ExclusiveStartKey=key)
+    assert (last["Items"], last.get("LastEvaluatedKey")) == ([], None)

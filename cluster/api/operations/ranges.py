@@ -15,7 +15,17 @@ from cluster.api.model.errors import Invalid
 from cluster.api.model.shapes import at_least_one, capacity_mode, checked_name, choice, constraint, table_name
 from cluster.api.operations import index_pages
 from cluster.config.topology import key_hash
-from cluster.contract.store import WHOLE_RING, Index, IndexRange, Item, ItemKey, KeyAttribute, RangeAnswer, Table
+from cluster.contract.store import (
+    WHOLE_RING,
+    Bounds,
+    Index,
+    IndexRange,
+    Item,
+    ItemKey,
+    KeyAttribute,
+    RangeAnswer,
+    Table,
+)
 from cluster.indexes.entries import key_names, projected
 from cluster.indexes.keys import ring_prefix
 
@@ -38,6 +48,10 @@ class Page:
     strong: bool
     bound: binding.Bound
     index: str | None
+
+    def stops_early(self, found: RangeAnswer) -> bool:
+        """A page that reaches its limit has a LastEvaluatedKey, even if no item follows (API reference, Query, Limit)."""
+        return bool(found.items) and (found.more or len(found.items) == self.limit)
 
 
 def _page(parameters: dict[str, Any], *kinds: str) -> Page:
@@ -89,6 +103,10 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     start = _start_key(parameters, table)
     if start is not None and start.partition_key != partition_key:
         raise Invalid("The provided starting key is outside query boundaries based on provided conditions")
+    if start is not None and not _within(
+        start.sort_key, bounds
+    ):  # AWS's message: github.com/aws/aws-sdk-js/issues/3283
+        raise Invalid("The provided starting key does not match the range key predicate")
     found = await call.store.range(
         table,
         partition_key,
@@ -100,6 +118,12 @@ async def query(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     )
     found = await _first_megabyte(found)
     return await _answer(call, page, table, found, found.items)
+
+
+def _within(key: bytes, bounds: Bounds) -> bool:
+    above = bounds.lower is None or key > bounds.lower or (key == bounds.lower and bounds.lower_inclusive)
+    below = bounds.upper is None or key < bounds.upper or (key == bounds.upper and bounds.upper_inclusive)
+    return above and below
 
 
 def _filtered(parameters: dict[str, Any], page: Page) -> set[str]:
@@ -210,7 +234,7 @@ async def _from_index(
     if whole and page.select == "ALL_PROJECTED_ATTRIBUTES":
         kept = [projected(table, index, item) for item in kept]
     answer = _shown(page, kept, len(found.items))
-    if found.more:
+    if page.stops_early(found):
         answer["LastEvaluatedKey"] = {name: found.items[-1][name] for name in key_names(table, index)}
     if page.mode != "NONE":
         answer["ConsumedCapacity"] = index_pages.consumed(table, index, wanted, found.items, page.mode)
@@ -220,7 +244,7 @@ async def _from_index(
 async def _answer(call: Call, page: Page, table: Table, found: RangeAnswer, items: tuple[Item, ...]) -> dict[str, Any]:
     call.via = found.via
     answer = _shown(page, await _kept(page, items), len(items))
-    if found.more and found.items:
+    if page.stops_early(found):
         answer["LastEvaluatedKey"] = key_part(table, found.items[-1])
     if page.mode != "NONE":
         size = sum(map(capacity.item_bytes, found.items))
