@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from aiohttp import web
+from prometheus_client import CollectorRegistry
 
 from cluster.config import ClusterConfig
 from cluster.config.topology import Zone
@@ -14,7 +15,7 @@ from cluster.scrub.schedule import GroupScrub
 from cluster.transport.hub import Hub
 from cluster.zone.components import ZoneComponents
 from cluster.zone.fault_actions import FaultActions
-from cluster.zone.http import admin_app
+from cluster.zone.http import admin_app, exposition
 
 
 @dataclasses.dataclass(frozen=True, slots=True, kw_only=True)
@@ -28,6 +29,8 @@ class ZoneAdmin:
     memds: MemDs
     components: ZoneComponents
     actions: FaultActions
+    registry: CollectorRegistry = dataclasses.field(default_factory=CollectorRegistry)
+    """The metrics of the zone's components that have no page of their own."""
 
     def app(self, token: str | None) -> web.Application:
         """The application to serve."""
@@ -36,6 +39,7 @@ class ZoneAdmin:
             [
                 web.get("/ready", self._ready),
                 web.get("/state", self._state),
+                web.get("/metrics", self._metrics),
                 web.get("/scrub", self._scrubs),
                 web.post("/scrub", self._scrub),
             ]
@@ -50,6 +54,9 @@ class ZoneAdmin:
 
     async def _state(self, _request: web.Request) -> web.Response:
         return web.json_response(self.state())
+
+    async def _metrics(self, _request: web.Request) -> web.Response:
+        return exposition(self.registry)
 
     async def _scrubs(self, _request: web.Request) -> web.Response:
         return web.json_response({"groups": self.scrubs()})

@@ -15,6 +15,7 @@ from fivenines.commands.fire_drill import page
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, configured, fail, first_cause, print_json
 from fivenines.config import Config
 from fivenines.config.durations import seconds_of
+from fivenines.drills.chart import chart as drawn
 from fivenines.drills.report import Row, lines, table
 from fivenines.drills.run import a_stack
 from fivenines.drills.scenario import Scenario, ScenarioError, not_built
@@ -31,6 +32,15 @@ app = typer.Typer(
 )
 
 app.command("page")(page)
+
+SimulatedOption = Annotated[
+    bool,
+    typer.Option("--simulated", help="Simulate the stack in virtual time: seconds instead of minutes, reproducible."),
+]
+TraceOption = Annotated[
+    Path | None, typer.Option("--trace", help="With --simulated and one drill: write every event to this file.")
+]
+ChartOption = Annotated[Path | None, typer.Option("--chart", help="With one drill: draw its figures in this SVG file.")]
 
 
 @app.command("list")
@@ -62,16 +72,9 @@ def run_(
         list[str] | None, typer.Option("--skip", help="With 'all': leave out this scenario. Repeatable.")
     ] = None,
     repeat: Annotated[int, typer.Option("--repeat", min=1, max=100, help="Number of runs.")] = 1,
-    simulated: Annotated[
-        bool,
-        typer.Option(
-            "--simulated",
-            help="Simulate the stack in virtual time: seconds instead of minutes, reproducible.",
-        ),
-    ] = False,
-    trace: Annotated[
-        Path | None, typer.Option("--trace", help="With --simulated and one drill: write every event to this file.")
-    ] = None,
+    simulated: SimulatedOption = False,
+    trace: TraceOption = None,
+    chart: ChartOption = None,
     config: ConfigOption = None,
     as_json: JsonOption = False,
 ) -> None:
@@ -87,6 +90,8 @@ def run_(
         fail(f"fivenines drill: {NOT_BESIDE_SERVICES}")
     try:
         chosen = _some_of(_chosen(name, file, lasts), only or [], skip or [])
+        if chart is not None:
+            _check_chart(chart, chosen * repeat)
         if simulated:
             given = {"--file": file, "--lasts": lasts, "--config": config}
             rows, real_seconds = _simulated(chosen, loaded, given, seed=seed, repeat=repeat, trace=trace)
@@ -97,7 +102,29 @@ def run_(
     except ExceptionGroup as group:
         fail(f"fivenines drill: {first_cause(group)}")
     _report(rows, as_json, real_seconds)
+    if chart is not None:
+        _draw(chart, chosen[0], rows[0])
     raise typer.Exit(0 if all(row.verdict is None or row.verdict.passed for row in rows) else FINDING)
+
+
+def _check_chart(path: Path, runs: list[Scenario]) -> None:
+    if len(runs) != 1:
+        raise ScenarioError("--chart draws one run of one drill: name it, and leave out --repeat")
+    if not runs[0].figures:
+        drawable = ", ".join(name for name in names() if named(name).figures)
+        raise ScenarioError(f"--chart: {runs[0].name} has no 'figures'; these drills have some: {drawable}")
+    if path.suffix.lower() != ".svg" or not path.parent.is_dir():
+        raise ScenarioError(f"--chart {path}: name an .svg file in a folder that exists")
+
+
+def _draw(path: Path, scenario: Scenario, row: Row) -> None:
+    if row.verdict is None or row.verdict.figures is None:
+        fail(f"fivenines drill: no chart, because the drill did not run: {row.reason}")
+    try:
+        path.write_text(drawn(scenario, row.verdict.figures), encoding="utf-8")
+    except OSError as error:
+        fail(f"fivenines drill: cannot write {path}: {error.strerror}")
+    typer.echo(f"Wrote {path}", err=True)
 
 
 def _simulated(

@@ -7,6 +7,7 @@ from typing import Any, Protocol
 
 from cluster.config.topology import Topology
 from cluster.faults.fault import Fault
+from fivenines.drills.figures import Pages
 
 
 class Control(Protocol):
@@ -59,6 +60,10 @@ class Zones(Protocol):
 
     async def states(self) -> list[dict[str, Any] | None]:
         """Of every zone; None of one that does not answer."""
+        ...
+
+    async def metrics(self, names: tuple[str, ...]) -> Pages:
+        """At least the samples of these names, from every router, storage node and zone that answers."""
         ...
 
     async def scrub(self) -> str:

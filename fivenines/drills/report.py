@@ -28,7 +28,8 @@ def lines(verdict: Verdict) -> list[str]:
     scope = describe(verdict.scope) if verdict.scope else "no incident"
     word = "pass" if verdict.passed else "FAIL"
     first = f"{word}  {verdict.scenario:<26} {verdict.pages} pages  {scope:<24} {shown}  {verdict.reason}"
-    return [first, *(_durability(verdict.durability) if verdict.durability else [])]
+    checks = [f"      {check.text}" for figure in verdict.figures or () for check in figure.checks]
+    return [first, *checks, *(_durability(verdict.durability) if verdict.durability else [])]
 
 
 def _durability(found: Durability) -> list[str]:

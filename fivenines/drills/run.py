@@ -15,6 +15,7 @@ from cluster.config.loopback import load_topology
 from fivenines.clients.judgement import JudgementClient
 from fivenines.config import Config
 from fivenines.drills.ground import Control, Ground
+from fivenines.drills.sampling import Sampler
 from fivenines.drills.scenario import Scenario, ScheduledFault
 from fivenines.drills.verdict import Seen, Verdict, judge, matched
 from fivenines.drills.watch import Progress, Watch, until_calm
@@ -69,13 +70,16 @@ async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progre
     watch = Watch(ground.judgement, time.time())
     await watch.look()
     faults = _Faults(seeded(scenario, seed), ground.control, progress)
+    sampler = Sampler(scenario, ground.zones, watch)
     started = time.monotonic()
     try:
         async with asyncio.TaskGroup() as group:
             group.create_task(faults.run())
+            sampling = group.create_task(sampler.run())
             await _watch_until_settled(
                 scenario, watch, faults, started, look_seconds=ground.look_seconds, progress=progress
             )
+            sampling.cancel()
             faults.finish()
         await watch.look()
     finally:
@@ -89,6 +93,7 @@ async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progre
         failed_probes=watch.failed_probes,
         actions=watch.actions,
         blind_at=watch.blind_at,
+        figures=sampler.measured(),
     )
     return judge(scenario, seen, seed=seed)
 

@@ -9,10 +9,9 @@ from collector.contract.encodings import FileError
 from collector.contract.mistakes import explained
 from collector.contract.yaml_tree import Node, document
 from collector.contract.yaml_values import shape_of, values_of
-from fivenines.config.durations import seconds_of
+from fivenines.drills.figures import Duration, ExpectedFigure, Figure
 from fivenines.drills.power_off import RandomPowerOffs
 
-Duration = Annotated[float, BeforeValidator(seconds_of)]
 MAX_SCENARIO_BYTES = 256 * 1024
 
 
@@ -101,6 +100,7 @@ class Expectation(Frozen):
     )
     mitigated: Mitigated | None = Field(None, description="skipped where the configuration does not act by itself")
     failed_probes_at_most: int | None = Field(None, ge=0, description="attempts of canaries that count as bad")
+    figures: tuple[ExpectedFigure, ...] = ()
     recused: tuple[str, ...] = ()
     durable: bool = Field(False, description="nothing acknowledged is lost, nothing is read that nobody wrote")
     whole: bool = Field(False, description="in the end every replication group has its replicas and a leader")
@@ -142,6 +142,7 @@ class Scenario(Frozen):
     faults: tuple[ScheduledFault, ...] = ()
     power_offs: RandomPowerOffs | None = Field(None, description="the entry of 'faults' that has 'random'")
     traffic: DrillTraffic | None = None
+    figures: tuple[Figure, ...] = ()
     expect: Expectation = Expectation()
 
     @model_validator(mode="after")
@@ -152,6 +153,11 @@ class Scenario(Frozen):
             raise ValueError("a scenario with random power-offs says how long it lasts, and has no other faults")
         if (self.expect.durable or self.expect.whole) and self.traffic is None:
             raise ValueError("'durable' and 'whole' can be judged where there are random power-offs and traffic")
+        if self.figures and self.power_offs is not None:
+            raise ValueError("'figures' need faults at fixed times, not random power-offs")
+        for expected in self.expect.figures:
+            if expected.name not in {figure.name for figure in self.figures}:
+                raise ValueError(f"expect.figures: there is no figure '{expected.name}'; add it to 'figures'")
         return self
 
     @property

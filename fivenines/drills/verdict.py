@@ -5,6 +5,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from fivenines.drills.durability import Durability
+from fivenines.drills.figures import Measured
 from fivenines.drills.scenario import ExpectedIncident, Scenario, Scoped
 
 Told = dict[str, Any]
@@ -27,6 +28,7 @@ class Seen:
     """What was done about incidents by itself, as the judgement's API gives it."""
     blind_at: float | None = None
     """When the judgement first said that it has no data; None: it never did."""
+    figures: Sequence[Measured] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -61,11 +63,12 @@ class Verdict:
     mitigated_seconds: float | None = None
     found: list[Found] | None = None
     durability: Durability | None = None
+    figures: Sequence[Measured] | None = None
 
     def to_json(self) -> dict[str, Any]:
         """The verdict as a JSON object, keys in the documented order; what was not judged is left out at the end."""
         shown = asdict(self)
-        for last in ("failed_probes", "blind_seconds", "mitigated_seconds", "found", "durability"):
+        for last in ("failed_probes", "blind_seconds", "mitigated_seconds", "found", "durability", "figures"):
             if shown[last] is None:
                 del shown[last]
         return shown
@@ -77,6 +80,7 @@ def judge(scenario: Scenario, seen: Seen, *, seed: int, durability: Durability |
     pairs = matched(expect.expected, seen.incidents)
     incident = pairs[0][1] if pairs else _severest(seen.incidents)
     problems = [*_counted(scenario, seen), *_unwanted(scenario, seen), *_witnesses(scenario, seen)]
+    problems += [check.text for figure in seen.figures for check in figure.checks if not check.passed]
     if durability is not None:
         problems += durability.problems(durable=expect.durable, whole=expect.whole)
     for expected, told in pairs:
@@ -100,6 +104,7 @@ def judge(scenario: Scenario, seen: Seen, *, seed: int, durability: Durability |
         mitigated_seconds=_mitigated(scenario, seen),
         found=[_found(seen, *pair) for pair in pairs] if len(pairs) > 1 else None,
         durability=durability,
+        figures=seen.figures or None,
     )
 
 

@@ -1,9 +1,12 @@
 """What the zones of the embedded store say of themselves: their groups, and a scrub of all that they lead (shell)."""
 
 import asyncio
+import contextlib
 from typing import Any
 
 import aiohttp
+from prometheus_client import Metric
+from prometheus_client.parser import text_string_to_metric_families
 
 from cluster.config.topology import Topology
 from fivenines.config import Config
@@ -11,6 +14,7 @@ from fivenines.embedded import secrets
 from fivenines.embedded.wiring import secrets_dir
 
 SCRUB_SECONDS = 120.0
+METRICS_SECONDS = 0.9
 
 
 def admin_headers(config: Config) -> dict[str, str]:
@@ -35,6 +39,9 @@ class ZoneStates:
 
     def __init__(self, topology: Topology, headers: dict[str, str]) -> None:
         self._urls = [f"http://{zone.admin}" for zone in topology.zones]
+        self._pages = {zone.name: f"http://{zone.admin}/metrics" for zone in topology.zones}
+        self._pages |= {router.name: router.metrics_url for router in topology.routers}
+        self._pages |= {node.name: node.metrics_url for node in topology.nodes}
         self._headers = headers
         self.count = len(self._urls)
 
@@ -52,6 +59,21 @@ class ZoneStates:
                     return None
 
             return await asyncio.gather(*(one(url) for url in self._urls))
+
+    async def metrics(self, names: tuple[str, ...]) -> dict[str, list[Metric]]:
+        """The samples of these names, from every router, storage node and zone that answers."""
+        pages: dict[str, list[Metric]] = {}
+        wanted = ("# TYPE", *names)
+        async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=METRICS_SECONDS)) as http:
+
+            async def one(server: str, url: str) -> None:
+                with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError):
+                    async with http.get(url, raise_for_status=True) as answer:
+                        lines = [line for line in (await answer.text()).split("\n") if line.startswith(wanted)]
+                    pages[server] = list(text_string_to_metric_families("\n".join(lines)))
+
+            await asyncio.gather(*(one(server, url) for server, url in self._pages.items()))
+        return pages
 
     async def scrub(self) -> str:
         """``clean`` when every zone has compared all replicas that it leads, with the archive, and nothing differs; or what does."""

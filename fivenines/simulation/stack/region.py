@@ -7,7 +7,7 @@ from contextlib import AbstractAsyncContextManager
 from itertools import count
 from typing import Any, cast
 
-from prometheus_client import CollectorRegistry, Gauge, generate_latest
+from prometheus_client import CollectorRegistry, Gauge, Metric, generate_latest
 from prometheus_client.registry import Collector
 
 from cluster.api.http import serve_router
@@ -39,10 +39,12 @@ class WhatIsRead(CollectorRegistry):
 
     def __init__(self, started: float) -> None:
         super().__init__()
+        self.whole = CollectorRegistry()
         Gauge(STARTED, "UTC epoch seconds", registry=self).set(started)
 
     def register(self, collector: Collector) -> None:
         """Leave out what nobody reads."""
+        self.whole.register(collector)
         if any(metric.name in READ for metric in getattr(collector, "describe", list)()):
             super().register(collector)
 
@@ -86,6 +88,7 @@ class Region(World):
         super().__init__(seed, Size(archived=True), stage, config)
         loop = asyncio.get_running_loop()
         assert isinstance(loop, NetworkedLoop)
+        self._registries: dict[str, CollectorRegistry] = {}
         self.sockets = loop.sockets
         self.sockets.note = self.note
         self.names = Names(self.topology, config.domain)
@@ -99,6 +102,7 @@ class Region(World):
     async def _serve(self, router: Router, back: RouterBack, faults: FaultSet) -> None:
         """What customers meet."""
         registry = WhatIsRead(self.wall_clock())
+        self._registries[router.name] = registry.whole
         await serve_router(
             router, back, self.config, self.topology, faults=faults, tls=self._certificates, registry=registry
         )
@@ -193,6 +197,15 @@ class Region(World):
     def states(self) -> list[dict[str, Any] | None]:
         """Of each zone what its ``GET /state`` says; None of one that does not answer."""
         return [self._state(zone.name) for zone in self.topology.zones]
+
+    def metrics(self) -> dict[str, list[Metric]]:
+        """All metrics of the routers, storage nodes and zones that run."""
+        found: dict[str, CollectorRegistry] = {}
+        for zone, running in self.zones.items():
+            found[zone] = running.process.admin.registry
+            found |= {name: self._registries[name] for name in running.process.stores}
+            found |= {name: node.metrics.registry for name, node in running.components.nodes().items()}
+        return {name: list(each.collect()) for name, each in found.items() if not self.faults.metrics_muted(name)}
 
     def serves(self, router: Router) -> bool:
         """Whether a router's zone can serve everything."""

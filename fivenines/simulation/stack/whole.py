@@ -22,6 +22,7 @@ from cfa.mitigation.hooks import HookFailed, Verb
 from cluster.api import certificates
 from cluster.config.topology import Address, Router, Topology, build
 from fivenines.config import Config
+from fivenines.drills.figures import Pages
 from fivenines.drills.ground import Ground
 from fivenines.drills.witness_client import PATIENCE_SECONDS, WitnessClient
 from fivenines.embedded import secrets
@@ -205,6 +206,10 @@ class _Zones:
     async def states(self) -> list[dict[str, Any] | None]:
         """See the port."""
         return self._region.states()
+
+    async def metrics(self, names: tuple[str, ...]) -> Pages:  # noqa: ARG002 (there is no text to parse)
+        """See the port."""
+        return self._region.metrics()
 
     async def scrub(self) -> str:
         """See the port."""

@@ -1,0 +1,119 @@
+"""A drill's figures as one SVG picture: the faults as bars, and below them a panel for each figure (pure)."""
+
+import math
+from collections.abc import Iterator, Sequence
+from html import escape
+from itertools import cycle
+
+from cluster.faults.fault import Fault
+from fivenines.drills.figures import Measured
+from fivenines.drills.scenario import Scenario
+
+_WIDTH, _LEFT, _RIGHT, _PLOT, _ROW, _LETTER = 760, 56, 736, 96, 20, 7.4
+_COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#555555")
+_FAULT, _BOLD = "#eda93b", 'font-weight="bold"'
+_GAP_SECONDS = 3.5
+"""A line breaks where it has no sample for this long."""
+
+
+def chart(scenario: Scenario, figures: Sequence[Measured]) -> str:
+    """A complete SVG document."""
+    ends = [points[-1][0] for figure in figures for points in figure.lines.values() if points]
+    drawing = _Drawing(scenario, max([1.0, *ends]))
+    parts = [_text(_LEFT, 24, scenario.name, f'{_BOLD} font-size="15"'), *drawing.faults()]
+    for figure in figures:
+        parts += drawing.panel(figure)
+    height = drawing.y + 10
+    head = (
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{_WIDTH}" height="{height}" viewBox="0 0 {_WIDTH} {height}" '
+        f'role="img" font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#222">'
+        f'<title>{escape(scenario.about or scenario.name)}</title><rect width="100%" height="100%" fill="#fff"/>'
+    )
+    return "\n".join([head, *parts, "</svg>\n"])
+
+
+class _Drawing:
+    """Draws from top to bottom; ``y`` is the first free row of pixels."""
+
+    def __init__(self, scenario: Scenario, seconds: float) -> None:
+        self._seconds = seconds
+        self._spans: dict[str, list[tuple[float, float]]] = {}
+        for each in scenario.faults:
+            end = seconds if each.lasts is None else each.at + each.lasts
+            self._spans.setdefault(_label(each.fault), []).append((self._x(each.at), self._x(end)))
+        self.y = 36
+
+    def _x(self, at: float) -> float:
+        return _LEFT + (_RIGHT - _LEFT) * min(1.0, at / self._seconds)
+
+    def faults(self) -> Iterator[str]:
+        for label, spans in self._spans.items():
+            yield from (_box(left, right, self.y, _ROW - 3, 0.45) for left, right in spans)
+            yield _text(max(_LEFT, min(spans[0][0] + 4, _WIDTH - len(label) * _LETTER)), self.y + 13, label)
+            self.y += _ROW
+
+    def panel(self, figure: Measured) -> Iterator[str]:
+        self.y += _ROW
+        yield _text(_LEFT, self.y, figure.name, _BOLD)
+        yield from self._legend(figure)
+        top, bottom = self.y + 10, self.y + 10 + _PLOT
+        self.y = bottom + _ROW
+        for spans in self._spans.values():
+            yield from (_box(left, right, top, _PLOT, 0.09) for left, right in spans)
+        values = [0.0, *(value for points in figure.lines.values() for _, value in points)]
+        ticks = _ticks(min(values), max(values) or 1.0, 4)
+
+        def y(value: float) -> float:
+            return bottom - _PLOT * (value - ticks[0]) / (ticks[-1] - ticks[0])
+
+        for tick in ticks:
+            yield f'<path d="M{_LEFT} {y(tick):.1f}H{_RIGHT}" stroke="#d8dbe0"/>'
+            yield _text(_LEFT - 6, y(tick) + 4, f"{tick:g}", 'text-anchor="end"')
+        for tick in _ticks(0.0, self._seconds, 12):
+            if tick <= self._seconds:
+                yield _text(self._x(tick), bottom + 16, f"{tick:g} s", 'text-anchor="middle"')
+        for points, colour in zip(figure.lines.values(), cycle(_COLOURS)):
+            path = "".join(
+                f"{'M' if at - before > _GAP_SECONDS else 'L'}{self._x(at):.1f} {y(value):.1f}"
+                for (before, _), (at, value) in zip([(-math.inf, 0.0), *points], points, strict=False)
+            )
+            yield f'<path d="{path}" fill="none" stroke="{colour}" stroke-width="2" stroke-linejoin="round"/>'
+
+    def _legend(self, figure: Measured) -> Iterator[str]:
+        x = _LEFT + (len(figure.name) + 2) * _LETTER
+        for line, colour in zip(figure.lines, cycle(_COLOURS)):
+            if line:
+                width = (len(line) + 3) * _LETTER
+                if x + width > _WIDTH:
+                    x, self.y = _LEFT, self.y + 16
+                yield _text(x, self.y, f"■ {line}", f'fill="{colour}"')
+                x += width
+
+
+def _ticks(low: float, high: float, most: int) -> list[float]:
+    """Round numbers that cover the range in about ``most`` steps."""
+    rough = (high - low) / most
+    power = 10.0 ** math.floor(math.log10(rough))
+    step = next(power * factor for factor in (1, 2, 5, 10) if power * factor >= rough)
+    return [step * number for number in range(math.floor(low / step), math.ceil(high / step) + 1)]
+
+
+def _label(fault: Fault) -> str:
+    given = fault.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude={"kind", "seed"})
+    details = ", ".join(f"{key} {_plain(value)}" for key, value in given.items())
+    return f"{fault.kind}: {details}" if details else str(fault.kind)
+
+
+def _plain(value: object) -> str:
+    if isinstance(value, dict):
+        return " ".join(value.values())
+    return f"{value:g}" if isinstance(value, float) else str(value)
+
+
+def _text(x: float, y: float, text: str, style: str = "") -> str:
+    return f'<text x="{x:.1f}" y="{y:.1f}" {style}>{escape(text)}</text>'
+
+
+def _box(left: float, right: float, top: float, height: float, opacity: float) -> str:
+    size = f'width="{max(2.0, right - left):.1f}" height="{height}"'
+    return f'<rect x="{left:.1f}" y="{top}" {size} fill="{_FAULT}" fill-opacity="{opacity}"/>'

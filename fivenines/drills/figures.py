@@ -1,0 +1,191 @@
+"""Figures that a drill samples from the servers' metrics, and what a scenario expects of them (pure)."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Annotated, Literal, NamedTuple, Self
+
+from prometheus_client import Metric
+from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
+
+from collector.config.selector import hold, selector
+from fivenines.config.durations import seconds_of
+
+Pages = Mapping[str, Sequence[Metric]]
+"""The metrics of each server that answered."""
+
+
+def _checked(text: str) -> str:
+    selector(text)
+    return text
+
+
+Selector = Annotated[str, AfterValidator(_checked)]
+Duration = Annotated[float, BeforeValidator(seconds_of)]
+
+
+class Figure(BaseModel):
+    """One panel of a drill's chart."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    name: str = Field(min_length=1)
+    value: Selector | None = None
+    rate: Selector | None = None
+    per: Selector | None = Field(None, description="divide by the rate of this counter")
+    by: str = Field("", description="one line for each value of this label, or for each 'server'")
+    combine: Literal["sum", "max"] = "sum"
+
+    @model_validator(mode="after")
+    def _is_one_kind(self) -> Self:
+        if (self.value is None) == (self.rate is None):
+            raise ValueError("give either 'value' or 'rate'")
+        if self.per and not self.rate:
+            raise ValueError("'per' goes with 'rate'")
+        return self
+
+    @property
+    def metrics(self) -> list[str]:
+        """The names of the samples that it needs."""
+        return [selector(text)[0] for text in (self.value, self.rate, self.per) if text]
+
+
+class ExpectedFigure(BaseModel):
+    """Bounds on a figure over a stretch. Times count from the start of the drill."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    name: str
+    line: str | None = Field(None, description="a value of the figure's 'by' label; default: every line")
+    start: Duration = Field(0.0, alias="from")
+    end: Duration | None = Field(None, alias="to")
+    of: Literal["mean", "min", "max"] = "mean"
+    at_least: float | None = None
+    at_most: float | None = None
+
+    @model_validator(mode="after")
+    def _can_fail(self) -> Self:
+        if self.at_least is None and self.at_most is None:
+            raise ValueError("give 'at_least', 'at_most' or both")
+        if self.end is not None and self.end <= self.start:
+            raise ValueError("'to' must be later than 'from'")
+        return self
+
+
+class Point(NamedTuple):
+    """``weight`` is what the value was divided by, so that the mean of a ratio is the ratio of the totals."""
+
+    at: float
+    value: float
+    weight: float
+
+
+@dataclass(frozen=True, slots=True)
+class Check:
+    """One expectation on one line. ``found`` is None without a sample."""
+
+    text: str
+    found: float | None
+    passed: bool
+
+
+@dataclass(frozen=True, slots=True)
+class Measured:
+    """A figure after the drill: seconds and values of each line, and how the expectations fared."""
+
+    name: str
+    lines: dict[str, list[tuple[float, float]]]
+    checks: list[Check]
+
+
+class _Reading:
+    """One selector over successive pages."""
+
+    def __init__(self, text: str, figure: Figure) -> None:
+        self.name, self._matchers = selector(text)
+        self._figure = figure
+        self._last: dict[str, dict[object, float]] = {}
+        self.exists = False
+
+    def take(self, pages: Pages) -> dict[str, float]:
+        """For each line the value, or a counter's increase since the last pages."""
+        found: dict[str, list[float]] = defaultdict(list)
+        for server, families in pages.items():
+            before, self._last[server] = self._last.get(server), {}
+            for labels, value in self._samples(server, families):
+                series = tuple(labels.items())
+                self._last[server][series] = value
+                last = value if before is None else before.get(series, 0.0)
+                counts_on = self._figure.rate and value >= last
+                found[labels.get(self._figure.by, "")].append(value - last if counts_on else value)
+        return {line: max(each) if self._figure.combine == "max" else sum(each) for line, each in found.items()}
+
+    def _samples(self, server: str, families: Iterable[Metric]) -> Iterator[tuple[dict[str, str], float]]:
+        for family in families:
+            if self.name.removeprefix(family.name) in _SUFFIXES.get(family.type, ("",)):
+                self.exists = True
+                for sample in family.samples:
+                    labels = {"server": server, **sample.labels}
+                    if sample.name == self.name and hold(self._matchers, labels):
+                        yield labels, sample.value
+
+
+_SUFFIXES = {"counter": ("_total",), "histogram": ("_bucket", "_count", "_sum")}
+
+
+class Recording:
+    """The samples of one figure."""
+
+    def __init__(self, figure: Figure) -> None:
+        self.figure = figure
+        self._readings = [_Reading(text, figure) for text in (figure.value, figure.rate, figure.per) if text]
+        self._samples: list[tuple[float, dict[str, float], dict[str, float]]] = []
+        """Time, amounts and divisors, by line. The divisor of "" applies to lines without their own."""
+        self._at: float | None = None
+
+    def take(self, at: float, pages: Pages) -> None:
+        """Add a sample, ``at`` seconds after the start."""
+        amounts, *divisors = [reading.take(pages) for reading in self._readings]
+        if self.figure.value:
+            self._samples.append((at, amounts, dict.fromkeys(amounts, 1.0)))
+        elif self._at is not None:
+            self._samples.append((at, amounts, divisors[0] if divisors else {"": at - self._at}))
+        self._at = at
+
+    def measured(self, expectations: Iterable[ExpectedFigure]) -> Measured:
+        """The lines, judged by the expectations that name this figure."""
+        name = self.figure.name
+        if unknown := [reading.name for reading in self._readings if not reading.exists]:
+            return Measured(name, {}, [Check(f"{name}: no server has the metric {unknown[0]}", None, False)])
+        lines = sorted({line for _, amounts, _ in self._samples for line in amounts}) or [""]
+        checks = [
+            _check(expected, line, self._points(line))
+            for expected in expectations
+            if expected.name == name
+            for line in (lines if expected.line is None else [expected.line])
+        ]
+        shown = {line: [(round(p.at, 2), round(p.value, 6)) for p in self._points(line)] for line in lines}
+        return Measured(name, shown, checks)
+
+    def _points(self, line: str) -> list[Point]:
+        return [
+            Point(at, amounts.get(line, 0.0) / divisor, divisor)
+            for at, amounts, divisors in self._samples
+            if (divisor := divisors.get(line, divisors.get("")))
+        ]
+
+
+def _check(expected: ExpectedFigure, line: str, points: list[Point]) -> Check:
+    start, end, low, high = expected.start, expected.end, expected.at_least, expected.at_most
+    inside = [point for point in points if start < round(point.at) and (end is None or round(point.at) <= end)]
+    what = f"{expected.name}{f' ({line})' if line else ''}, {start:g} s to {'the end' if end is None else f'{end:g} s'}"
+    if not inside:
+        return Check(f"{what}: no sample", None, False)
+    values = [point.value for point in inside]
+    mean = sum(point.value * point.weight for point in inside) / sum(point.weight for point in inside)
+    found = round({"mean": mean, "min": min(values), "max": max(values)}[expected.of], 6)
+    bounds = " and ".join(
+        f"at {word} {bound:g}" for word, bound in (("least", low), ("most", high)) if bound is not None
+    )
+    passed = (low is None or found >= low) and (high is None or found <= high)
+    return Check(f"{what}: {expected.of} {found:.4g}, expected {bounds}", found, passed)
