@@ -9,6 +9,8 @@ from typing import Any
 
 from cluster.replication import leading
 from cluster.replication.lease import NEVER, Lease
+from cluster.storage.index_rows import IndexRows
+from cluster.storage.table import ItemTable
 from cluster.storage.wal import Wal
 
 Place = tuple[Any, str, Any]
@@ -38,10 +40,23 @@ def _no_hand_over() -> list[Place]:
     return [(leading, "hand_over", lambda *_args: None)]
 
 
+def _stale_index() -> list[Place]:
+    """An item stays in an index when it is deleted or loses its key."""
+    real = vars(IndexRows)["_set"]
+    return [(IndexRows, "_set", lambda self, build, place, entry: entry and real(self, build, place, entry))]
+
+
+def _early_index() -> list[Place]:
+    """A replica answers from an index that it is still backfilling."""
+    return [(ItemTable, "complete_indexes", lambda self, group: [b for b in self.indexes.builds() if b.group == group])]
+
+
 MUTATIONS: dict[str, Callable[[], list[Place]]] = {
     "one_fsync": _one_fsync,
     "lease_ignored": _lease_ignored,
     "torn_tail": _torn_tail,
+    "stale_index": _stale_index,
+    "early_index": _early_index,
     "no_hand_over": _no_hand_over,
 }
 

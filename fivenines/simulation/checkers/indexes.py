@@ -1,0 +1,27 @@
+"""An index equals its table (pure).
+
+The checker shares no code with the store's indexes. It filters and sorts the table's items as Python values.
+"""
+
+from collections.abc import Iterable, Sequence
+from decimal import Decimal
+from typing import Any
+
+from cluster.contract.store import Index, Item, KeyAttribute
+
+_TABLE_KEYS = (KeyAttribute("pk", "S"), KeyAttribute("sk", "S"))
+
+
+def difference(index: Index, table: Iterable[Item], scanned: Sequence[Item]) -> str | None:
+    """How a scan of the index differs from the table's items; None when it has the right items, projections and order."""
+    members = [item for item in table if all(item.get(key.name, {}).get(key.type) for key in index.keys)]
+    members.sort(key=lambda item: _values(item, index.keys + _TABLE_KEYS))
+    shown = {*(key.name for key in index.keys + _TABLE_KEYS), *index.included}
+    expected = [{name: item[name] for name in item if index.projection == "ALL" or name in shown} for item in members]
+    # Partition keys come in any order. The sort is stable, so it keeps the index's order within each.
+    found = sorted(scanned, key=lambda item: _values(item, index.hash_keys))
+    return None if found == expected else f"{index.id} has {found}, but the table makes {expected}"
+
+
+def _values(item: Item, keys: Iterable[KeyAttribute]) -> list[Any]:
+    return [(Decimal if key.type == "N" else str)(item.get(key.name, {}).get(key.type, "0")) for key in keys]

@@ -1,0 +1,158 @@
+"""A workload: a table with secondary indexes, one of which is created, deleted and created again under traffic and faults (shell)."""
+
+import asyncio
+import contextlib
+from collections.abc import Callable, Coroutine
+from functools import partial
+from typing import Any
+from unittest.mock import patch
+
+import msgspec
+from msgspec.structs import replace
+
+from cluster.contract.messages import IndexRowsAre, ReadIndex
+from cluster.contract.store import (
+    Index,
+    IndexRange,
+    InvalidWrite,
+    Item,
+    ItemKey,
+    KeyAttribute,
+    StoreError,
+    Table,
+    WriteRequest,
+)
+from cluster.control import catalogue
+from cluster.indexes.keys import index_key
+from cluster.node.node import StorageNode
+from cluster.replica.index_requests import read_index
+from cluster.replication.roles import Kept
+from cluster.routing.router import RouterBack
+from cluster.scrub import indexes as upkeep
+from cluster.storage import index_rows
+from cluster.storage.table import PAGE_BYTES, CorruptItem, TableDamaged
+from fivenines.simulation.checkers.indexes import difference
+from fivenines.simulation.store.world import World
+
+NAME = "indexed"
+PATIENCE_SECONDS = 30.0
+_PK, _SK = KeyAttribute("pk", "S"), KeyAttribute("sk", "S")
+_COLOUR, _SCORE, _TAG = KeyAttribute("colour", "S"), KeyAttribute("score", "N"), KeyAttribute("tag", "S")
+_FIRST = (
+    Index(name="global", id="global", hash_keys=(_COLOUR,), range_keys=(_SCORE,)),
+    Index(name="local", id="local", hash_keys=(_PK,), range_keys=(_SCORE,), local=True, projection="KEYS_ONLY"),
+)
+_LATE = Index(name="late", id="late-1", hash_keys=(_TAG,), projection="INCLUDE", included=("score",), status="CREATING")
+_AGAIN = replace(_LATE, id="late-2", hash_keys=(_COLOUR,), range_keys=(_TAG, _SCORE))
+_VALUES = {
+    "colour": [{"S": "red"}, {"S": "green"}],
+    "score": [{"N": number} for number in ("-105", "-100", "-1.01", "-1", "0", "2", "10")],
+    "tag": [{"S": "a"}, {"S": "a\x00"}, {"S": "ab"}, {"S": ""}, {"N": "1"}],
+}
+"""The last two tags are invalid keys. They get into the table while no index has the tag."""
+_EVERYTHING = IndexRange(lower=b"", upper=b"\xff")
+
+
+class Indexing:
+    """See :class:`fivenines.simulation.store.workloads.Workload`."""
+
+    def __init__(self, world: World) -> None:
+        self._world, self._draw, self._loop = world, world.draw("indexes"), asyncio.get_running_loop()
+
+    async def run(self, until: float) -> None:
+        """Write, change the indexes, and check every replica all the while."""
+        # A backfill of a dozen items must last seconds, so that writes and faults meet it.
+        with patch.object(index_rows, "SLICE_ROWS", 2), patch.object(upkeep, "PAUSE_SECONDS", 0.5):
+            await self._use(until)
+
+    async def _use(self, until: float) -> None:
+        began = self._loop.time()
+        times = sorted(began + self._draw.uniform(8, 44) for _ in range(3))
+        changes = list(zip(times, [(_LATE,), (), (_AGAIN,)], strict=True))
+        while self._loop.time() < until - 1:
+            await asyncio.sleep(self._draw.uniform(0.1, 1.0))
+            await self._attempt(self._write)
+            if changes and changes[0][0] < self._loop.time() and await self._attempt(partial(self._set, changes[0][1])):
+                self._world.note("index", f"the late indexes are {[index.id for index in changes.pop(0)[1]]}")
+            self._check_replicas()
+
+    async def judge(self) -> None:
+        """Every replica completes every index, and a router's pages of each equal the table."""
+        until = self._loop.time() + PATIENCE_SECONDS
+        while not (self._check_replicas() and await self._attempt(self._check_pages)):
+            if self._loop.time() > until:
+                self._world.verdict.breaks("index_completes", self._loop.time(), "an index is not ACTIVE and complete")
+                return
+            await asyncio.sleep(0.5)
+
+    async def _attempt(self, work: Callable[[RouterBack], Coroutine[Any, Any, bool]]) -> bool:
+        zone = self._draw.choice(self._world.config.zones)
+        if (router := self._world.router(zone)) is not None:
+            with contextlib.suppress(StoreError, InvalidWrite, ConnectionError, TimeoutError):
+                return bool(await self._world.through(zone, work(router)))
+        return False
+
+    async def _write(self, router: RouterBack) -> bool:
+        if (table := await router.table(NAME)) is None:
+            return await self._create(router)
+        pk, sk = self._draw.choice("pqrs"), self._draw.choice("abc")
+        key: Item = {"pk": {"S": pk}, "sk": {"S": sk}}
+        item = key | {name: self._draw.choice(values) for name, values in _VALUES.items() if self._draw.random() < 0.85}
+        request = WriteRequest(operation="PutItem", parameters={"Item": item})
+        if self._draw.random() < 0.15:
+            request = WriteRequest(operation="DeleteItem", parameters={"Key": key})
+        await router.write(table, ItemKey(pk.encode(), sk.encode()), request)
+        return True
+
+    async def _create(self, router: RouterBack) -> bool:
+        """With partitions like those of the world's own table, so that some worlds merge two."""
+        model = catalogue.missing(self._world.config, (), at=self._world.wall_clock(), nonce=NAME)[0]
+        await router.create_table(replace(model, name=NAME, hash_key=_PK, range_key=_SK, indexes=_FIRST))
+        return True
+
+    async def _set(self, late: tuple[Index, ...], router: RouterBack) -> bool:
+        await router.redefine(NAME, lambda table: replace(table, indexes=_FIRST + late), at=self._world.wall_clock())
+        return True
+
+    def _check_replicas(self) -> bool:
+        """Whenever a replica answers from an index, the answer equals its items. True when all replicas answer."""
+        answered = [
+            self._check_replica(node, name, group.table)
+            for node in self._world.nodes().values()
+            for name, group in node.groups.items()
+            if group.table.name == NAME and group.kept is Kept.ITEMS
+        ]
+        return all(answered)
+
+    def _check_replica(self, node: StorageNode, group: str, table: Table) -> bool:
+        if node.metrics.registry.get_sample_value("store_scrub_index_repaired_total"):
+            self._differs(node.name, "the scrub had to repair an index, and no fault damages one")
+        try:
+            items = [msgspec.msgpack.decode(row.body) for row in node.items.rows(group, None)[0] if row.partition_key]
+            for index in table.indexes:
+                answer, _ = read_index(node.items, ReadIndex(group, index.id, _EVERYTHING, PAGE_BYTES))
+                if not isinstance(answer, IndexRowsAre):
+                    return False
+                self._differs(
+                    node.name, difference(index, items, [msgspec.msgpack.decode(r.body) for r in answer.rows])
+                )
+        except (CorruptItem, TableDamaged):
+            return False
+        return True
+
+    async def _check_pages(self, router: RouterBack) -> bool:
+        table = await router.definition(NAME, at=self._world.wall_clock())
+        if table is None or any(index.status != "ACTIVE" for index in table.indexes):
+            return False
+        items = (await router.scan(table, strong=True, limit=None, after=None)).items
+        for index in table.indexes:
+            wanted, scanned = replace(_EVERYTHING, limit=3, strong=True), list[Item]()
+            while (page := await router.read_index(table, index, wanted)).more:
+                scanned += page.items
+                wanted = wanted.after(index_key(table, index, scanned[-1]))
+            self._differs(router.name, difference(index, items, [*scanned, *page.items]))
+        return True
+
+    def _differs(self, where: str, problem: str | None) -> None:
+        if problem is not None:
+            self._world.verdict.breaks("index_equal", self._loop.time(), f"{where}: {problem}")
