@@ -123,7 +123,7 @@ canary:
   # How many partitions to look for when choosing keys.
   partitions: 9
   path_hops: []
-  # Transactions are asked when listed here; the bundled store has none.
+  # Transactions are asked when listed here.
   operations: [write, strong_read, eventual_read, query, batch, control]
   connections: [fresh, pooled]
   # Each cell (endpoint × operation × connection) of a host is asked this often.

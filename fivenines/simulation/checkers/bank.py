@@ -25,7 +25,7 @@ class Books:
     def problems(self, seen: Mapping[int, Account], before: set[str], *, whole: bool) -> Iterator[tuple[str, str]]:
         """The promises that one read breaks, with evidence. ``before``: what had happened when it began."""
         shown = {entry for account in seen.values() for entry in account.entries}
-        if whole and sum(account.balance for account in seen.values()):
+        if whole and sum(account.balance for account in seen.values()) != 0:
             yield "sum_stays", f"the balances do not add up to 0: {seen}"
         for entry in sorted(shown & self.cancelled):
             yield "cancelled_never", f"{entry} was cancelled, and is in {seen}"
