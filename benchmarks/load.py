@@ -109,7 +109,7 @@ class Customer(asyncio.Protocol):
 
 @dataclass(slots=True)
 class Heard:
-    """What came of a piece of load: answers, failures, and (open loop) the latency of each, in seconds."""
+    """What came of a piece of load: answers, failures, and the latency of each, in seconds."""
 
     answers: int = 0
     failures: list[str] = field(default_factory=list)
@@ -170,8 +170,9 @@ class Crowd:
         began = time.monotonic()
 
         async def go_on(customer: Customer) -> None:
-            while time.monotonic() < began + seconds and len(heard.failures) < 100:
+            while (sent := time.monotonic()) < began + seconds and len(heard.failures) < 100:
                 await self._try(customer, question, bodies, heard)
+                heard.latencies.append(time.monotonic() - sent)
 
         async with asyncio.timeout(seconds + PATIENCE_SECONDS), asyncio.TaskGroup() as tasks:
             for customer in self._customers:

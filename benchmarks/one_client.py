@@ -19,7 +19,7 @@ from benchmarks.load import ACCESS_KEY, REGION, SECRET, percentile
 from benchmarks.processes import cpu_seconds
 from benchmarks.stores import TABLE, Running
 
-SECONDS = float(os.environ.get("BENCH_ONE_CLIENT_SECONDS", "10"))
+SECONDS = float(os.environ.get("BENCH_ONE_CLIENT_SECONDS", "4"))
 """For each store and operation, in pieces that take turns."""
 PIECES = 5
 Item = dict[str, Any]

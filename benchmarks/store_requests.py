@@ -1,17 +1,11 @@
-"""PutItem and strong GetItem: the bundled store beside dynalite and moto, under one load generator in the same run.
+"""The bundled store beside dynalite and moto, under one load generator in the same run.
 
-CPU seconds of the server's processes are the truth (the machine may be shared): a rate per core is operations by CPU second,
-at capacity: 256 connections that always ask, of which a store that waits for disks needs many. The same is measured with 16, for all
-stores alike, and both are told: a store that gathers work has less to gather then. Latency is that of an open loop at half of the capacity of the same round, from
-the intended start of each request. A second open loop asks every store at the same low rate: a store that is lightly used
-gathers less into one fsync, one write, one turn of its loop. Rounds are interleaved over the stores; the table shows
-median (minimum–maximum). At last one boto3 client asks each store one thing after the other (``one_client``): the ratio is
-another one then, and both are told.
+A rate per core is the requests answered for each CPU second of all processes of a store. docs/performance.md describes the loads.
 """
 
 import asyncio
 import contextlib
-import json
+import itertools
 import os
 import shutil
 import statistics
@@ -22,14 +16,19 @@ from collections.abc import Awaitable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from benchmarks import one_client
+import uvloop
+
+from benchmarks import one_client, store_cases
 from benchmarks.figures import Result
-from benchmarks.load import Crowd, Heard, Question, percentile
+from benchmarks.load import Crowd, Heard, percentile
 from benchmarks.processes import cpu_seconds, fsync_seconds, memory_bytes
-from benchmarks.stores import STORES, TABLE, Missing, Running, cache
+from benchmarks.store_cases import Case
+from benchmarks.stores import STORES, Missing, Running, cache
 
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "3"))
-SECONDS = float(os.environ.get("BENCH_SECONDS", "3"))
+SECONDS = float(os.environ.get("BENCH_SECONDS", "2"))
+SUSTAINED_SECONDS = 10 * SECONDS
+"""Long enough to include what a store does later: archiving and compacting its log."""
 WARM_UP_SECONDS = float(os.environ.get("BENCH_WARM_UP_SECONDS", "2"))
 MANY, FEW = 256, 16
 """Connections at capacity, and for the same once more with few."""
@@ -37,42 +36,32 @@ SHARE = 0.5
 """The open loop's share of the capacity that the closed loop has just shown."""
 LOW_RATE = 200.0
 """Requests a second that every store is asked alike."""
-KEYS = 300
-SIZES = {"100b": 100, "1kb": 1024}
-TARGETS = {"put": 0.5, "get": 1.0}
-"""How much of dynalite's rate per core is wanted: its writes are neither replicated nor fsynced."""
+TARGETS = {"capacity": 1.0, "few": 0.6}
+"""The share of dynalite's rate per core that PutItem and GetItem should reach."""
 _NAMES = {"put": "PutItem", "get": "GetItem, strong"}
-
-
-def _item(number: int, size: int) -> dict[str, object]:
-    """An item of ``size`` bytes as DynamoDB counts them: names and values."""
-    item = {"pk": {"S": f"customer-{size}-{number:05}"}, "sk": {"S": "current"}}
-    used = sum(len(name) + len(value["S"]) for name, value in item.items())
-    return {**item, "note": {"S": "x" * (size - used - len("note"))}}
-
-
-def _body(**parameters: object) -> bytes:
-    return json.dumps({"TableName": TABLE, **parameters}).encode()
-
-
-def questions(size: int) -> dict[str, Question]:
-    """Both operations on items of ``size`` bytes, round all keys."""
-    items = [_item(number, size) for number in range(KEYS)]
-    keys = [{name: item[name] for name in ("pk", "sk")} for item in items]
-    return {
-        "put": Question("PutItem", tuple(_body(Item=item) for item in items)),
-        "get": Question("GetItem", tuple(_body(Key=key, ConsistentRead=True) for key in keys), b'"Item"'),
-    }
+_LOADS = {
+    "capacity": f"{MANY} connections",
+    "few": f"{FEW} connections",
+    "half": "half of capacity",
+    "low": f"{LOW_RATE:.0f} a second",
+    "sustained": f"{MANY} for {SUSTAINED_SECONDS:.0f} s",
+}
+_COLUMNS = {
+    "cpu_us": ("CPU µs each", 0),
+    "per_second": ("a second", 0),
+    "p50_ms": ("p50 ms", 1),
+    "p99_ms": ("p99 ms", 1),
+}
 
 
 @dataclass(slots=True)
 class Cell:
-    """One operation at one size on one store: what each round has measured, by name of the figure."""
+    """One case on one store: what each round has measured, by name of the figure."""
 
     figures: dict[str, list[float]] = field(default_factory=lambda: defaultdict(list))
 
     def add(self, when: str, heard: Heard, cpu: float) -> None:
-        """A round's measurements; ``when``: capacity, few, half or low."""
+        """A round's measurements; ``when`` names the load."""
         figures = {
             "per_core_second": heard.answers / cpu,
             "cpu_us": cpu / heard.answers * 1e6,
@@ -91,29 +80,23 @@ class Cell:
     def shown(self, name: str, digits: int = 0) -> str:
         """Median (minimum–maximum)."""
         values = self.figures[name]
-        return f"{self.median(name):.{digits}f} ({min(values):.{digits}f}–{max(values):.{digits}f})"
+        spread = f" ({min(values):.{digits}f}–{max(values):.{digits}f})" if len(values) > 1 else ""
+        return f"{self.median(name):.{digits}f}{spread}"
 
 
-Key = tuple[str, str, str]
-"""Store, operation, size."""
+Key = tuple[str, str]
+"""Store and case."""
 
 
-async def _make_table(crowd: Crowd) -> None:
-    names = {"pk": "HASH", "sk": "RANGE"}
-    await crowd.once(
-        "CreateTable",
-        _body(
-            AttributeDefinitions=[{"AttributeName": name, "AttributeType": "S"} for name in names],
-            KeySchema=[{"AttributeName": name, "KeyType": kind} for name, kind in names.items()],
-            BillingMode="PAY_PER_REQUEST",
-        ),
-    )
-    while b'"ACTIVE"' not in await crowd.once("DescribeTable", _body()):
-        await asyncio.sleep(0.1)
+class _Driver:
+    """Puts one store under load and records the figures in ``cells``."""
 
+    def __init__(self, store: Running, cells: dict[Key, Cell]) -> None:
+        self.store, self._cells = store, cells
+        self.few, self.many = Crowd(store.addresses, FEW), Crowd(store.addresses, MANY)
 
-async def _round(store: Running, crowds: dict[int, Crowd], question: Question, cell: Cell, seed: int) -> None:
-    async def part(when: str, load: Awaitable[Heard]) -> Heard:
+    async def record(self, case: Case, when: str, load: Awaitable[Heard]) -> Heard:
+        store = self.store
         before = cpu_seconds(store.pids)
         heard = await load
         used = cpu_seconds(store.pids) - before
@@ -121,41 +104,53 @@ async def _round(store: Running, crowds: dict[int, Crowd], question: Question, c
             raise Missing(f"{store.name} answers nothing: {heard.failures[:1]}")
         if heard.failures:
             print(f"  {store.name}: {len(heard.failures)} failures, such as: {heard.failures[0]}", file=sys.stderr)
-        cell.add(when, heard, used)
+        self._cells.setdefault((store.name, case.name), Cell()).add(when, heard, used)
         return heard
 
-    for when, connections in (("few", FEW), ("capacity", MANY)):
-        await crowds[connections].closed(question, SECONDS / 10)
-        heard = await part(when, crowds[connections].closed(question, SECONDS))
-    crowd = crowds[MANY]
-    half = SHARE * heard.answers / heard.seconds
-    await part("half", crowd.open(question, per_second=half, seconds=SECONDS, seed=seed))
-    await part("low", crowd.open(question, per_second=LOW_RATE, seconds=SECONDS, seed=seed))
+    async def round(self, case: Case, number: int) -> None:
+        question = case.question
+        if number == 1:
+            await self.many.closed(question, WARM_UP_SECONDS)
+        for when, crowd in (("few", self.few), ("capacity", self.many)):
+            await crowd.closed(question, SECONDS / 10)
+            heard = await self.record(case, when, crowd.closed(question, SECONDS))
+        if number == ROUNDS:
+            for when, rate in (("half", SHARE * heard.answers / heard.seconds), ("low", LOW_RATE)):
+                await self.record(case, when, self.many.open(question, per_second=rate, seconds=SECONDS, seed=number))
 
 
-async def measure(stores: list[Running]) -> tuple[dict[Key, Cell], dict[str, float]]:
+async def _rounds(drivers: list[_Driver], cases: list[Case]) -> None:
+    for number in range(1, ROUNDS + 1):
+        print(f"  {', '.join(case.name for case in cases)}: round {number} of {ROUNDS}", file=sys.stderr)
+        for case in cases:
+            for driver in drivers:
+                if driver.store.name in case.stores:
+                    await driver.round(case, number)
+
+
+async def measure(
+    stores: list[Running], plain: list[Case], features: list[Case]
+) -> tuple[dict[Key, Cell], dict[str, float]]:
     """All cells of all stores, and what each store uses at rest."""
-    crowds = {store.name: {number: Crowd(store.addresses, number) for number in (FEW, MANY)} for store in stores}
-    asked = {size: questions(bytes_) for size, bytes_ in SIZES.items()}
-    cells: dict[Key, Cell] = defaultdict(Cell)
-    for store in stores:
-        if not store.table_exists:
-            await _make_table(crowds[store.name][FEW])
-        for of_size in asked.values():
-            await crowds[store.name][FEW].each(of_size["put"])
-            for question in of_size.values():
-                await crowds[store.name][MANY].closed(question, WARM_UP_SECONDS)
-    for number in range(ROUNDS):
-        print(f"  round {number + 1} of {ROUNDS}", file=sys.stderr)
-        for size, of_size in asked.items():
-            for operation, question in of_size.items():
-                for store in stores:
-                    cell = cells[store.name, operation, size]
-                    await _round(store, crowds[store.name], question, cell, seed=number)
-    for of_store in crowds.values():
-        for crowd in of_store.values():
-            crowd.close()
-    return cells, await _at_rest(stores)
+    cells: dict[Key, Cell] = {}
+    drivers = [_Driver(store, cells) for store in stores]
+    for driver in drivers:
+        if not driver.store.table_exists:
+            await store_cases.create_table(driver.few)
+        for case in plain:
+            await driver.few.each(case.question)
+    await _rounds(drivers, plain)
+    put = plain[0]
+    for driver in drivers:
+        if driver.store.name in put.stores:
+            await driver.record(put, "sustained", driver.many.closed(put.question, SUSTAINED_SECONDS))
+            await store_cases.create_indexed_table(driver.few)
+    rest = await _at_rest(stores)
+    await _rounds(drivers, features)
+    for driver in drivers:
+        driver.few.close()
+        driver.many.close()
+    return cells, rest
 
 
 async def _at_rest(stores: list[Running]) -> dict[str, float]:
@@ -171,48 +166,36 @@ async def _at_rest(stores: list[Running]) -> dict[str, float]:
 
 def _figures(cells: dict[Key, Cell]) -> dict[str, float]:
     figures: dict[str, float] = {}
-    for (store, operation, size), cell in cells.items():
+    for (store, case), cell in cells.items():
         for name, values in cell.figures.items():
-            key = f"{store}_{operation}_{size}_{name}"
+            key = f"{store}_{case}_{name}"
             figures |= {key: cell.median(name), f"{key}_min": min(values), f"{key}_max": max(values)}
     return figures
 
 
-def ratios(cells: dict[Key, Cell], other: str, when: str = "capacity") -> dict[str, float]:
-    """By operation and size: the store's rate per core divided by the other's, in the same rounds."""
-    found: dict[str, float] = {}
+def ratios(cells: dict[Key, Cell], when: str) -> dict[str, float]:
+    """By case: the store's rate per core divided by dynalite's, in the same rounds."""
     name = f"{when}_per_core_second"
-    for operation in TARGETS:
-        for size in SIZES:
-            ours, theirs = cells.get(("store", operation, size)), cells.get((other, operation, size))
-            if ours and theirs:
-                found[f"{operation}_{size}"] = ours.median(name) / theirs.median(name)
-    return found
+    return {
+        case: cells["store", case].median(name) / theirs.median(name)
+        for (store, case), theirs in cells.items()
+        if store == "dynalite" and name in theirs.figures
+    }
 
 
-_COLUMNS = {
-    "capacity_per_core_second": ("per core-second", 0),
-    "capacity_cpu_us": ("CPU µs each", 0),
-    "capacity_per_second": ("at capacity /s", 0),
-    "few_cpu_us": (f"{FEW} connections: µs", 0),
-    "half_p50_ms": ("half load p50 ms", 1),
-    "half_p99_ms": ("p99 ms", 1),
-    "low_cpu_us": (f"{LOW_RATE:.0f}/s: CPU µs", 0),
-    "low_p50_ms": ("p50 ms", 1),
-    "low_p99_ms": ("p99 ms", 1),
-}
-
-
-def _table(cells: dict[Key, Cell], rest: dict[str, float]) -> str:
-    width = 22
-    lines = [" " * 12 + "".join(f"{title:>{width}}" for title, _ in _COLUMNS.values())]
-    for operation in TARGETS:
-        for size, bytes_ in SIZES.items():
-            lines.append(f"{_NAMES[operation]}, {bytes_} bytes")
-            for name in STORES:
-                if (cell := cells.get((name, operation, size))) is not None:
-                    shown = (f"{cell.shown(figure, digits):>{width}}" for figure, (_, digits) in _COLUMNS.items())
-                    lines.append(f"  {name:<10}" + "".join(shown))
+def _table(cells: dict[Key, Cell], cases: list[Case], rest: dict[str, float]) -> str:
+    titles = "".join(f"{title:>22}" for title, _ in _COLUMNS.values())
+    lines = [f"{'':30}{titles}  failed  of dynalite's rate per core"]
+    for case, (when, load), store in itertools.product(cases, _LOADS.items(), STORES):
+        cell = cells.get((store, case.name))
+        if cell is None or f"{when}_cpu_us" not in cell.figures:
+            continue
+        if case.title not in lines:
+            lines.append(case.title)
+        shown = "".join(f"{cell.shown(f'{when}_{name}', digits):>22}" for name, (_, digits) in _COLUMNS.items())
+        ratio = ratios(cells, when).get(case.name) if store == "store" else None
+        failed = sum(cell.figures[f"{when}_failures"])
+        lines.append(f"  {load:<18}{store:<10}{shown}{failed:>8.0f}" + (f"  {ratio:.2f}" if ratio else ""))
     lines += [
         f"{name} at rest: {rest[f'{name}_rest_cores']:.3f} cores, {rest[f'{name}_memory_mb']:.0f} MB"
         for name in STORES
@@ -221,24 +204,19 @@ def _table(cells: dict[Key, Cell], rest: dict[str, float]) -> str:
     return "\n".join(lines)
 
 
-def _verdict(cells: dict[Key, Cell], asked: dict[tuple[str, str], one_client.Asked]) -> str:
-    """How the store stands to dynalite, and to what is wanted."""
-    lines = []
-    for when, says in (
-        ("capacity", f"at capacity, {MANY} connections"),
-        ("few", f"with {FEW} connections"),
-        ("low", f"at {LOW_RATE:.0f} requests a second"),
-    ):
-        for cell, ratio in ratios(cells, "dynalite", when).items():
-            wanted = TARGETS[cell.partition("_")[0]]
-            lines.append(f"{cell} {says}: {ratio:.2f} of dynalite's rate per core (wanted: {wanted})")
-    for operation, ratio in one_client.ratios(asked, "dynalite").items():
-        lines.append(f"{operation}_100b by one boto3 client: {ratio:.2f} of dynalite's (wanted: {TARGETS[operation]})")
-    return "\n".join(lines)
+def _verdict(cells: dict[Key, Cell], plain: list[Case]) -> str:
+    return "\n".join(
+        f"{case.title}, {_LOADS[when]}: {ratio:.2f} of dynalite's rate per core, "
+        f"{'meets' if ratio >= target else 'MISSES'} the target of {target}"
+        for when, target in TARGETS.items()
+        for case in plain
+        if (ratio := ratios(cells, when).get(case.name))
+    )
 
 
 def run() -> Result:
     """Start the stores that can be had, measure, end them."""
+    plain, features = store_cases.plain_cases(), store_cases.feature_cases()
     folder = Path(tempfile.mkdtemp(prefix="store-", dir=cache()))
     try:
         fsync = fsync_seconds(folder)
@@ -251,16 +229,14 @@ def run() -> Result:
                     if name == "store":
                         raise
                     print(f"  without {name}: {reason}", file=sys.stderr)
-            cells, rest = _in_loop(stores)
-            asked = one_client.measure(stores, [_item(number, SIZES["100b"]) for number in range(KEYS)])
+            cells, rest = uvloop.run(measure(stores, plain, features))
+            asked = one_client.measure(stores, [store_cases.item(number) for number in range(store_cases.KEYS)])
     finally:
         shutil.rmtree(folder, ignore_errors=True)
     against = {
-        f"rate_per_core_to_{name}_{cell}_{when}": value
-        for name in STORES
-        if name != "store"
-        for when in ("capacity", "few", "low")
-        for cell, value in ratios(cells, name, when).items()
+        f"rate_per_core_to_dynalite_{case}_{when}": value
+        for when in _LOADS
+        for case, value in ratios(cells, when).items()
     }
     against |= {
         f"rate_per_core_to_{name}_{operation}_100b_one_client": value
@@ -268,16 +244,11 @@ def run() -> Result:
         if name != "store"
         for operation, value in one_client.ratios(asked, name).items()
     }
+    at_capacity = ratios(cells, "capacity")
     return Result(
         name="store",
         figures=against | rest | {"fsync_ms": fsync * 1e3} | _figures(cells) | one_client.figures(asked),
-        ratio=min(ratios(cells, "dynalite").values(), default=None),
+        ratio=min((at_capacity[case.name] for case in plain if case.name in at_capacity), default=None),
         against=f"dynalite, rate per core at capacity ({MANY} connections); the least of writes and strong reads at both sizes",
-        table=f"{_table(cells, rest)}\n{one_client.table(asked, _NAMES)}\n{_verdict(cells, asked)}",
+        table=f"{_table(cells, plain + features, rest)}\n{one_client.table(asked, _NAMES)}\n{_verdict(cells, plain)}",
     )
-
-
-def _in_loop(stores: list[Running]) -> tuple[dict[Key, Cell], dict[str, float]]:
-    import uvloop  # noqa: PLC0415
-
-    return uvloop.run(measure(stores))
