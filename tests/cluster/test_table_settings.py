@@ -166,3 +166,19 @@ def test_paths_and_items_end_at_32_levels(client):
     assert "nesting levels: 33" in message(client.get_item, **NAME, Key=key, ProjectionExpression=path + ".b")
     assert "Nesting Levels" in message(client.put_item, **NAME, Item=key | {"a": {"L": [value]}})
     assert "Nesting Levels" in message(client.update_item, **NAME, Key=key, UpdateExpression="SET a[0] = a")
+
+
+def test_warm_throughput_stays_at_its_peak(unchecked):
+    """Neither lower throughput nor another billing mode lowers it, for a table or for its index."""
+
+    def warm_after(**change):
+        table = unchecked.update_table(TableName="warm", **change)["TableDescription"]
+        return [each["WarmThroughput"]["ReadUnitsPerSecond"] for each in (table, *table["GlobalSecondaryIndexes"])]
+
+    index = {"IndexName": "copy", "KeySchema": KEYS["KeySchema"], "Projection": {"ProjectionType": "ALL"}}
+    unchecked.create_table(TableName="warm", **KEYS, **units(50, 50), GlobalSecondaryIndexes=[index | units(30, 30)])
+    lower_index = {"GlobalSecondaryIndexUpdates": [{"Update": {"IndexName": "copy", **units(1, 1)}}]}
+    assert warm_after(**lower_index) == [50, 30]
+    assert warm_after(**units(1, 1)) == [50, 30]
+    assert warm_after(BillingMode="PAY_PER_REQUEST") == [12_000, 12_000]
+    assert warm_after(BillingMode="PROVISIONED", **units(1, 1), **lower_index) == [12_000, 12_000]

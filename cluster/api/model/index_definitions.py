@@ -107,6 +107,8 @@ def _with_capacity(table: Table, index: Index, given: dict[str, Any]) -> Index:
         )
     if given.get("ProvisionedThroughput") or not provisioned:
         reads, writes = throughput(given, table.billing_mode)
+        if reads < index.read_units or writes < index.write_units:
+            index = replace(index, warm_units=warm_units(table, index))
         index = replace(index, read_units=reads, write_units=writes)
     elif not index.read_units:
         raise Invalid(f"{_INVALID}ProvisionedThroughput must be specified for index: {index.name}")

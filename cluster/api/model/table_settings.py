@@ -139,6 +139,9 @@ def _with_capacity(table: Table, parameters: dict[str, Any], at: float) -> Table
             f"Current ReadCapacityUnits provisioned for the table: {reads}. Requested ReadCapacityUnits: {reads}. "
             f"Current WriteCapacityUnits provisioned for the table: {writes}. Requested WriteCapacityUnits: {writes}."
         )
+    # Warm throughput stays at its peak (developer guide, "Understanding DynamoDB warm throughput in different scenarios").
+    indexes = tuple(each if each.local else replace(each, warm_units=warm_units(table, each)) for each in table.indexes)
+    new = with_option(replace(new, indexes=indexes), warm_units=warm_units(table))
     if mode == "PAY_PER_REQUEST":
         return with_option(new, on_demand_since=at)
     if reads > table.read_units or writes > table.write_units:
@@ -172,7 +175,7 @@ def warm_units(table: Table, index: Index | None = None) -> tuple[int, int]:
     """The WarmThroughput of the table, or of one of its indexes."""
     default = _ON_DEMAND_WARM_UNITS if table.billing_mode == "PAY_PER_REQUEST" else (0, 0)
     reads, writes = (index or table.options).warm_units or default
-    return max(reads, (index or table).read_units), max(writes, (index or table).write_units)
+    return max(reads, default[0], (index or table).read_units), max(writes, default[1], (index or table).write_units)
 
 
 def _on_demand_since(table: Table) -> float | None:
