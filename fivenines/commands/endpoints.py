@@ -34,9 +34,11 @@ def listing(config: Config) -> dict[str, Any]:
 
 
 def shell_lines(listed: dict[str, Any]) -> list[str]:
-    """``export`` lines with which boto3 and the AWS CLI sign for the bundled store."""
+    """``export`` lines that point AWS SDKs and the AWS CLI at the bundled store."""
     return [
         f"export AWS_ACCESS_KEY_ID={listed['access_key_id']}",
         f"export AWS_SECRET_ACCESS_KEY={listed['secret_access_key']}",
         f"export AWS_DEFAULT_REGION={listed['region']}",
+        f"export AWS_REGION={listed['region']}",  # the SDK for JavaScript reads only this one
+        f"export AWS_ENDPOINT_URL_DYNAMODB={listed['endpoints'][0]['url']}",
     ]

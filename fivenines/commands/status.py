@@ -73,12 +73,12 @@ def endpoints(
     as_json: JsonOption = False,
     env: Annotated[
         bool,
-        typer.Option("--env", help='Print shell lines that set the credentials: eval "$(fivenines endpoints --env)".'),
+        typer.Option("--env", help='Print shell lines that set address and keys: eval "$(fivenines endpoints --env)".'),
     ] = False,
 ) -> None:
     """Show the store's endpoints and how to use them with boto3 and the AWS CLI.
 
-    Example: eval "$(fivenines endpoints --env)"; aws dynamodb list-tables --endpoint-url http://127.0.1.1:8000
+    Example: eval "$(fivenines endpoints --env)"; aws dynamodb list-tables
     """
     from fivenines.commands.endpoints import listing, shell_lines  # noqa: PLC0415
 
