@@ -6,6 +6,7 @@ import os
 import shutil
 from collections.abc import AsyncIterator
 from pathlib import Path
+from typing import NoReturn
 
 import aiohttp
 import pytest
@@ -18,7 +19,11 @@ def program(*names: str) -> str:
     for name in names:
         if path := shutil.which(name):
             return path
-    reason = f"{' or '.join(names)} is not installed"
+    return missing(f"{' or '.join(names)} is not installed")
+
+
+def missing(reason: str) -> NoReturn:
+    """Skip the test, or fail it where peers are required."""
     if os.environ.get("FIVENINES_REQUIRE_PEERS") == "1":
         pytest.fail(reason)
     pytest.skip(reason)
