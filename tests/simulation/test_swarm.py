@@ -56,9 +56,10 @@ def promising(seed, mutation):
     return sum(strike.trouble in SHOWN_BY.get(mutation, ()) for strike in options(seed).strikes)
 
 
-KNOWN_SEED = {"stale_index": 5, "early_index": 5}
+KNOWN_SEED = {"intent_dropped": 5, "stale_index": 5, "early_index": 5}
 SHOWN_BY = {"torn_tail": {Trouble.CRASH_IN_FSYNC, Trouble.CRASH}}
 FOUND_BY = {
+    "intent_dropped": {"sum_stays", "exactly_once"},
     "stale_index": {"index_equal"},
     "early_index": {"index_equal"},
     "no_hand_over": {"deployment_serves"},

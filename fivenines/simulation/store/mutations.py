@@ -9,6 +9,7 @@ from typing import Any
 
 from cluster.replication import leading
 from cluster.replication.lease import NEVER, Lease
+from cluster.routing.coordinator import Coordinator
 from cluster.storage.index_rows import IndexRows
 from cluster.storage.table import ItemTable
 from cluster.storage.wal import Wal
@@ -51,9 +52,15 @@ def _early_index() -> list[Place]:
     return [(ItemTable, "complete_indexes", lambda self, group: [b for b in self.indexes.builds() if b.group == group])]
 
 
+def _intent_dropped() -> list[Place]:
+    """A leader drops an overdue intent without asking whether its transaction has committed."""
+    return [(Coordinator, "recover", lambda self, attempt, held: self.finish(attempt, held, ()))]
+
+
 MUTATIONS: dict[str, Callable[[], list[Place]]] = {
     "one_fsync": _one_fsync,
     "lease_ignored": _lease_ignored,
+    "intent_dropped": _intent_dropped,
     "torn_tail": _torn_tail,
     "stale_index": _stale_index,
     "early_index": _early_index,

@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from typing import Protocol
 
+from fivenines.simulation.store.bank import Bank
 from fivenines.simulation.store.indexing import Indexing
 from fivenines.simulation.store.world import World
 
@@ -20,6 +21,7 @@ class Workload(Protocol):
 
 
 WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
+    "bank": (0.15, Bank),
     "indexes": (0.25, Indexing),
 }
 """By name: the share of the worlds that have it, and what makes it."""
