@@ -105,6 +105,16 @@ cluster:
     reference_every: 10
     # Every page of a node's item table is looked at so often.
     pages_every_seconds: 300.0
+  # When a partition is split in two (docs/partitions.md).
+  splits:
+    # false: no new split begins. The first split rules out a downgrade to format 3.
+    enabled: true
+    # A partition that throttles for so long is split, if that helps.
+    hot_seconds: 20.0
+    # A larger partition is split.
+    partition_bytes: 33554432
+    # A table with so many partitions is not split further.
+    max_partitions: 64
 
 # Where canaries run, what they probe, how often, and where they report.
 canary:

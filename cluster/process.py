@@ -173,6 +173,7 @@ class ZoneProcess:
             nodes=tuple(node for node in self._zone_of if "-node-" in node),
             patience=Patience(**config.healing.model_dump()),
             scrub=ScrubSettings(**config.scrub.model_dump()),
+            splits=config.splits,
         )
 
     def _open_node(self, name: str) -> StorageNode:

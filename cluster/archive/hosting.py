@@ -131,6 +131,10 @@ class NodeArchive:
     def _sources(self) -> list[HostedSource]:
         return [HostedSource(hosted, self._rows) for hosted in self._groups.values()]
 
+    def has_all(self, group: Hosted) -> bool:
+        """Whether everything that the group has committed is archived."""
+        return self._agent.archived_lsn(group.name) >= group.replica.commit_lsn
+
     def may_forget(self, group: str, durable: int) -> int:
         """The LSN up to which the log may be truncated; ``durable``: applied to the items and fsynced."""
         return max(0, min(durable - backlog.kept_entries(self.spent), self._agent.archived_lsn(group)))

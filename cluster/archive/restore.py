@@ -11,8 +11,9 @@ import msgspec
 from cluster.archive.reading import rebuild
 from cluster.archive.reference import LATEST, Reference, Until
 from cluster.archive.store import ObjectStore
-from cluster.contract.store import Item, Table
-from cluster.control import catalogue
+from cluster.contract.store import Item, Partition, Table
+from cluster.control import catalogue, lineage
+from cluster.storage import split_rows
 from cluster.storage.worker import Worker
 
 
@@ -59,11 +60,22 @@ async def read_table(
     if name not in tables:
         known = ", ".join(sorted(tables)) or "no table"
         raise NotArchived(f"the archive knows no table '{name}' at that time; it knows: {known}")
-    table = tables[name]
+    table = msgspec.structs.replace(tables[name], partitions=lineage.leaves(tables[name]), unrouted=())
     references = []
     for partition in table.partitions:
-        group = catalogue.group_of(table, partition)
-        reference = await rebuild(store, group, worker, Until(at=at) if at is not None else LATEST)
+        reference = await _read_partition(store, table, partition, worker, Until(at=at) if at is not None else LATEST)
         progress(f"partition {partition.id}: {len(reference.items())} items as of LSN {reference.lsn}")
         references.append(reference)
     return Restored(table, tuple(references))
+
+
+async def _read_partition(
+    store: ObjectStore, table: Table, partition: Partition, worker: Worker, until: Until
+) -> Reference:
+    """A split's child counts from the entry that opened it. Before that, or while that is not archived, its parent has the rows."""
+    reference = await rebuild(store, catalogue.group_of(table, partition), worker, until)
+    parent = lineage.parent_id(partition.id)
+    if parent is not None and not any(place == split_rows.place(place[0], split_rows.OPEN) for place in reference.rows):
+        return await _read_partition(store, table, msgspec.structs.replace(partition, id=parent), worker, until)
+    reference.rows = {place: row for place, row in reference.rows.items() if partition.holds(place[0])}
+    return reference

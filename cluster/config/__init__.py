@@ -108,6 +108,17 @@ class ScrubConfig(Frozen):
     )
 
 
+class SplitConfig(Frozen):
+    """When a partition is split in two."""
+
+    enabled: bool = Field(
+        default=True, description="false: no new split begins. The first split rules out a downgrade to format 3"
+    )
+    hot_seconds: float = Field(20.0, gt=0, description="a partition that throttles for so long is split, if that helps")
+    partition_bytes: int = Field(32 * 1024 * 1024, ge=1024, description="a larger partition is split")
+    max_partitions: int = Field(64, ge=1, le=256, description="a table with so many partitions is not split further")
+
+
 class ClusterConfig(Frozen):
     """One region: zones, routers, storage nodes, names, tables."""
 
@@ -149,6 +160,7 @@ class ClusterConfig(Frozen):
     healing: HealingConfig = HealingConfig()
     archive: ArchiveConfig = ArchiveConfig()
     scrub: ScrubConfig = ScrubConfig()
+    splits: SplitConfig = SplitConfig()
 
     @model_validator(mode="after")
     def _a_leader_that_stood_still_replaces_nobody(self) -> Self:

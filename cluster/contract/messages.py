@@ -12,6 +12,7 @@ from cluster.contract.store import (
     ErrorKind,
     IndexRange,
     ItemKey,
+    Partition,
     Segment,
     Sizes,
     Table,
@@ -82,6 +83,8 @@ class FleetNow(Said, frozen=True):
     catalogue: tuple[str, ...] = ()
     config_lsn: int = 0
     move: tuple[str, str, str] | None = None
+    further_moves: tuple[tuple[str, str, str], ...] = ()
+    """At the same time as ``move``, which is all that an older node reads."""
 
 
 class Damaged(Said, frozen=True):
@@ -403,6 +406,8 @@ class NotLeader(Said, frozen=True):
 
     leader: str | None
     reason: str
+    successors: tuple[Partition, ...] = ()
+    """The partition was split, and these hold its keys now."""
 
 
 class Refused(Said, frozen=True):
@@ -410,6 +415,49 @@ class Refused(Said, frozen=True):
 
     kind: ErrorKind
     message: str = ""
+
+
+# --- splits -------------------------------------------------------------------------------------------------------------
+
+
+class CopyProgress(msgspec.Struct, frozen=True, array_like=True):
+    """A child has its parent's log up to ``lsn``, and its rows up to ``after`` (None: all of them)."""
+
+    lsn: int
+    after: Position | None
+
+
+class WhatToCopy(Said, frozen=True):
+    """From the leader of ``child`` to that of its parent ``group``. Answered by :class:`RowsToCopy`."""
+
+    group: str
+    child: Partition
+    progress: CopyProgress | None
+
+
+class RowsToCopy(Said, frozen=True):
+    """Bodies by place (None: deleted). ``final``: the parent is sealed, and nothing follows.
+
+    Unless ``sliced_after`` is None, they include every row from there to ``progress.after``.
+    """
+
+    rows: tuple[tuple[Position, bytes | None], ...]
+    sliced_after: Position | None
+    progress: CopyProgress
+    final: bool
+
+
+class WhetherFilled(Said, frozen=True):
+    """From a sealed parent to a successor. Answered by :class:`Filled` or :class:`NotLeader`."""
+
+    group: str
+
+
+class Filled(Said, frozen=True):
+    """The partition needs its parent no longer."""
+
+
+SplitRequest = WhatToCopy | WhetherFilled
 
 
 # --- transactions -------------------------------------------------------------------------------------------------------
@@ -539,5 +587,8 @@ Body = (
     | IntentsPrepared
     | ItemsTogether
     | Cancelled
+    | SplitRequest
+    | RowsToCopy
+    | Filled
 )
 """Everything that may travel in a frame."""

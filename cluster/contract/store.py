@@ -41,6 +41,10 @@ class Partition(msgspec.Struct, frozen=True):
     epoch: int = 0
     zones: tuple[str, ...] = ()
 
+    def holds(self, position: int) -> bool:
+        """Whether a position of the ring belongs to it. The last partition includes its end."""
+        return self.start <= position < self.end or position == self.end == WHOLE_RING[1]
+
 
 class Index(msgspec.Struct, frozen=True, kw_only=True):
     """A secondary index. ``id`` tells it from an earlier one of the same name; ``status``: CREATING or ACTIVE.
@@ -107,6 +111,13 @@ class Table(msgspec.Struct, frozen=True, kw_only=True):
     ttl_attribute: str | None = None
     options: TableOptions = TableOptions()
     indexes: tuple[Index, ...] = ()
+    unrouted: tuple[Partition, ...] = ()
+    """Partitions that have replicas but no route: the children of a split while they copy, and their parent afterwards."""
+
+    @property
+    def hosted(self) -> tuple[Partition, ...]:
+        """All partitions that have replicas."""
+        return self.partitions + self.unrouted
 
 
 class ItemKey(msgspec.Struct, frozen=True, array_like=True, gc=False):

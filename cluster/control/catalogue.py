@@ -112,13 +112,21 @@ def with_members(table: Table, group: str, members: Members, epoch: int) -> Tabl
             replicas=storage(members),
             log_replicas=tuple(member.node for member in members if member.log_only),
             epoch=epoch,
-            zones=partition.zones or tuple(zone_of(node) for node in partition.replicas),
+            zones=_preferred_zones(partition, members),
         )
         if group_of(table, partition) == group and partition.epoch < epoch
         else partition
-        for partition in table.partitions
+        for partition in table.hosted
     )
-    return msgspec.structs.replace(table, partitions=changed)
+    routed = len(table.partitions)
+    return msgspec.structs.replace(table, partitions=changed[:routed], unrouted=changed[routed:])
+
+
+def _preferred_zones(partition: Partition, members: Members) -> tuple[str, ...]:
+    """The order of the members when they cover all the partition's zones: a move of the leader changes it."""
+    before = partition.zones or tuple(zone_of(node) for node in partition.replicas)
+    now = tuple(zone_of(node) for node in storage(members))
+    return now if sorted(now) == sorted(before) else before
 
 
 def evaluate(

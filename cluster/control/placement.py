@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from cluster.config.topology import RING_END, zone_of
 from cluster.contract.store import Partition, Table
 from cluster.control.healing import COPIES, FleetNode
+from cluster.control.lineage import leaves
 
 
 def cuts(count: int) -> list[tuple[int, int]]:
@@ -42,7 +43,7 @@ def place(
         return None
     load = _Load(Counter(), Counter(), Counter())
     for table in tables:
-        for partition in table.partitions:
+        for partition in leaves(table):
             load.add(partition)
     partitions = []
     for index, (start, end) in enumerate(cuts(count)):

@@ -74,7 +74,7 @@ class Expiry:
         """Give each partition that this node leads one slice in turn, until cancelled."""
         sweeps: dict[HostedGroup, _Sweep] = {}
         while await self._wanted.wait():
-            sweeps = {g: sweeps.get(g, _Sweep()) for g in self._groups.values() if g.table.ttl_attribute and g.leads()}
+            sweeps = {g: sweeps.get(g, _Sweep()) for g in self._groups.values() if g.table.ttl_attribute and g.serves()}
             for group, sweep in sweeps.items():
                 if (attribute := group.table.ttl_attribute) and self._is_due(group, sweep):
                     await self._slice(group, sweep, attribute)
@@ -82,7 +82,7 @@ class Expiry:
             await asyncio.sleep(SLICE_SECONDS if any(sweep.after for sweep in sweeps.values()) else REST_SECONDS)
 
     def _is_due(self, group: HostedGroup, sweep: _Sweep) -> bool:
-        if self._resting() or not group.leads() or asyncio.get_running_loop().time() < sweep.rests_until:
+        if self._resting() or not group.serves() or asyncio.get_running_loop().time() < sweep.rests_until:
             return False
         return bool(sweep.after) or sweep.began != _state(group) or sweep.earliest_expiry < self._node.wall_clock()
 

@@ -84,7 +84,7 @@ class Replicas:
             self._open(group, table)
 
     def _open(self, group: str, table: Table) -> None:
-        partition = next(p for p in table.partitions if catalogue.group_of(table, p) == group)
+        partition = next(p for p in table.hosted if catalogue.group_of(table, p) == group)
         recovered, lost = self._recovered(group)
         logs_only = self._node.items.fact(_log_only(group)) > 0
         replica = Replica(
@@ -187,7 +187,7 @@ class Replicas:
 
     def take_routes(self, tables: tuple[Table, ...]) -> None:
         """Found what is new, drop what is gone, and take each partition's definition as it is now."""
-        wanted = {catalogue.group_of(t, p): (t, p) for t in tables for p in t.partitions}
+        wanted = {catalogue.group_of(t, p): (t, p) for t in tables for p in t.hosted}
         self._routed = {group: table for group, (table, _) in wanted.items()}
         for group in [g for g in self.groups if g not in wanted and g != catalogue.GROUP]:
             self.drop(group)
@@ -207,10 +207,13 @@ class Replicas:
         items = self._node.items
         if table.version > known.table.version:
             # The stored partitions stay: they name the members with which the replica's log begins.
-            items.host(known.name, msgspec.structs.replace(table, partitions=items.groups()[known.name].partitions))
+            stored = items.groups()[known.name]
+            items.host(
+                known.name, msgspec.structs.replace(table, partitions=stored.partitions, unrouted=stored.unrouted)
+            )
             items.make_durable()
         if table.version >= known.table.version:
-            known.table = table
+            known.table, known.gate.clear = table, False
 
     def take_definitions(self) -> None:
         """Update replicas that a leader founded here with an older definition than the routes have; called now and then."""

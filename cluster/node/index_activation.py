@@ -40,7 +40,7 @@ class IndexActivation:
                 await asyncio.gather(*map(self._activate, self._tables))
 
     async def _activate(self, table: Table) -> None:
-        ready = set.intersection(*await asyncio.gather(*(self._ready(table, part) for part in table.partitions)))
+        ready = set.intersection(*await asyncio.gather(*(self._ready(table, part) for part in table.hosted)))
         indexes = tuple(replace(index, status="ACTIVE") if index.id in ready else index for index in table.indexes)
         if indexes != table.indexes:
             await redefine(self._hub, self._node, [self._node], table, replace(table, indexes=indexes, updated_at=None))

@@ -28,6 +28,7 @@ from cluster.contract.messages import (
     Replicate,
     Routes,
     RoutesChanged,
+    SplitRequest,
     WhatCommitted,
     WhatDigest,
     WhatIndexes,
@@ -48,7 +49,10 @@ from cluster.node.housekeeping import Housekeeping
 from cluster.node.index_activation import IndexActivation
 from cluster.node.outgoing import Outgoing
 from cluster.node.read_barrier import ReadBarrier, committed_in
+from cluster.node.redefining import redefine
 from cluster.node.settings import NodeSettings
+from cluster.node.split_planner import SplitPlanner
+from cluster.node.splitter import Splitter
 from cluster.node.transaction_recovery import TransactionRecovery
 from cluster.replica.group import HostedGroup
 from cluster.replica.index_requests import index_sizes
@@ -139,6 +143,14 @@ class StorageNode:
         self.healer = self._make_healer()
         self._transactions = TransactionRecovery(self, hub=hub, groups=self.groups, catalogue=settings.catalogue)
         self._activation = IndexActivation(self.name, hub, lambda: not self.paused and self.autoadmin.leads())
+        change = partial(redefine, hub, self.name, settings.catalogue.partitions[0].replicas)
+        self.split_planner = SplitPlanner(
+            self, settings.splits, groups=self.groups, formats=hub.formats, fleet=self.healer.fleet, redefine=change
+        )
+        self._splitter = Splitter(
+            self, hub=hub, groups=self.groups, redefine=change, resting=lambda: self.paused,
+            archived=lambda group: self.archive is None or self.archive.has_all(group),
+        )  # fmt: skip
 
     # --- opening and closing --------------------------------------------------------------------------------------------
 
@@ -184,6 +196,7 @@ class StorageNode:
                     self.log.run, self._tick, self._keep_hosting, self.keeping.fall,
                     self._house.run, self._transactions.run, self._expiry.run, self._activation.run,
                     self._keep_reporting, self.autoadmin.run, self._heal, self.scrub.run,
+                    self.split_planner.run, self._splitter.run,
                 ):  # fmt: skip
                     tasks.create_task(work())
                 if self.archive is not None:
@@ -295,16 +308,23 @@ class StorageNode:
             return await self.replicas.host(body)
         if isinstance(body, WhatDigest | WhatPrints | WhatRow):
             return await self.scrub.answer(body, deadline)
+        if isinstance(body, SplitRequest):
+            return await self._splitter.answer(self._up(body.group), body)
         if not isinstance(body, ItemRequest | FetchSnapshot):
             return Refused(ErrorKind.INTERNAL, "not a question for a storage node")
         group = self._up(body.group)
         if group is None:
-            if isinstance(body, FetchSnapshot) or not getattr(body, "strong", True):
-                return Refused(ErrorKind.UNAVAILABLE, f"{self.name} does not host {body.group}")
-            return NotLeader(None, "not_hosted")
+            return self._not_hosted(body)
         if isinstance(body, FetchSnapshot):
             return self.replicas.snapshot_part(group, body)
         return await self._asked_of(group, body, deadline)
+
+    def _not_hosted(self, body: ItemRequest | FetchSnapshot) -> Body:
+        if (redirect := self._splitter.redirect(body.group)) is not None:
+            return redirect
+        if isinstance(body, FetchSnapshot) or not getattr(body, "strong", True):
+            return Refused(ErrorKind.UNAVAILABLE, f"{self.name} does not host {body.group}")
+        return NotLeader(None, "not_hosted")
 
     async def _asked_of(self, group: HostedGroup, body: ItemRequest, deadline: float) -> Body:
         operation = "write" if isinstance(body, WRITING) else "read"
@@ -313,7 +333,7 @@ class StorageNode:
         if self._barrier.holds(group, body):
             await self._barrier.wait(group)
             if self._up(group.name) is not group:
-                return Refused(ErrorKind.UNAVAILABLE, f"{self.name} does not host {group.name}")
+                return self._not_hosted(body)
         return await group.answer(body, deadline)
 
     def _indexes(self, name: str) -> Body:
@@ -375,6 +395,7 @@ class StorageNode:
                     self._hub.tell(self.name, node, report)
                 self.replicas.rebuild()
                 self._transactions.look()
+                self.keeping.attempt(partial(self.split_planner.look, self._clock()))
                 self.keeping.attempt(self.replicas.drop_removed)
                 self.keeping.attempt(self.replicas.take_definitions)
             await asyncio.sleep(REPORT_SECONDS)
@@ -412,8 +433,8 @@ class StorageNode:
         self.replicas.take_routes(tables)
         self._expiry.take_routes(tables)
         self._activation.take_routes(tables)
-        self._expiry.take_routes(tables)
-        self._transactions.tables = tables
+        self._splitter.take_routes(tables)
+        self._transactions.tables = self.split_planner.tables = tables
         self._routes_version = version
 
     # --- snapshots ------------------------------------------------------------------------------------------------------

@@ -2,6 +2,7 @@
 
 import dataclasses
 
+from cluster.config import SplitConfig
 from cluster.contract.store import Table
 from cluster.control.healing import Patience
 from cluster.replication.timing import Timing
@@ -21,3 +22,4 @@ class NodeSettings:
     """All storage nodes of the region: where replicas may go."""
     patience: Patience
     scrub: ScrubSettings = dataclasses.field(default_factory=ScrubSettings)
+    splits: SplitConfig = dataclasses.field(default_factory=SplitConfig)

@@ -37,7 +37,7 @@ class TransactionRecovery:
     def look(self) -> None:
         """Start a round for each group that may need one."""
         for name, group in self._groups.items():
-            if not group.requests.participant.rows.empty and name not in self._busy and group.leads():
+            if not group.requests.participant.rows.empty and name not in self._busy and group.serves():
                 self._busy.add(name)
                 self._due.put_nowait(group)
 
@@ -52,10 +52,10 @@ class TransactionRecovery:
 
     async def _round(self, group: HostedGroup) -> None:
         with self._trying(group):
-            if group.leads() and group.table.id == records.TABLE.id:
+            if group.serves() and group.table.id == records.TABLE.id:
                 expired = group.requests.participant.rows.older_than(records.TOKEN_SECONDS)[:EXPIRED_AT_ONCE]
                 await asyncio.gather(*(self._expire(group, place) for place in expired))
-            elif group.leads():
+            elif group.serves():
                 await asyncio.gather(*(self._recover(group, *overdue) for overdue in self._overdue(group).items()))
         self._busy.discard(group.name)
 
@@ -76,7 +76,7 @@ class TransactionRecovery:
         """An intent without a record counts as aborted, so a committed record stays until all its intents are applied."""
         participant = group.requests.participant
         with self._trying(group):
-            record = participant.rows.read(place, records.Record) if group.leads() else None
+            record = participant.rows.read(place, records.Record) if group.serves() else None
             if record is not None and await self._coordinator.finish(record.attempt, record.votes, record.votes):
                 await participant.expire(place, record)
             else:

@@ -66,13 +66,14 @@ class HostedGroup:
         self._opened_at = self._heard_at = clock()
         self.kept = ITEMS
         self._warm = False
-        self._stopped = False
+        self.stopped = False
         self._heard_committed: int | None = None
         self._numbers: Iterator[int] = itertools.count(1)
         self._proposals: dict[int, Callable[[Accepted | Rejected], None]] = {}
         self._gathered: list[Propose] = []
         """Proposals that wait for others."""
         self.requests = Requests(self, evaluate=evaluate, node=node, clock=clock)
+        self.gate = self.requests.gate
         self._carry: dict[type[Effect], Callable[..., None]] = {
             Append: self._append,
             Send: lambda effect: node.send(effect.to, name, effect.message),
@@ -95,7 +96,7 @@ class HostedGroup:
 
         A replica whose invariants are broken stops for good: a dead replica is safer than a wrong one.
         """
-        if self._stopped:
+        if self.stopped:
             return
         try:
             effects = self.replica.step(event, self._clock())
@@ -111,7 +112,7 @@ class HostedGroup:
 
     def close(self) -> None:
         """Take no more inputs; what was proposed has an unknown outcome."""
-        self._stopped = True
+        self.stopped = True
         for number in list(self._proposals):
             self._decided(Rejected(number, "outcome_unknown"))
 
@@ -156,7 +157,7 @@ class HostedGroup:
 
     def _role_changed(self, effect: RoleChanged) -> None:
         logger.info("%s %s is %s: %s", self._node.name, self.name, effect.role, effect.reason)
-        self.requests.participant.rows.forget()
+        self.requests.forget()
         if effect.role == "leader":
             self._node.metrics.elections.inc()
 
@@ -193,11 +194,15 @@ class HostedGroup:
 
     def leads(self) -> bool:
         """Whether this replica may answer for the group now: it leads, its lease is valid, nothing older is open."""
-        return not self._stopped and self.replica.may_serve_strong_read(self._clock())
+        return not self.stopped and self.replica.may_serve_strong_read(self._clock())
+
+    def serves(self) -> bool:
+        """Whether it leads a partition that takes requests: not a split's child that still copies, nor its sealed parent."""
+        return self.leads() and self.gate.is_open()
 
     def holds_lease(self) -> bool:
         """Whether this replica leads under a valid lease (it may still be catching up with what earlier leaders committed)."""
-        return not self._stopped and self.replica.holds_lease(self._clock())
+        return not self.stopped and self.replica.holds_lease(self._clock())
 
     def is_warm(self) -> bool:
         """Whether it has caught up with its group, so that eventual reads are no older than usual."""
@@ -213,12 +218,15 @@ class HostedGroup:
         """Answer a router, and count it. ``deadline``: on the loop's clock; after it nobody listens any more."""
         return await self.requests.answer(body, deadline)
 
-    def propose_then(self, payload: bytes, then: Callable[[Accepted | Rejected], None]) -> None:
+    def propose_then(self, payload: bytes, then: Callable[[Accepted | Rejected], None], *, gated: bool = True) -> None:
         """As :meth:`propose`; ``then`` hears the decision.
 
         What is proposed during one turn of the loop, or while the log waits for company, is one input of the replica.
         """
         number = next(self._numbers)
+        if not self.gate.clear and gated and not self.gate.is_open():
+            then(Rejected(number, "splitting"))
+            return
         self._proposals[number] = then
         if not self._gathered:
             loop = asyncio.get_running_loop()
@@ -232,10 +240,10 @@ class HostedGroup:
         gathered, self._gathered = self._gathered, []
         self.step(ProposeAll(tuple(gathered)))
 
-    async def propose(self, payload: bytes) -> Accepted | Rejected:
-        """Put ``payload`` in the log, if this replica leads."""
+    async def propose(self, payload: bytes, *, gated: bool = True) -> Accepted | Rejected:
+        """Put ``payload`` in the log, if this replica :meth:`serves`. Splits and scrubs are not ``gated``: it need only lead."""
         future, then = _future()
-        self.propose_then(payload, then)
+        self.propose_then(payload, then, gated=gated)
         return await future
 
     async def change_members(self, members: Members) -> Accepted | Rejected:

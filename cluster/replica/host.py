@@ -84,6 +84,7 @@ class Group(Protocol):
     partition: Partition
     replica: Replica
     kept: Kept
+    stopped: bool
 
     def leads(self) -> bool:
         """Whether it may answer for the group now."""

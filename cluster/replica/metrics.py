@@ -140,6 +140,13 @@ class NodeMetrics:
         self.fsync = Histogram(
             "store_wal_fsync_seconds", "time of one WAL fsync", buckets=_FSYNC_BUCKETS, registry=self.registry
         )
+        self.splits = Counter("store_splits", "partitions sealed for a split", ["table"], registry=self.registry)
+        self.split_decisions = Counter(
+            "store_split_decisions",
+            "hot or large partitions: split, or the reason why not",
+            ["table", "cause", "decision"],
+            registry=self.registry,
+        )
         self.archive = ArchiveCounts(self.registry)
         # prometheus_client leaves a Gauge for constant labels to us: one sample that is always 1.
         self.registry.register(_Build(node, zone))

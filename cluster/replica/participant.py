@@ -26,7 +26,6 @@ from cluster.contract.messages import (
 )
 from cluster.contract.store import ErrorKind, Evaluate, ItemKey, StoreError
 from cluster.contract.transactions import CONDITION_CHECK, CONFLICT, NO_REASON, THROTTLED, TOO_LARGE, Attempt
-from cluster.control.catalogue import partition_of
 from cluster.replica.buckets import Bucket, read_units, write_units
 from cluster.replica.changes import changes_for
 from cluster.replica.host import Group, Host
@@ -200,7 +199,7 @@ class Participant:
         group = self._group
         if not group.leads():
             raise NotLogged
-        if any(partition_of(group.table, position).id != group.partition.id for position in positions):
+        if not all(map(group.partition.holds, positions)):
             raise StoreError(ErrorKind.UNAVAILABLE, "another partition holds the item")
 
     @asynccontextmanager

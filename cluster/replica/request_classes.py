@@ -1,5 +1,6 @@
 """How a storage node's requests and answers are counted: operation classes and outcomes (pure)."""
 
+from cluster.config.topology import key_hash
 from cluster.contract.messages import (
     BeginTransaction,
     Body,
@@ -11,6 +12,8 @@ from cluster.contract.messages import (
     Overwrite,
     PrepareIntents,
     ReadItem,
+    ReadRange,
+    ReadTogether,
     Refused,
     TransactionRequest,
     WriteInvalid,
@@ -31,6 +34,17 @@ def operation_of(body: ItemRequest) -> str:
     if isinstance(body, ReadItem):
         return "strong_read" if body.strong else "eventual_read"
     return "transaction" if isinstance(body, TransactionRequest) else "query"
+
+
+def positions_of(body: ItemRequest) -> list[int]:
+    """The ring positions of the keys that a request names. A scan or a read of an index has none: a split would not relieve it."""
+    if isinstance(body, ReadItem | WriteItem | Overwrite):
+        return [key_hash(body.key.partition_key)]
+    if isinstance(body, ReadTogether):
+        return [key_hash(key.partition_key) for key in body.keys]
+    if isinstance(body, PrepareIntents):
+        return [key_hash(key.partition_key) for key, _ in body.actions]
+    return [key_hash(body.partition_key)] if isinstance(body, ReadRange) else []
 
 
 _FAULT_OF = {

@@ -34,13 +34,15 @@ from cluster.contract.store import (
     Item,
     StoreError,
 )
+from cluster.control.split_point import Heat
 from cluster.replica.buckets import Bucket, read_units, write_units
 from cluster.replica.changes import changes_for
+from cluster.replica.gate import Gate
 from cluster.replica.host import Group, Host
 from cluster.replica.index_requests import read_index
 from cluster.replica.key_locks import KeyLocks
 from cluster.replica.participant import NotLogged, Participant
-from cluster.replica.request_classes import UNCOUNTED, operation_of, outcome_of
+from cluster.replica.request_classes import UNCOUNTED, WRITING, operation_of, outcome_of, positions_of
 from cluster.replication.messages import Accepted, Rejected
 from cluster.replication.roles import ITEMS
 from cluster.storage.records import encode_changes
@@ -67,9 +69,28 @@ class Requests:
             group, node=node, evaluate=evaluate, clock=clock, locks=self.locks, reads=self._reads, writes=self._writes
         )
         self._intents = self.participant.rows
+        self.gate = Gate(group, node)
+        self.heat = Heat()
+
+    def forget(self, *, split: bool = False) -> None:
+        """Drop what is cached of the system rows, because the role has changed or a ``split`` moves them."""
+        self.gate.clear = False
+        self._intents.forget(split=split)
 
     async def answer(self, body: ItemRequest, deadline: float) -> Body:
         """Answer a router, and count it. ``deadline``: on the loop's clock; after it nobody listens any more."""
+        answer = None if self.gate.clear else await self._redirect(body, deadline)
+        if answer is None:
+            answer = await self._answer(body, deadline)
+            if not self.gate.clear and _did_nothing(body, answer):  # a seal may have overtaken it
+                answer = await self._redirect(body, deadline) or answer
+        self._note(body, answer)
+        return answer
+
+    async def _redirect(self, body: ItemRequest, deadline: float) -> Body | None:
+        return await self.gate.redirect(deadline - ANSWER_SECONDS, strong=getattr(body, "strong", True))
+
+    async def _answer(self, body: ItemRequest, deadline: float) -> Body:
         try:
             try:
                 if isinstance(body, Writes):
@@ -90,11 +111,12 @@ class Requests:
             answer = self._rejected(error.decision)
         except StoreError as error:
             answer = Refused(error.kind, str(error))
-        self._note(body, answer)
         return answer
 
     def answer_at_once(self, body: ReadItem) -> Body | None:
         """As :meth:`answer`, for a read of one item, which waits for nothing; None when it has to, because it is damaged or locked."""
+        if not self.gate.clear:
+            return None
         try:
             if not self._intents.empty and body.strong and self._group.leads() and self._intents.locks(body.key):
                 return None
@@ -111,7 +133,9 @@ class Requests:
         if isinstance(answer, NotLeader):
             self._node.metrics.redirects.inc()
         elif not isinstance(body, UNCOUNTED):
-            self._count(operation_of(body), outcome_of(answer))
+            self._count(operation_of(body), outcome := outcome_of(answer))
+            if outcome == "throttled":
+                self.heat.throttled(positions_of(body), self._clock())
 
     def _count(self, operation: str, outcome: str) -> None:
         count = self._counts.get((operation, outcome))
@@ -194,7 +218,7 @@ class Requests:
         """As :meth:`answer`, without a task; False when something is in the way: nothing was done, and :meth:`answer` knows what to do."""
         group, node = self._group, self._node
         free = group.leads() and not node.log.full and not node.sheds_writes() and self._writes.admits(self._clock())
-        if not free or not self.locks.share_now(body.key):
+        if not free or not self.gate.clear or not self.locks.share_now(body.key):
             return False
         try:
             payload = self._overwriting(body)
@@ -286,6 +310,10 @@ class Requests:
 
 _WRITTEN = Written(None, None, ())
 _encode = msgspec.msgpack.Encoder().encode
+
+
+def _did_nothing(body: ItemRequest, answer: Body) -> bool:
+    return not isinstance(body, WRITING) or isinstance(answer, NotLeader | ConditionFalse)
 
 
 def _decode(body: bytes | None) -> Item | None:

@@ -28,9 +28,11 @@ class TransactionRows:
         self._since: dict[Position, float] | None = None
         self._gone: dict[Position, asyncio.Event] = {}
         self._role_changes = 0
+        self._inherited_age = intents.OVERDUE_SECONDS
 
-    def forget(self) -> None:
-        """The replica's role has changed."""
+    def forget(self, *, split: bool = False) -> None:
+        """The replica's role has changed, or a ``split`` moves the rows."""
+        self._inherited_age = 0.0 if split else intents.OVERDUE_SECONDS
         self.empty, self._since = False, None
         self._role_changes += 1
         while self._gone:
@@ -40,8 +42,8 @@ class TransactionRows:
         """Each row's place and time, oldest first."""
         if self._since is None:
             listed, now = self._node.items.system_places, self._clock()
-            # An intent that has outlived its leader is overdue at once.
-            inherited = dict.fromkeys(listed(self._group, intents.KIND), now - intents.OVERDUE_SECONDS)
+            # An intent that has outlived its leader is overdue at once. One that a split has moved is not.
+            inherited = dict.fromkeys(listed(self._group, intents.KIND), now - self._inherited_age)
             self._since = inherited | dict.fromkeys(listed(self._group, records.KIND), now)
             self.empty = not self._since
         return self._since

@@ -5,7 +5,7 @@ A coordinator keeps nothing that matters. When it dies, the leaders that hold it
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import NamedTuple, TypeVar
 
 from cluster.config.topology import key_hash
@@ -49,6 +49,7 @@ from cluster.contract.transactions import (
 )
 from cluster.control import catalogue
 from cluster.routing.leaders import Answered, item_in, refuse
+from cluster.routing.redirects import PartitionSplit
 from cluster.transactions import records
 
 T = TypeVar("T")
@@ -65,6 +66,11 @@ class _Share(NamedTuple):
     numbers: list[int]
 
 
+_Places = dict[int, tuple[Table, int]]
+"""Table and ring position, by the number in the request."""
+_Question = Callable[[_Share], ItemRequest]
+
+
 class Coordinator:
     """``ask`` asks a partition's leader; ``find`` looks a table up in routes that may be behind the ``catalogue_table``."""
 
@@ -78,17 +84,14 @@ class Coordinator:
 
     async def write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
         """As :meth:`cluster.contract.store.Store.transact_write`."""
-        home = await self._home(token)
-        answer = await self._ask(home, BeginTransaction(home.group, token, fingerprint))
+        answer = await self._ask_home(token, lambda home: BeginTransaction(home.group, token, fingerprint))
         begun = _expect(answer, TransactionIs)
         if begun.votes:
             return TransactionAnswer(tuple(vote.size for vote in begun.votes), None, answer.via)
         attempt, writes = begun.attempt, [(action.key, action.request) for action in actions]
         positions = [key_hash(action.key.partition_key) for action in actions]
-        shares = _shares(zip((action.table for action in actions), positions, strict=True))
-        answers = await asyncio.gather(
-            *(self._ask(share, PrepareIntents(share.group, attempt, _part(writes, share))) for share in shares)
-        )
+        places = dict(enumerate(zip((action.table for action in actions), positions, strict=True)))
+        shares, answers = await self._ask_all(places, lambda s: PrepareIntents(s.group, attempt, _part(writes, s)))
         votes, results = _prepared(shares, answers, positions)
         try:
             _all_agree(shares, answers, IntentsPrepared)
@@ -118,30 +121,33 @@ class Coordinator:
             return False
         places = [(table, position) for table, position in found if table is not None]
         positions, stamps = [position for _, position in places], tuple(dict.fromkeys(v.stamp for v in committed))
-        answers = await asyncio.gather(
-            *(self._ask(s, FinishIntents(s.group, attempt, _part(positions, s), stamps)) for s in _shares(places))
+        _, answers = await self._ask_all(
+            dict(enumerate(places)), lambda s: FinishIntents(s.group, attempt, _part(positions, s), stamps)
         )
         return all(isinstance(answer.body, Written) for answer in answers)
 
     async def read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
         """As :meth:`cluster.contract.store.Store.transact_read`."""
-        shares = _shares((table, key_hash(key.partition_key)) for table, key in items)
+        places = dict(enumerate((table, key_hash(key.partition_key)) for table, key in items))
         keys = [key for _, key in items]
         for _ in range(READ_TRIES - 1):
             try:
-                return await self._read(shares, keys)
+                return await self._read(places, keys)
             except TransactionCancelled as cancelled:
                 if THROTTLED in cancelled.reasons:
                     raise
-        return await self._read(shares, keys)
+        return await self._read(places, keys)
 
-    async def _read(self, shares: Sequence[_Share], keys: Sequence[ItemKey]) -> list[ReadAnswer]:
+    async def _read(self, places: _Places, keys: Sequence[ItemKey]) -> list[ReadAnswer]:
         """Read all, then check that none has changed or is about to: they were all so at the moment between the two rounds."""
-        answers = await asyncio.gather(*(self._ask(s, ReadTogether(s.group, _part(keys, s))) for s in shares))
+        shares, answers = await self._ask_all(places, lambda s: ReadTogether(s.group, _part(keys, s)))
         parts = list(zip(shares, _all_agree(shares, answers, ItemsTogether), strict=True))
         if len(shares) > 1:
             checks = (self._ask(s, ReadTogether(s.group, _part(keys, s), part.lsn)) for s, part in parts)
-            _all_agree(shares, await asyncio.gather(*checks), ItemsTogether)
+            try:
+                _all_agree(shares, await asyncio.gather(*checks), ItemsTogether)
+            except PartitionSplit:  # the parent's LSN means nothing to its children
+                return await self._read(places, keys)
         found = {
             number: ReadAnswer(item=item_in(body), via=answer.via)
             for (share, part), answer in zip(parts, answers, strict=True)
@@ -150,19 +156,20 @@ class Coordinator:
         return [found[number] for number in range(len(keys))]
 
     async def _decide(self, attempt: Attempt, votes: tuple[Vote, ...] | None) -> tuple[Vote, ...]:
-        home = await self._home(attempt.token)
-        return _expect(await self._ask(home, DecideTransaction(home.group, attempt, votes)), TransactionIs).votes
+        answer = await self._ask_home(attempt.token, lambda home: DecideTransaction(home.group, attempt, votes))
+        return _expect(answer, TransactionIs).votes
 
     async def _abort(self, attempt: Attempt) -> None:
         with contextlib.suppress(StoreError):  # then it is aborted later, as abandoned
             await self._decide(attempt, ())
 
-    async def _home(self, token: str) -> _Share:
-        """The partition of a token's record."""
+    async def _ask_home(self, token: str, question: _Question) -> Answered:
+        """Ask the partition of a token's record."""
         table = await self._table(records.TABLE.name, records.TABLE.id)
         if table is None:
             raise StoreError(ErrorKind.UNAVAILABLE, "the table of transactions is not there yet")
-        return _shares([(table, records.place_of(token)[0])])[0]
+        _, (answer,) = await self._ask_all({0: (table, records.place_of(token)[0])}, question)
+        return answer
 
     async def _table(self, name: str, table_id: str) -> Table | None:
         """None only when the catalogue's leader says that the table is gone."""
@@ -174,16 +181,31 @@ class Coordinator:
             table = None if item is None else catalogue.table_in(item)
         return table if table is not None and table.id == table_id else None
 
+    async def _ask_all(self, places: _Places, question: _Question) -> tuple[list[_Share], list[Answered]]:
+        """Ask every partition for its share, at once. The share of one that was split is divided among its successors."""
+
+        async def ask(share: _Share) -> tuple[list[_Share], list[Answered]]:
+            try:
+                return [share], [await self._ask(share, question(share))]
+            except PartitionSplit as split:
+                table = split.routes(share.table)
+                return await self._ask_all({number: (table, places[number][1]) for number in share.numbers}, question)
+
+        asked = await asyncio.gather(*map(ask, _shares(places)))
+        return [share for shares, _ in asked for share in shares], [each for _, answers in asked for each in answers]
+
     async def _ask(self, share: _Share, question: ItemRequest) -> Answered:
         try:
             return await self._ask_leader(share.table, share.partition, question)
+        except PartitionSplit:
+            raise
         except StoreError as error:
             return Answered(Refused(error.kind, str(error)), error.via)
 
 
-def _shares(places: Iterable[tuple[Table, int]]) -> list[_Share]:
+def _shares(places: _Places) -> list[_Share]:
     shares: dict[str, _Share] = {}
-    for number, (table, position) in enumerate(places):
+    for number, (table, position) in places.items():
         partition = catalogue.partition_of(table, position)
         group = catalogue.group_of(table, partition)
         shares.setdefault(group, _Share(table, partition, group, [])).numbers.append(number)

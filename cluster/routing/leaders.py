@@ -11,6 +11,7 @@ from cluster.contract.messages import (
     ItemRequest,
     NotLeader,
     Refused,
+    SplitRequest,
 )
 from cluster.contract.store import (
     ErrorKind,
@@ -27,6 +28,7 @@ from cluster.routing.leader_search import (
     Suspects,
     for_leader,
 )
+from cluster.routing.redirects import PartitionSplit
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 
@@ -48,7 +50,7 @@ class Leaders:
         """By group: the node that last answered as its leader."""
         self.suspects = Suspects()
 
-    async def ask(self, table: Table, partition: Partition, question: ItemRequest) -> Answered:
+    async def ask(self, table: Table, partition: Partition, question: ItemRequest | SplitRequest) -> Answered:
         """The leader's answer; raises :class:`StoreError`. A question that may have arrived is never asked again."""
         started = self._hub.time()
         presumed = self.known.get(question.group)
@@ -89,8 +91,10 @@ class Leaders:
             search.tried.add(asked)
         return search
 
-    async def ask_node(self, node: str, partition: Partition, question: ItemRequest, patience: float) -> Answered:
-        """Ask one node; raises NotAsked (certainly not done) or StoreError (perhaps done)."""
+    async def ask_node(
+        self, node: str, partition: Partition, question: ItemRequest | SplitRequest, patience: float
+    ) -> Answered:
+        """Ask one node; raises NotAsked or PartitionSplit (certainly not done) or StoreError (perhaps done)."""
         via = Via(node=node, partition=partition.id)
         try:
             body = await self._hub.ask(self._name, node, question, timeout_seconds=max(patience, 0.001))
@@ -103,6 +107,8 @@ class Leaders:
             self.suspects.add(node, asyncio.get_running_loop().time())
             raise StoreError(ErrorKind.TIMEOUT, f"{node} did not answer in time", via=via) from None
         self.suspects.clear(node)
+        if type(body) is NotLeader and body.successors:
+            raise PartitionSplit(partition, body.successors, via)
         return Answered(body, via)
 
 

@@ -56,6 +56,7 @@ from cluster.routing.leader_search import (
     for_eventual_read,
 )
 from cluster.routing.leaders import Answered, Leaders, item_in, refuse
+from cluster.routing.redirects import PartitionSplit, follows_splits
 from cluster.routing.sizes import TableSizes
 from cluster.routing.tables import TableCache
 from cluster.storage.table import PAGE_BYTES
@@ -186,6 +187,7 @@ class RouterBack:
 
     # --- items ----------------------------------------------------------------------------------------------------------
 
+    @follows_splits
     async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:
         """One item."""
         partition = catalogue.locate(table, key.partition_key)
@@ -211,6 +213,7 @@ class RouterBack:
         """As :meth:`write`, without a task; ``then`` hears None when the leader is not known, or is no leader any more."""
         self._fast_path.put(table, key, item, then=then)
 
+    @follows_splits
     async def range(
         self,
         table: Table,
@@ -238,6 +241,7 @@ class RouterBack:
             refuse(answer)
         return RangeAnswer(items=_items(answer.body.bodies), more=answer.body.more, via=answer.via)
 
+    @follows_splits
     async def scan(
         self, table: Table, *, strong: bool, limit: int | None, after: ItemKey | None, segment: Segment = WHOLE_RING
     ) -> RangeAnswer:
@@ -267,10 +271,12 @@ class RouterBack:
                 return RangeAnswer(items=_items(tuple(found)), more=True, via=via)
         return RangeAnswer(items=_items(tuple(found)), more=False, via=via)
 
+    @follows_splits
     async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
         """Items in the order of a secondary index."""
         return await read_index(self._ask, table, index, wanted)
 
+    @follows_splits
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
         """Apply one write; asked of one leader, and never again once it may have been made."""
         partition = catalogue.locate(table, key.partition_key)
@@ -323,6 +329,8 @@ class RouterBack:
             patience = left if index == len(nodes) - 1 else min(left, EVENTUAL_SECONDS)
             try:
                 answer = await self._leaders.ask_node(node, partition, question, patience)
+            except PartitionSplit:
+                raise
             except StoreError as failed:
                 error = failed
                 continue

@@ -11,7 +11,6 @@ from enum import StrEnum
 
 from cluster.archive.damage import Damage
 from cluster.archive.reference import Reference
-from cluster.archive.segment import Place
 from cluster.contract.messages import Position, Row, WhatRow
 from cluster.contract.store import ItemKey
 from cluster.replica.group import HostedGroup
@@ -105,7 +104,7 @@ class Mender:
     async def _rewrite(self, group: HostedGroup, place: Position, settlement: Settlement) -> Mending:
         if self._node.log.full or self._node.sheds_writes():
             return Mending.NOT_DONE
-        decision = await group.propose(self._payload(group, place, settlement.row))
+        decision = await group.propose(self._payload(group, place, settlement.row), gated=False)
         if not isinstance(decision, Accepted):
             return Mending.NOT_DONE
         self._metrics.mismatches.inc()
@@ -124,9 +123,7 @@ class Mender:
 
 
 def _possible(group: HostedGroup, place: Position) -> bool:
-    partition = group.partition
-    slice_ = Place(table="", partition="", group="", start=partition.start, end=partition.end)
-    return place[0] == position_of(place[1], place[2]) and slice_.holds(place[0])
+    return place[0] == position_of(place[1], place[2]) and group.partition.holds(place[0])
 
 
 def logged(group: HostedGroup, place: Position, upto: int) -> Vote | None:

@@ -163,6 +163,17 @@ def piece(db: Any, number: int, after: Position | None) -> tuple[tuple[Row, ...]
     return tuple(found), False
 
 
+def slice_after(db: Any, number: int, after: Position | None, most_rows: int, most_bytes: int) -> list[Row]:
+    """Rows after a position, up to the one that reaches a limit; not verified."""
+    found, size = [], 0
+    for row in rows_after(db, number, after):
+        found.append(row)
+        size += size_of(row)
+        if len(found) >= most_rows or size >= most_bytes:
+            break
+    return found
+
+
 def place_of(row: Row) -> Position:
     """Where a row is stored."""
     return row.hash, row.partition_key, row.sort_key

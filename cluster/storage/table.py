@@ -340,6 +340,14 @@ class ItemTable:
         number = self._ids[group]
         return self._look(lambda db: reading.piece(db, number, after))
 
+    def slice(self, group: str, after: Position | None, most_rows: int, most_bytes: int) -> list[Row]:
+        """A few rows after a position as they are stored, sound or not; none at the end."""
+        return self._look(lambda db: reading.slice_after(db, self._ids[group], after, most_rows, most_bytes))
+
+    def file_bytes(self) -> int:
+        """The size of the database, with all groups."""
+        return int(self._read(lambda db: db.pragma("page_count") * db.pragma("page_size")))
+
     def stored(self, group: str, place: Position) -> Row | None:
         """The row at a place as it is stored, sound or not."""
         number = self._ids[group]

@@ -1,0 +1,178 @@
+"""Carries out planned splits for the groups that a node leads: fill, seal, publish, retire (shell).
+
+Every step follows from the catalogue and the group's rows, so whoever leads next goes on. docs/partitions.md has the whole sequence.
+"""
+
+import asyncio
+import contextlib
+import logging
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from weakref import WeakKeyDictionary
+
+import apsw
+
+from cluster.contract.messages import Body, Filled, NotLeader, RowsToCopy, WhatToCopy, WhetherFilled
+from cluster.contract.store import StoreError, Table
+from cluster.control import lineage
+from cluster.control.catalogue import group_of
+from cluster.node import copying
+from cluster.replica.gate import POLL_SECONDS, Stage
+from cluster.replica.group import HostedGroup
+from cluster.replica.host import Host
+from cluster.routing.leaders import Leaders
+from cluster.storage import split_rows
+from cluster.storage.table import TableDamaged
+from cluster.transport.hub import Hub
+
+logger = logging.getLogger("cluster")
+
+ASK_SECONDS = 1.5
+RETRY_SECONDS = 0.25
+SLICE_SECONDS = 0.05
+"""The pause after a slice, which leaves the loop and the disk to customers."""
+SIBLING_SECONDS = 0.2
+"""A child that has caught up waits so long at the parent for its sibling. The parent is sealed only while both wait."""
+
+
+class Splitter:
+    """Of one node. It has no timer unless a table is being split.
+
+    ``redefine`` compares and sets a table; ``archived``: whether a group's whole log is in the archive; ``resting``: the node is paused.
+    """
+
+    def __init__(
+        self,
+        node: Host,
+        *,
+        hub: Hub,
+        groups: Mapping[str, HostedGroup],
+        redefine: Callable[[Table, Table], Awaitable[bool]],
+        archived: Callable[[HostedGroup], bool],
+        resting: Callable[[], bool],
+    ) -> None:
+        self._node, self._groups, self._time = node, groups, hub.time
+        self._redefine, self._archived, self._resting = redefine, archived, resting
+        self._leaders = Leaders(node.name, hub=hub, patience=ASK_SECONDS)
+        self._tables: dict[str, Table] = {}
+        self._wanted = asyncio.Event()
+        self._busy: set[str] = set()
+        self._waiting: WeakKeyDictionary[HostedGroup, dict[str, float]] = WeakKeyDictionary()
+        """By parent: until when each child waits."""
+
+    def take_routes(self, tables: Sequence[Table]) -> None:
+        """The catalogue has changed."""
+        self._tables = {table.id: table for table in tables}
+        if any(table.unrouted for table in tables):
+            self._wanted.set()
+        else:
+            self._wanted.clear()
+
+    def redirect(self, group: str) -> NotLeader | None:
+        """For a request to a group that is not here: its successors, however long ago it was split."""
+        table_id, _, partition_id = group.rpartition("/")
+        successors = lineage.successors(self._tables[table_id], partition_id) if table_id in self._tables else ()
+        return NotLeader(None, "split", successors) if successors else None
+
+    async def run(self) -> None:
+        """Until cancelled."""
+        async with asyncio.TaskGroup() as tasks:
+            while await self._wanted.wait():
+                for name, group in self._groups.items():
+                    if name not in self._busy and self._leads(group) and not group.gate.is_open():
+                        self._busy.add(name)
+                        tasks.create_task(self._advance(group))
+                await asyncio.sleep(RETRY_SECONDS)
+
+    def _leads(self, group: HostedGroup) -> bool:
+        return group.leads() and not self._resting()
+
+    async def _advance(self, group: HostedGroup) -> None:
+        try:
+            with contextlib.suppress(StoreError, apsw.Error):  # the next round tries again
+                while self._leads(group) and group.gate.stage() is Stage.FILLING and await self._fill(group):
+                    pass
+                if group.gate.stage() is Stage.SEALED:
+                    await self._leave(group)
+        except TableDamaged as error:
+            self._node.condemn(str(error))
+        self._busy.discard(group.name)
+
+    # --- a child --------------------------------------------------------------------------------------------------------
+
+    async def _fill(self, child: HostedGroup) -> bool:
+        """Copy one step; False when that failed."""
+        node, table, ballot = self._node, child.table, child.replica.ballot
+        parent = lineage.parent_of(table, child.partition)
+        if parent is None or node.log.full or node.sheds_writes():
+            return False
+        progress = copying.progress_of(node.items, child)
+        question = WhatToCopy(group_of(table, parent), child.partition, progress)
+        step = (await self._leaders.ask(table, parent, question)).body
+        if not isinstance(step, RowsToCopy) or not child.leads():
+            return False
+        child.requests.forget(split=True)
+        changed = step.final or step.progress != progress
+        if changed and not await copying.log_rows(node, child, copying.to_log(node.items, child, step), ballot):
+            return False
+        if step.final:
+            logger.info("%s: %s has its parent's rows and serves", node.name, child.name)
+        elif step.sliced_after is not None or not changed:
+            await asyncio.sleep(SLICE_SECONDS)
+        return True
+
+    # --- the parent -----------------------------------------------------------------------------------------------------
+
+    async def answer(self, group: HostedGroup | None, question: WhatToCopy | WhetherFilled) -> Body:
+        """Answer the leader of a child or of a parent. Raises :class:`CorruptItem`."""
+        if group is None:
+            return NotLeader(None, "not_hosted")
+        if isinstance(question, WhetherFilled):
+            if group.gate.stage() not in (Stage.FILLING, Stage.UNKNOWN):
+                return Filled()
+        elif group.leads():
+            if _has_caught_up(group, question):
+                await self._meet(group, question.child.id)
+            if group.leads():
+                return copying.offer(self._node.items, group, question.child, question.progress)
+        return NotLeader(group.replica.leader_hint, "not_leader")
+
+    async def _meet(self, parent: HostedGroup, child: str) -> None:
+        """Seal the parent if the sibling waits too; otherwise wait for it."""
+        waiting, now = self._waiting.setdefault(parent, {}), self._time()
+        until = waiting[child] = now + SIBLING_SECONDS
+        children = lineage.planned(parent.table, parent.partition.id)
+        if children and all(waiting.get(each.id, now) > now for each in children) and parent.gate.is_open():
+            await self._seal(parent)
+        while parent.gate.stage() is not Stage.SEALED and self._time() < until:
+            await asyncio.sleep(POLL_SECONDS)
+
+    async def _seal(self, parent: HostedGroup) -> None:
+        """The gate closes before the seal is proposed, so no write follows it in the log."""
+        parent.gate.sealing, parent.gate.clear = True, False
+        seal = {split_rows.place(parent.partition.start, split_rows.SEALED): split_rows.SEALED}
+        if await copying.log_rows(self._node, parent, seal, parent.replica.ballot):
+            logger.info("%s has sealed %s", self._node.name, parent.name)
+            self._node.metrics.splits.labels(parent.table.name).inc()
+            parent.requests.forget(split=True)
+        parent.gate.sealing = False
+
+    async def _leave(self, parent: HostedGroup) -> None:
+        """Route to the children. Later, when they and the archive have everything, have the parent dropped."""
+        table, own = parent.table, parent.partition.id
+        successors = lineage.successors(table, own)
+        if not successors and lineage.planned(table, own):
+            await self._redefine(table, lineage.publish(table, own))
+        elif successors and self._archived(parent):
+            for successor in successors:
+                answer = await self._leaders.ask(table, successor, WhetherFilled(group_of(table, successor)))
+                if not isinstance(answer.body, Filled):
+                    return
+            await self._redefine(table, lineage.retire(table, own))
+
+
+def _has_caught_up(parent: HostedGroup, question: WhatToCopy) -> bool:
+    """Whether one more step would complete the child's copy."""
+    progress, replica = question.progress, parent.replica
+    if progress is None or progress.after is not None or progress.lsn + 1 < replica.first_lsn:
+        return False
+    return copying.tail(parent, progress.lsn)[1] == replica.applied_lsn
