@@ -124,7 +124,7 @@ def test_what_a_table_cannot_have_is_refused(client):
     }
     call = client.create_table
     assert "Duplicate index name" in message(call, **base, GlobalSecondaryIndexes=[index, index])
-    assert "no local secondary indexes" in message(call, **base, LocalSecondaryIndexes=[index])
+    assert "does not have a range key" in message(call, **base, LocalSecondaryIndexes=[index])
     streams = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
     assert "no streams" in message(call, **base, StreamSpecification=streams)
     extra = [*definitions, {"AttributeName": "n", "AttributeType": "N"}]
