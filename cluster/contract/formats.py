@@ -21,6 +21,10 @@ _OLDEST_MESSAGES = frozenset((
 """An older zone closes the connection on any other message."""
 
 
+class ZoneBehind(StoreError):
+    """A feature has to wait for a zone. Customers see this message, because it names the remedy."""
+
+
 class Formats:
     """What one zone knows. ``mark`` makes durable that its files have a newer format; ``announce`` tells another zone so."""
 
@@ -59,7 +63,7 @@ class Formats:
         if self.behind or self.reads < NEWEST:
             zones = ", ".join(sorted(self.behind)) or "this zone"
             problem = f"The first use of {feature} needs the current version in every zone: start or upgrade {zones}"
-            raise StoreError(ErrorKind.UNAVAILABLE, problem)
+            raise ZoneBehind(ErrorKind.UNAVAILABLE, problem)
         try:
             self.upgrade()
         except OSError as error:
