@@ -256,6 +256,22 @@ def test_writes_report_their_indexes(scratch):
     assert answer["ItemCollectionMetrics"] == {"scratch": [metrics]}
 
 
+def test_a_transaction_keeps_the_indexes(scratch):
+    """Its items appear in them, and an invalid key refuses all of it."""
+    transact, key = scratch.meta.client.transact_write_items, {"pk": "together", "sk": "bad"}
+    puts = [{"Put": {"TableName": "scratch", "Item": key | {"sk": sk, "score": n}}} for n, sk in enumerate("ba")]
+    query = {"IndexName": "local", "KeyConditionExpression": Key("pk").eq("together"), "ConsistentRead": True}
+    update = {"Key": key, "UpdateExpression": "SET game = :v", "ExpressionAttributeValues": {":v": 1}}
+    for action, given in (("Put", {"Item": key | {"game": 1}}), ("Update", update)):
+        with pytest.raises(ClientError, match="Validation"):
+            transact(TransactItems=[*puts, {action: {"TableName": "scratch", **given}}])
+    assert scratch.query(**query)["Items"] == []
+    answer = transact(TransactItems=puts, ReturnConsumedCapacity="INDEXES", ReturnItemCollectionMetrics="SIZE")
+    assert list(answer["ConsumedCapacity"][0]["LocalSecondaryIndexes"]) == ["local"]
+    assert answer["ItemCollectionMetrics"]["scratch"][0]["ItemCollectionKey"] == {"pk": "together"}
+    assert [item["sk"] for item in scratch.query(**query)["Items"]] == ["b", "a"]
+
+
 def test_a_page_has_one_megabyte_of_projected_items(scratch):
     """Over all partitions."""
     fill(
