@@ -55,6 +55,18 @@ cluster:
   default_partitions: 3
   credentials: []
   signatures: verify
+  # constant: a hit in a router's cache also asks MemDS. bimodal: only a miss does.
+  metadata_cache: constant
+  admission:
+    # false: only partitions and storage nodes throttle.
+    table_limits: true
+    # A provisioned table saves unused units for so long.
+    burst_seconds: 300.0
+    # So long after a peak, an on-demand table may take twice as much.
+    peak_after_seconds: 1800.0
+    # Units a second of one storage node. Beyond them, partitions get only their allocation.
+    node_read_units: 30000.0
+    node_write_units: 10000.0
   timing:
     heartbeat_seconds: 0.5
     # Silence that makes a follower ask its peers.

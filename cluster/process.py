@@ -154,6 +154,8 @@ class ZoneProcess:
             config=config, zone=self.zone, zone_of=self._zone_of, hub=self.hub, memds=self.memds,
             components=self.components, actions=self.actions,
         )  # fmt: skip
+        for counts in (self.memds.lookups, self.memds.batches):
+            self.admin.registry.register(counts)
 
     def _make_memds(self) -> MemDs:
         replicas = self._catalogue.partitions[0].replicas
@@ -212,7 +214,7 @@ class ZoneProcess:
 
     async def _serve_router(self, router: Router) -> None:
         store = self.stores[router.name] = RouterBack(
-            router.name, config=self._config, hub=self.hub, zone_of=self._zone_of, memds=self._memds
+            router.name, config=self._config, hub=self.hub, zone_of=self._zone_of, memds=self._memds, faults=self.faults
         )
         try:
             if self._front is None:

@@ -27,10 +27,12 @@ from cluster.api.model import complaints
 from cluster.api.model.call import Call
 from cluster.api.model.errors import KINDS, MEANINGS, ApiError, Invalid, Outcome, Unreadable, by_status
 from cluster.api.model.shapes import check_shape, refuse_foreign_tables
+from cluster.api.model.throttles import throttle_error
 from cluster.api.operations.transactions import first_table
 from cluster.api.seen import IDS_MAX, SeenRequests
 from cluster.api.signature import Keyring
 from cluster.config import ClusterConfig
+from cluster.contract.admission import Throttled
 from cluster.contract.store import ErrorKind, Store, StoreError, Via
 
 logger = logging.getLogger("cluster")
@@ -59,7 +61,6 @@ _COUNTED = {
     "UnknownOperationException": "unknown_operation",
 }
 """Errors that are also counted as refusals, and under which word."""
-_THROTTLING_REASON = {"write": "TableWriteKeyRangeThroughputExceeded", "read": "TableReadKeyRangeThroughputExceeded"}
 _encode = msgspec.json.Encoder().encode
 _decode = msgspec.json.Decoder().decode
 
@@ -182,6 +183,8 @@ class Front:
         outcome = Outcome.SUCCESS if error is None else error.meaning.outcome
         if error is not None and error.name in _COUNTED:
             self.metrics.refused(_COUNTED[error.name])
+        if call.throttles:
+            self.metrics.throttled(call.throttles)
         took = time.perf_counter() - started
         self.metrics.answered(call.table, kind, endpoint, outcome.value, took)
         if error is None:
@@ -267,13 +270,14 @@ class Front:
         """An exception in the customer's words."""
         if isinstance(trouble, StoreError):
             call.via = trouble.via
-            extra = None
             if trouble.kind is ErrorKind.THROTTLED and operation is not None:
-                reason = _THROTTLING_REASON[operation.side]
-                extra = {"ThrottlingReasons": [{"reason": reason, "resource": call.arn(call.table)}]}
+                if not isinstance(trouble, Throttled):
+                    trouble = Throttled(call.table, "Read" if operation.side == "read" else "Write")
+                self.metrics.throttled([trouble])
+                return throttle_error(trouble, call.arn(trouble.table))
             name = KINDS[trouble.kind]
             says = str(trouble) if MEANINGS[name].outcome is Outcome.CUSTOMER_FAULT else ""
-            return ApiError(name, "" if says == trouble.kind.value else says, extra=extra)
+            return ApiError(name, "" if says == trouble.kind.value else says)
         if isinstance(trouble, TimeoutError):
             logger.warning("router=%s gave up on a request that took too long table=%s", self._router, call.table)
         else:

@@ -1,7 +1,10 @@
 """What a router counts (shell: it writes into a Prometheus registry). Names as in docs/api.md."""
 
+from collections.abc import Iterable
+
 from prometheus_client import CollectorRegistry, Counter, Gauge, ProcessCollector
 
+from cluster.contract.admission import Throttled
 from cluster.contract.counters import Count, Counts, Durations, Times
 
 MAX_TABLES = 500
@@ -25,6 +28,8 @@ class RouterMetrics:
             ("table", "operation"),
             _BUCKETS,
         )
+        self._throttles = Counts("store_throttles", "Requests throttled wholly or in part", ("table", "reason"))
+        registry.register(self._throttles)
         registry.register(self._requests)
         registry.register(self._duration)
         self._refused = Counter(
@@ -58,10 +63,18 @@ class RouterMetrics:
         times.note(seconds)
 
     def _series_of(self, table: str, operation: str, endpoint: str, outcome: str) -> tuple[Count, Times]:
+        known = self._label(table)
+        return self._requests.of(known, operation, endpoint, outcome), self._duration.of(known, operation)
+
+    def _label(self, table: str) -> str:
         if len(self._tables) < MAX_TABLES:
             self._tables.add(table)
-        known = table if table in self._tables else ""
-        return self._requests.of(known, operation, endpoint, outcome), self._duration.of(known, operation)
+        return table if table in self._tables else ""
+
+    def throttled(self, throttles: Iterable[Throttled]) -> None:
+        """Count one request, once for each table and reason."""
+        for table, reason in dict.fromkeys((throttle.table, throttle.reason) for throttle in throttles):
+            self._throttles.of(self._label(table), reason).value += 1
 
     def refused(self, reason: str) -> None:
         """Something was refused; ``reason`` is of a bounded vocabulary."""

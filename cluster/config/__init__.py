@@ -119,6 +119,20 @@ class SplitConfig(Frozen):
     max_partitions: int = Field(64, ge=1, le=256, description="a table with so many partitions is not split further")
 
 
+class AdmissionConfig(Frozen):
+    """The limits of tables and storage nodes."""
+
+    table_limits: bool = Field(True, description="false: only partitions and storage nodes throttle")
+    burst_seconds: float = Field(300.0, ge=5, description="a provisioned table saves unused units for so long")
+    peak_after_seconds: float = Field(
+        1800.0, ge=0, description="so long after a peak, an on-demand table may take twice as much"
+    )
+    node_read_units: float = Field(
+        30_000.0, gt=0, description="a second; beyond it, partitions get only their allocation"
+    )
+    node_write_units: float = Field(10_000.0, gt=0, description="the same for writes")
+
+
 class ClusterConfig(Frozen):
     """One region: zones, routers, storage nodes, names, tables."""
 
@@ -156,6 +170,10 @@ class ClusterConfig(Frozen):
     default_partitions: int = Field(3, ge=1, le=64, description="partitions of a table made by CreateTable")
     credentials: tuple[Credential, ...] = ()
     signatures: Literal["verify", "parse", "off"] = "verify"
+    metadata_cache: Literal["constant", "bimodal"] = Field(
+        "constant", description="constant: a hit in a router's cache also asks MemDS; bimodal: only a miss does"
+    )
+    admission: AdmissionConfig = AdmissionConfig()
     timing: TimingConfig = TimingConfig()
     healing: HealingConfig = HealingConfig()
     archive: ArchiveConfig = ArchiveConfig()

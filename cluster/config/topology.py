@@ -66,9 +66,14 @@ class Zone:
     admin: Address
 
     @property
+    def admission(self) -> str:
+        """The name of its admission control server."""
+        return f"{self.name}-admission-1"
+
+    @property
     def components(self) -> tuple[str, ...]:
         """The names of all that runs here."""
-        return (self.memds, *self.nodes_and_routers)
+        return (self.memds, self.admission, *self.nodes_and_routers)
 
     @property
     def nodes_and_routers(self) -> tuple[str, ...]:
@@ -99,8 +104,7 @@ class Topology:
     def zone_of(self, component: str) -> str:
         """The zone of a component by its name; raises KeyError."""
         for zone in self.zones:
-            names = {zone.memds, *(r.name for r in zone.routers), *(n.name for n in zone.nodes)}
-            if component in names:
+            if component in zone.components:
                 return zone.name
         raise KeyError(component)
 

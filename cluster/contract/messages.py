@@ -6,6 +6,7 @@ are stored, so that only the router decodes them.
 
 import msgspec
 
+from cluster.contract.admission import Limit
 from cluster.contract.store import (
     WHOLE_RING,
     Bounds,
@@ -41,12 +42,6 @@ class Replicate(Said, frozen=True):
 
 class RoutesChanged(Said, frozen=True):
     """The catalogue may have changed: ask for the routes now and not at the next second."""
-
-
-class WantTable(Said, frozen=True):
-    """A router used its cached copy of a table; MemDS tells it :class:`TableNow`, so that hits cost MemDS the same as misses."""
-
-    name: str
 
 
 class TableNow(Said, frozen=True):
@@ -262,6 +257,42 @@ class WhatRoutes(Said, frozen=True):
     """All tables, unless the answerer's version is ``known``. Answered by :class:`Routes`."""
 
     known: int
+
+
+class LookUp(Said, frozen=True):
+    """A router to MemDS: a table's name for each request that hit or missed the cache. Answered by :class:`LookedUp`."""
+
+    hits: list[str]
+    misses: list[str]
+
+
+class LookedUp(Said, frozen=True):
+    """The tables by name."""
+
+    tables: dict[str, Table | None]
+
+
+class WantTokens(Said, frozen=True):
+    """A router to admission control, at ``sent_at`` on its own clock. Answered by :class:`Grant`.
+
+    ``used``: units since its last report. ``demand``: units a second, throttled ones included.
+    ``rate`` and ``level``: its estimate of the table's bucket, for a server that has lost track.
+    """
+
+    limit: Limit
+    sent_at: float
+    used: float
+    demand: float
+    rate: float
+    level: float
+
+
+class Grant(Said, frozen=True):
+    """For a limited time the router may spend this ``share`` of the table's tokens (``level``) and of their refill (``rate``)."""
+
+    share: float
+    rate: float
+    level: float
 
 
 class WhatTable(Said, frozen=True):
@@ -542,7 +573,10 @@ ItemRequest = TransactionRequest | ReadItem | ReadRange | ReadPage | ReadIndex |
 Body = (
     Replicate
     | RoutesChanged
-    | WantTable
+    | LookUp
+    | LookedUp
+    | WantTokens
+    | Grant
     | TableNow
     | ReadItem
     | ReadRange

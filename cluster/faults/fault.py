@@ -35,6 +35,9 @@ class FaultKind(StrEnum):
     CANARY_SICK = "canary_sick"
     COLLECTOR_DOWN = "collector_down"
     REPLICA_DOWN = "replica_down"
+    COLD_CACHE = "cold_cache"
+    METADATA_CACHE = "metadata_cache"
+    ADMISSION_DOWN = "admission_down"
 
 
 class RolePlace(BaseModel):
@@ -65,7 +68,8 @@ class Fault(BaseModel):
     source: str | RolePlace | None = Field(None, alias="from")
     target: str | RolePlace | None = Field(None, alias="to")
     one_way: bool = False
-    ms: float | None = Field(None, ge=0, description="delay")
+    ms: float | None = Field(None, ge=0, description="delay; cold_cache: between two flushes, by default 1000")
+    mode: Literal["constant", "bimodal"] | None = Field(None, description="metadata_cache")
     probability: float | None = Field(None, ge=0, le=1, description="drop, error, version")
     seed: int | None = Field(
         None, description="drop, error, version: draw the same sequence on each path again; none: at random"
@@ -109,6 +113,9 @@ _PLACES_OF: dict[FaultKind, tuple[str, ...]] = {
     FaultKind.DNS: ("endpoint",),
     FaultKind.TLS: ("endpoint",),
     FaultKind.LOAD: (),
+    FaultKind.COLD_CACHE: (),
+    FaultKind.METADATA_CACHE: (),
+    FaultKind.ADMISSION_DOWN: (),
     FaultKind.RESTART: ("zone", "node", "router"),
     FaultKind.ARCHIVE_STALL: ("zone", "node"),
     FaultKind.VERSION: ("zone", "router"),
@@ -117,12 +124,14 @@ _PLACES_OF: dict[FaultKind, tuple[str, ...]] = {
     FaultKind.REPLICA_DOWN: ("zone", "node"),
 }
 _FIELDS_OF: dict[FaultKind, tuple[str, ...]] = {
+    FaultKind.COLD_CACHE: ("ms",),
     FaultKind.PARTITION: ("one_way",),
     FaultKind.DELAY: ("ms", "one_way"),
     FaultKind.DROP: ("probability", "seed", "one_way"),
     FaultKind.SLOW_DISK: ("factor",),
     FaultKind.SKEW: ("seconds",),
     FaultKind.ERROR: ("status", "probability", "seed", "operation", "table"),
+    FaultKind.METADATA_CACHE: ("mode",),
     FaultKind.DNS: ("answer",),
     FaultKind.TLS: ("problem",),
     FaultKind.LOAD: ("table", "key", "rate"),
@@ -134,6 +143,7 @@ _REQUIRED: dict[FaultKind, tuple[str, ...]] = {
     FaultKind.DROP: ("probability",),
     FaultKind.SLOW_DISK: ("factor",),
     FaultKind.SKEW: ("seconds",),
+    FaultKind.METADATA_CACHE: ("mode",),
     FaultKind.DNS: ("answer",),
     FaultKind.TLS: ("problem",),
     FaultKind.LOAD: ("table", "key", "rate"),

@@ -78,6 +78,11 @@ class FaultSet:
     def _of(self, kind: FaultKind, component: str) -> Iterable[Fault]:
         return (fault for fault in self._by_kind.get(kind, ()) if self.concerns(fault, component))
 
+    def newest(self, kind: FaultKind) -> Fault | None:
+        """The fault in force of a kind that concerns the whole region."""
+        faults = self._by_kind.get(kind)
+        return faults[-1] if faults else None
+
     # --- the front's questions ------------------------------------------------------------------------------------------
 
     def error_for(self, router: str, endpoint: str, operation: str, table: str | None) -> int | None:

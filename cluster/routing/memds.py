@@ -8,7 +8,18 @@ import contextlib
 import logging
 from collections.abc import Mapping
 
-from cluster.contract.messages import Body, Refused, Routes, RoutesChanged, TableNow, WantTable, WhatRoutes, WhatTable
+from cluster.contract.counters import Counts
+from cluster.contract.messages import (
+    Body,
+    LookedUp,
+    LookUp,
+    Refused,
+    Routes,
+    RoutesChanged,
+    TableNow,
+    WhatRoutes,
+    WhatTable,
+)
 from cluster.contract.store import ErrorKind, Table
 from cluster.control.catalogue import group_of
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
@@ -27,21 +38,32 @@ class MemDs:
         self._hub, self._sources, self._readers = hub, sources, readers
         self._look = asyncio.Event()
         self._table_of: dict[str, Table] = {}
+        self.lookups = Counts("store_memds_lookups", "Tables looked up for routers", ("cache",))
+        self.batches = Counts("store_memds_batches", "Messages that carried those lookups", ())
         self.version = -1
         """The catalogue's LSN that is held; -1: nothing yet."""
 
-    def told(self, sender: str, body: Body) -> None:
-        """A nudge, or a router that used its cache."""
+    def told(self, sender: str, body: Body) -> None:  # noqa: ARG002 (any replica may nudge)
+        """A nudge."""
         if isinstance(body, RoutesChanged):
             self._look.set()
-        elif isinstance(body, WantTable) and self.version >= 0:
-            self._hub.tell(self.name, sender, TableNow(body.name, self._table_of.get(body.name)))
+
+    def _look_up(self, body: Body) -> Body | None:
+        """Hits and misses are the same work."""
+        if not isinstance(body, LookUp) or self.version < 0:
+            return None
+        self.batches.of().value += 1
+        self.lookups.of("hit").value += len(body.hits)
+        self.lookups.of("miss").value += len(body.misses)
+        return LookedUp({name: self._table_of.get(name) for name in body.hits + body.misses})
 
     async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002 (answers at once)
         """Routes, all or one."""
         if self.version < 0:
             return Refused(ErrorKind.UNAVAILABLE, "no routes yet")
         if isinstance(body, WhatTable):
+            self.batches.of().value += 1
+            self.lookups.of("miss").value += 1
             return TableNow(body.name, self._table_of.get(body.name))
         if isinstance(body, WhatRoutes):
             same = body.known == self.version
@@ -63,7 +85,7 @@ class MemDs:
 
     async def run(self) -> None:
         """Follow the catalogue until cancelled."""
-        self._hub.attach(self.name, self)
+        self._hub.attach(self.name, self, at_once=self._look_up)
         try:
             while True:
                 self._look.clear()

@@ -47,6 +47,7 @@ from cluster.contract.store import (
     WriteResult,
 )
 from cluster.control import catalogue
+from cluster.faults.injection import FaultSet
 from cluster.routing.coordinator import Coordinator
 from cluster.routing.fast_path import EVENTUAL_SECONDS, FastPath
 from cluster.routing.index_reads import read_index
@@ -73,12 +74,19 @@ class RouterBack:
     """Implements :class:`cluster.contract.store.Store` for one router."""
 
     def __init__(
-        self, name: str, *, config: ClusterConfig, hub: Hub, zone_of: Mapping[str, str], memds: tuple[str, ...]
+        self,
+        name: str,
+        *,
+        config: ClusterConfig,
+        hub: Hub,
+        zone_of: Mapping[str, str],
+        memds: tuple[str, ...],
+        faults: FaultSet,
     ) -> None:
         self.name = name
         self._config, self._hub, self._zone_of = config, hub, zone_of
         self._patience = config.timing.request_timeout_seconds
-        self._tables = TableCache(name, hub=hub, memds=memds)
+        self._tables = TableCache(name, hub=hub, memds=memds, mode=config.metadata_cache, faults=faults)
         self._leaders = Leaders(name, hub=hub, patience=self._patience, heard=self._forget)
         self._sizes = TableSizes(name, hub)
         self._suspects = self._leaders.suspects
@@ -206,12 +214,14 @@ class RouterBack:
     ) -> None:
         """As :meth:`read`, without a task; ``then`` hears None when the leader is not known, or is no leader any more."""
         self._fast_path.read(table, key, strong=strong, then=then)
+        self._tables.hit(table.name)
 
     def begin_put(
         self, table: Table, key: ItemKey, item: Item, *, then: Callable[[Via | StoreError | None], None]
     ) -> None:
         """As :meth:`write`, without a task; ``then`` hears None when the leader is not known, or is no leader any more."""
         self._fast_path.put(table, key, item, then=then)
+        self._tables.hit(table.name)
 
     @follows_splits
     async def range(

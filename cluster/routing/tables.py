@@ -1,36 +1,49 @@
 """A router's cache of tables, kept true by MemDS (shell).
 
-A hit also asks MemDS, so that the load on MemDS is the same whether caches are warm or cold: of a table that is used, a router asks
-once in ``GATHER_SECONDS``, and all requests that miss it share one question.
+Constant work: every request is one lookup at MemDS. Hits and misses travel in the same batches, and differ only in that a miss
+waits for the answer. So MemDS has the same load whether caches are warm or cold. A ``bimodal`` cache sends only its misses.
 """
 
 import asyncio
 import contextlib
+import math
 
-from cluster.contract.messages import Body, Refused, Routes, RoutesChanged, TableNow, WantTable, WhatRoutes, WhatTable
+from cluster.contract.messages import (
+    Body,
+    LookedUp,
+    LookUp,
+    Refused,
+    Routes,
+    RoutesChanged,
+    TableNow,
+    WhatRoutes,
+    WhatTable,
+)
 from cluster.contract.store import ErrorKind, StoreError, Table
+from cluster.faults.fault import FaultKind
+from cluster.faults.injection import FaultSet
+from cluster.transport.failover import ask_in_turn
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
 
 ASK_SECONDS = 0.3
-GATHER_SECONDS = 0.1
+GATHER_SECONDS = 0.02
+"""The shortest time between two batches."""
 
 
 class TableCache:
     """``memds``: whom to ask, the own zone's first."""
 
-    def __init__(self, router: str, *, hub: Hub, memds: tuple[str, ...]) -> None:
-        self._router, self._hub, self._memds = router, hub, memds
+    def __init__(self, router: str, *, hub: Hub, memds: tuple[str, ...], mode: str, faults: FaultSet) -> None:
+        self._router, self._hub, self._memds, self._mode, self._faults = router, hub, memds, mode, faults
         self._cached: dict[str, Table] = {}
-        self._used: dict[str, None] = {}
-        """Tables that were found in the cache since MemDS was last asked, in that order."""
-        self._missed: dict[str, asyncio.Task[Table | None]] = {}
-        """Tables that MemDS is being asked for."""
+        self._hits: list[str] = []
+        self._misses: list[tuple[str, asyncio.Future[Body | None]]] = []
+        self._gathering = False
+        self._sent_at = self._flushed_at = -math.inf
 
     def told(self, sender: str, body: Body) -> None:  # noqa: ARG002 (any MemDS is as good as another)
-        """MemDS answers a hit, or says that the cache is out of date."""
-        if isinstance(body, TableNow):
-            self.put(body.table, name=body.name)
-        elif isinstance(body, RoutesChanged):
+        """MemDS says that the cache is out of date."""
+        if isinstance(body, RoutesChanged):
             self._cached.clear()
 
     async def asked(self, sender: str, body: Body, deadline: float) -> Body:  # noqa: ARG002
@@ -51,35 +64,66 @@ class TableCache:
         self._cached.pop(name, None)
 
     def known(self, name: str) -> Table | None:
-        """The table, if it is in the cache."""
-        cached = self._cached.get(name)
-        if cached is not None and name not in self._used:
-            if not self._used:
-                asyncio.get_running_loop().call_later(GATHER_SECONDS, self._look)
-            self._used[name] = None
-        return cached
+        """The table, if it is in the cache. Call :meth:`hit` when a request is routed by it."""
+        return self._cached.get(name)
 
-    def _look(self) -> None:
-        used, self._used = self._used, {}
-        for name in used:
-            self._hub.tell(self._router, self._memds[0], WantTable(name))
+    def hit(self, name: str) -> None:
+        """Look the table up in the background."""
+        switched = None if self._faults.quiet else self._faults.newest(FaultKind.METADATA_CACHE)
+        if (switched.mode if switched else self._mode) == "constant":
+            self._hits.append(name)
+            if not self._gathering:
+                self._gather()
 
     async def find(self, name: str) -> Table | None:
         """The table, or None; raises UNAVAILABLE."""
+        if not self._faults.quiet:
+            self._flush_if_due()
         if (cached := self.known(name)) is not None:
+            self.hit(name)
             return cached
-        asking = self._missed.get(name)
-        if asking is None:
-            asking = self._missed[name] = asyncio.create_task(self._find(name))
-            asking.add_done_callback(lambda done: (self._missed.pop(name), done.cancelled() or done.exception()))
-        return await asyncio.shield(asking)
+        waiting: asyncio.Future[Body | None] = self._hub.loop.create_future()
+        self._misses.append((name, waiting))
+        if not self._gathering:
+            self._gather()
+        if isinstance(answer := await waiting, LookedUp):
+            return answer.tables[name]
+        # An older zone's MemDS takes no batches.
+        if self._hub.formats.behind and isinstance(answer := await self._ask(WhatTable(name)), TableNow):
+            self.put(answer.table, name=name)
+            return answer.table
+        raise StoreError(ErrorKind.UNAVAILABLE, "no routes are known")
 
-    async def _find(self, name: str) -> Table | None:
-        answer = await self._ask(WhatTable(name))
-        if not isinstance(answer, TableNow):
-            raise StoreError(ErrorKind.UNAVAILABLE, "no routes are known")
-        self.put(answer.table, name=name)
-        return answer.table
+    def _flush_if_due(self) -> None:
+        fault, now = self._faults.newest(FaultKind.COLD_CACHE), self._hub.time()
+        if fault is not None:
+            period = 1.0 if fault.ms is None else fault.ms / 1000
+            if not period or now // period != self._flushed_at // period:
+                self._cached.clear()
+                self._flushed_at = now
+
+    def _gather(self) -> None:
+        wait = self._sent_at + GATHER_SECONDS - self._hub.time()
+        if wait > 0:
+            self._gathering = True
+            self._hub.loop.call_later(wait, self._send)
+        else:
+            self._send()
+
+    def _send(self) -> None:
+        hits, misses = self._hits, self._misses
+        self._hits, self._misses, self._gathering, self._sent_at = [], [], False, self._hub.time()
+
+        def answered(answer: Body | None) -> None:
+            if isinstance(answer, LookedUp):
+                for name, table in answer.tables.items():
+                    self.put(table, name=name)
+            for _, waiting in misses:
+                if not waiting.done():
+                    waiting.set_result(answer)
+
+        batch = LookUp(hits, [name for name, _ in misses])
+        ask_in_turn(self._hub, self._router, self._memds, batch, answered, timeout_seconds=ASK_SECONDS)
 
     async def all(self) -> tuple[Table, ...]:
         """Every table; raises UNAVAILABLE."""

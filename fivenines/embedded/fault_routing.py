@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from cluster.config.topology import Topology
-from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind
+from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind, places_of
 from fivenines.config import Config
 
 
@@ -45,7 +45,7 @@ def plan(fault: Fault, config: Config, topology: Topology) -> Plan:
         return Plan(tell=(f"canary-{fault.canary.rsplit('-', 2)[0]}",))
     if fault.zone:
         return _zone_plan(fault, fault.zone)
-    if fault.endpoint and fault.kind in _TOLD_TO_ALL_ZONES:
+    if not places_of(fault.kind) or (fault.endpoint and fault.kind in _TOLD_TO_ALL_ZONES):
         return Plan(tell=zones)
     return Plan(tell=(f"zone-{topology.zone_of(fault.node or fault.router or '')}",))
 
@@ -79,7 +79,7 @@ def _check_places(fault: Fault, config: Config, topology: Topology) -> None:
         given = getattr(fault, place)
         if given is not None and given not in names:
             raise FaultRefused(f"there is no {place} '{given}'; there is: {', '.join(sorted(names))}")
-    components = hosts | routers | nodes | {zone.memds for zone in topology.zones}
+    components = hosts | {name for zone in topology.zones for name in zone.components}
     for given in (fault.source, fault.target):
         if isinstance(given, str) and given not in components:
             raise FaultRefused(f"there is no component '{given}'; there is: {', '.join(sorted(components))}")

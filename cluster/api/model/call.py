@@ -5,6 +5,7 @@ from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 
 from cluster.api.model.errors import ApiError
+from cluster.contract.admission import Throttled
 from cluster.contract.store import ErrorKind, Store, StoreError, Table, Via
 
 _NOBODY = Via()
@@ -23,6 +24,8 @@ class Call:
     body_bytes: int = 0
     table: str = ""
     via: Via = _NOBODY
+    throttles: tuple[Throttled, ...] = ()
+    """Of single items in a batch or a transaction."""
 
     async def find(self, name: str) -> Table:
         """The table, from the cache; raises ResourceNotFound."""

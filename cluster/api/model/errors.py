@@ -66,6 +66,9 @@ MEANINGS: dict[str, Meaning] = {
     "ThrottlingException": Meaning(
         "com.amazon.coral.availability#ThrottlingException", 400, True, Outcome.THROTTLED, "Rate exceeded"
     ),
+    "RequestLimitExceeded": Meaning(
+        _MODEL + "RequestLimitExceeded", 400, True, Outcome.THROTTLED, "Throughput exceeds your account's quota"
+    ),
     "ConditionalCheckFailedException": _customer(
         _MODEL, "ConditionalCheckFailedException", "The conditional request failed"
     ),

@@ -15,6 +15,7 @@ from cluster.api.model.errors import Invalid, Unreadable
 from cluster.api.model.shapes import Shape, capacity_mode, check_shape, checked_table_name, constraint, required
 from cluster.api.operations import write_reports
 from cluster.api.operations.items import refuse_too_large, write
+from cluster.contract.admission import Throttled
 from cluster.contract.store import ItemKey, ReadAnswer, StoreError, Table, WriteResult
 
 MAX_GETS = 100
@@ -77,6 +78,7 @@ async def _all(
         raise refusals[0]
     if refusals:
         call.via = refusals[0].via
+        call.throttles = tuple(refusal for refusal in refusals if isinstance(refusal, Throttled))
     return results
 
 

@@ -29,6 +29,7 @@ from cluster.api.model.shapes import (
 )
 from cluster.api.operations import write_reports
 from cluster.api.operations.items import refuse_too_large, updated_paths
+from cluster.contract.admission import Throttled
 from cluster.contract.store import Action, InvalidWrite, Item, ItemKey, Table, WriteRequest
 from cluster.contract.transactions import CONDITION_CHECK, MAX_BYTES, THROTTLED, TOO_LARGE, Reason, TransactionCancelled
 
@@ -71,7 +72,7 @@ async def transact_write_items(call: Call, parameters: dict[str, Any]) -> dict[s
         raise Invalid(TOO_LARGE)
     actions = [_action(member, shows=mode != "NONE") for member in members]
     request = msgspec.json.encode([(member.kind, member.fields) for member in members], order="sorted")
-    with _explained(members):
+    with _explained(call, members):
         done = await call.store.transact_write(
             actions, token or secrets.token_hex(16), hashlib.sha256(request).digest()
         )
@@ -93,7 +94,7 @@ async def transact_get_items(call: Call, parameters: dict[str, Any]) -> dict[str
     """Up to 100 items as they all were at one moment."""
     mode = capacity_mode(parameters)
     members = await _members(call, parameters, _READS)
-    with _explained(members):
+    with _explained(call, members):
         found = await call.store.transact_read([(member.table, member.key) for member in members])
     call.via = found[0].via
     sizes = [capacity.item_bytes(read.item or {}) for read in found]
@@ -171,7 +172,7 @@ def _action(member: _Member, *, shows: bool) -> Action:
 
 
 @contextmanager
-def _explained(members: Sequence[_Member]) -> Iterator[None]:
+def _explained(call: Call, members: Sequence[_Member]) -> Iterator[None]:
     """Turn a cancellation into its API error."""
     try:
         yield
@@ -179,6 +180,11 @@ def _explained(members: Sequence[_Member]) -> Iterator[None]:
         raise Invalid(str(invalid)) from invalid
     except TransactionCancelled as cancelled:
         reasons = [_reason(*pair) for pair in zip(members, cancelled.reasons, strict=True)]
+        call.throttles = tuple(
+            Throttled(member.table.name, "Read" if member.kind in _READS else "Write")
+            for member, reason in zip(members, cancelled.reasons, strict=True)
+            if reason == THROTTLED
+        )
         codes = ", ".join(reason["Code"] for reason in reasons)
         raise ApiError(
             "TransactionThrottled" if THROTTLED in cancelled.reasons else "TransactionCanceledException",

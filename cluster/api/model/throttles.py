@@ -1,0 +1,25 @@
+"""A throttle as the customer sees it (pure).
+
+Source: botocore's service-2.json, where only ThrottlingException spells its list of reasons with a small letter.
+"""
+
+from cluster.api.model.errors import ApiError
+from cluster.contract.admission import Cause, Throttled
+
+_MAXIMUM = "Throughput exceeds the maximum OnDemandThroughput configured on table or index"
+_INDEX = (
+    "The level of configured provisioned throughput for one or more global secondary indexes of the table was exceeded. "
+    "Consider increasing your provisioning level for the under-provisioned global secondary indexes with the UpdateTable API."
+)
+
+
+def throttle_error(throttle: Throttled, table_arn: str) -> ApiError:
+    """The exception with its reason and resource."""
+    resource = f"{table_arn}/index/{throttle.index}" if throttle.index else table_arn
+    reasons = [{"reason": throttle.reason, "resource": resource}]
+    if throttle.cause is Cause.MAX_ON_DEMAND:
+        return ApiError("ThrottlingException", _MAXIMUM, extra={"throttlingReasons": reasons})
+    extra = {"ThrottlingReasons": reasons}
+    if throttle.cause is Cause.ACCOUNT:
+        return ApiError("RequestLimitExceeded", extra=extra)
+    return ApiError("ProvisionedThroughputExceededException", _INDEX if throttle.index else "", extra=extra)

@@ -1,0 +1,48 @@
+"""The limits of tables, and the reasons for a throttle (pure).
+
+Source of the reasons: the shape ThrottlingReason in botocore's dynamodb/2012-08-10/service-2.json.
+"""
+
+from enum import StrEnum
+from typing import Literal
+
+import msgspec
+
+from cluster.contract.store import ErrorKind, StoreError, Via
+
+Access = Literal["Read", "Write"]
+
+
+class Cause(StrEnum):
+    """Which kind of limit was exceeded."""
+
+    PROVISIONED = "ProvisionedThroughputExceeded"
+    KEY_RANGE = "KeyRangeThroughputExceeded"
+    MAX_ON_DEMAND = "MaxOnDemandThroughputExceeded"
+    ACCOUNT = "AccountLimitExceeded"
+
+
+class Limit(msgspec.Struct, frozen=True, array_like=True):
+    """The reads or writes of a table, or of its global ``index``. A changed limit is a new one, with a full burst.
+
+    Its rate in units a second starts at ``initial`` and can grow to ``most``. A throttle at ``most`` has the ``cause``.
+    """
+
+    table_id: str
+    index: str
+    access: Access
+    cause: Cause
+    initial: float
+    most: float
+    burst_seconds: float
+
+
+class Throttled(StoreError):
+    """A request exceeded a limit, and nothing was done."""
+
+    def __init__(
+        self, table: str, access: Access, cause: Cause = Cause.KEY_RANGE, *, index: str = "", via: Via | None = None
+    ) -> None:
+        self.table, self.index, self.cause = table, index, cause
+        self.reason = f"{'Index' if index else 'Table'}{access}{cause}"
+        super().__init__(ErrorKind.THROTTLED, self.reason, via=via)

@@ -1,0 +1,29 @@
+"""Asks equivalent servers one after the other, without a task (shell)."""
+
+from collections.abc import Callable, Sequence
+
+from cluster.contract.messages import Body, Refused
+from cluster.transport.hub import Hub, NoAnswer, Unreachable
+
+
+def ask_in_turn(
+    hub: Hub,
+    sender: str,
+    servers: Sequence[str],
+    body: Body,
+    then: Callable[[Body | None], None],
+    *,
+    timeout_seconds: float,
+) -> None:
+    """Call ``then`` with the first answer that is no refusal, or with None; perhaps before this returns."""
+
+    def answered(answer: Body | Unreachable | NoAnswer) -> None:
+        if isinstance(answer, Refused | Unreachable | NoAnswer):
+            ask_in_turn(hub, sender, servers[1:], body, then, timeout_seconds=timeout_seconds)
+        else:
+            then(answer)
+
+    if servers:
+        hub.ask_then(sender, servers[0], body, answered, timeout_seconds=timeout_seconds)
+    else:
+        then(None)
