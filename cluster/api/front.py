@@ -33,6 +33,7 @@ from cluster.api.seen import IDS_MAX, SeenRequests
 from cluster.api.signature import Keyring
 from cluster.config import ClusterConfig
 from cluster.contract.admission import Throttled
+from cluster.contract.formats import ZoneBehind
 from cluster.contract.store import ErrorKind, Store, StoreError, Via
 
 logger = logging.getLogger("cluster")
@@ -276,7 +277,8 @@ class Front:
                 self.metrics.throttled([trouble])
                 return throttle_error(trouble, call.arn(trouble.table))
             name = KINDS[trouble.kind]
-            says = str(trouble) if MEANINGS[name].outcome is Outcome.CUSTOMER_FAULT else ""
+            shown = MEANINGS[name].outcome is Outcome.CUSTOMER_FAULT or isinstance(trouble, ZoneBehind)
+            says = str(trouble) if shown else ""
             return ApiError(name, "" if says == trouble.kind.value else says)
         if isinstance(trouble, TimeoutError):
             logger.warning("router=%s gave up on a request that took too long table=%s", self._router, call.table)

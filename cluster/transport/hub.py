@@ -31,6 +31,8 @@ LEAVING_SECONDS = 5.0
 """A zone that says it stops is not asked until its connection ends, or for this long."""
 LAST_ASKS_SECONDS = 0.05
 """Time for that notice to arrive, and for the asks that crossed it."""
+REDIRECT_SECONDS = 1.0
+"""An older zone reads no such notice. Its routers get this long to learn the new leaders by asking."""
 MAX_HELD = 10_000
 """Frames kept for a paused component; older ones are lost."""
 
@@ -225,7 +227,7 @@ class Hub:
         """Tell the other zones to stop asking. A write that met a closing connection would have an unknown outcome."""
         for zone in sorted(self.connected() - self.formats.behind):
             self._carrier.send(zone, Frame(FrameKind.LEAVING, 0, self.zone, zone, LEAVING_SECONDS, None))
-        await asyncio.sleep(LAST_ASKS_SECONDS)
+        await asyncio.sleep(REDIRECT_SECONDS if self.connected() & self.formats.behind else LAST_ASKS_SECONDS)
 
     # --- sending --------------------------------------------------------------------------------------------------------
 
