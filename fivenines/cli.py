@@ -14,6 +14,7 @@ from fivenines.commands import (
     demo,
     drill,
     fault,
+    gate,
     incidents,
     ledger,
     maintenance,
@@ -63,6 +64,7 @@ app.command("status")(status.status)
 app.command("endpoints")(status.endpoints)
 app.command("incidents")(incidents.incidents)
 app.command("mitigation")(mitigation.mitigation)
+app.command("gate")(gate.gate)
 app.command("tables")(tables.tables)
 app.command("report")(report.report)
 app.command("backtest")(backtest.backtest)

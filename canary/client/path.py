@@ -4,6 +4,8 @@ import msgspec
 
 from canary.client.faults import Component
 from canary.config import CanaryConfig
+from canary.config.checks import HttpCheck
+from collector.contract.versions import Versions, header_text, version_text
 
 KNOWN_MAX = 10_000
 """Ways that are remembered: there are few, and each is gone again and again."""
@@ -12,9 +14,6 @@ ADDRESSES_MAX = 16
 """Addresses of a check that are told apart in a day: a name may have ever new ones, and each becomes a dimension of its counts."""
 
 DAY_SECONDS = 86400.0
-
-VERSION_TEXT_MAX = 64
-"""Characters of a software version that are kept: it becomes a dimension of every count."""
 
 
 class Path(msgspec.Struct, frozen=True, gc=False):
@@ -39,6 +38,11 @@ class Map:
         self._listed = {check.name: getattr(check, "addresses", ()) for check in config.checks}
         self._addresses: dict[str, set[str]] = {}
         """Of each check: those that are listed there, and those of today."""
+        self._versions = {
+            check.name: (check.version_header, Versions())
+            for check in config.checks
+            if isinstance(check, HttpCheck) and check.version_header
+        }
         # Longest first: eu-west-node-1 is of zone eu-west, though there may be a zone eu.
         self._prefixes = tuple((f"{zone}-", zone) for zone in sorted(config.zones, key=len, reverse=True))
 
@@ -79,7 +83,7 @@ class Map:
             node,
             self._node_zone(node) if node else None,
             partition,
-            (software_version or "")[:VERSION_TEXT_MAX] or None,
+            version_text(software_version or "") or None,
         )
 
     def _router(self, address: str) -> str | None:
@@ -91,6 +95,10 @@ class Map:
         The only one tells nothing that the check's name does not, and would stand in a page in its place.
         """
         path = self.path(address, headers, None)
+        if check in self._versions:
+            header, versions = self._versions[check]
+            version = versions.admit(header_text(headers.get(header, "")), at)
+            path = msgspec.structs.replace(path, software_version=version)
         if path.router or not address:
             return path
         if at // DAY_SECONDS != self._day:

@@ -42,6 +42,14 @@ def _address(text: str) -> str:
         raise ValueError(f"not an IP address: {text} (the port is the check's own)") from error
 
 
+def _header_name(text: str) -> str:
+    name = text.strip().removesuffix(":")
+    if not re.fullmatch(r"[A-Za-z0-9!#$%&'*+.^_`|~-]+", name):
+        raise ValueError(f"write the header's name alone, such as X-Version, not {text!r}")
+    return name.lower()
+
+
+HeaderName = Annotated[str, AfterValidator(_header_name)]
 Pattern = Annotated[str, AfterValidator(_pattern)]
 Line = Annotated[str, AfterValidator(_one_line)]
 JsonPath = Annotated[str, AfterValidator(_path)]
@@ -131,6 +139,7 @@ class HttpCheck(AddressedCheck):
     )
     expect_body: tuple[str, ...] = Field((), description="texts that the body must hold")
     expect_body_pattern: Pattern | None = Field(None, description="regular expression that the body must hold")
+    version_header: HeaderName | None = Field(None, description="the response header that names the version")
     max_body_bytes: int = Field(MAX_BODY_BYTES, ge=0, le=MAX_BODY_BYTES)
 
     @property

@@ -12,6 +12,7 @@ from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
+from cfa.api.gate import GateApi
 from cfa.api.metrics import SCOPES_PER_KIND_MOST, CfaMetrics, in_turns, matrix_metrics
 from cfa.api.operators import OperatorApi
 from cfa.api.services import SEARCH, ServicesApi
@@ -62,6 +63,7 @@ class Api:
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, store)
         self.services = ServicesApi(engine, store, self._health)
+        self.gate = GateApi(engine, self.services.catalogue.store)
         self._access = access_of(engine.config)
 
     def application(self) -> web.Application:
@@ -72,6 +74,7 @@ class Api:
         app.router.add_get("/v1/incidents", self.incidents)
         app.router.add_get("/v1/incidents/{id}", self.incident)
         app.router.add_get("/v1/pages", self.pages)
+        app.router.add_get("/v1/gate", self.gate.get)
         self.services.add_routes(app.router)
         self.operators.add_routes(app.router)
         app.router.add_get("/ready", self.ready)

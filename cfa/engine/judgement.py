@@ -32,6 +32,7 @@ from cfa.detectors.expiring_certificates import ExpiringCertificates
 from cfa.detectors.refused_canaries import RefusedCanaries
 from cfa.engine import snapshots
 from cfa.engine.views import availability_view, targets_view
+from cfa.gate.history import VersionHistory
 from cfa.incident.actions import RESOLVED, Action, Recorded, Refusal, refusal
 from cfa.incident.incident import Incident, IncidentEvent
 from cfa.incident.lifecycle import Detection, Signal
@@ -64,6 +65,7 @@ class Judgement:
         self.witnesses = Witnesses()
         self.servers = ServersView()
         self.joins = Joins()
+        self.versions = VersionHistory()
         self.canaries = CanaryDetector(self._gates)
         self._zones: dict[str, str] = {}
         self._services: dict[str, str | None] = {}
@@ -113,6 +115,7 @@ class Judgement:
             self.stalled_archive.take(entry)
         if entry.host not in self.witnesses.recused:
             self.intake.exclude(entry.excluded)
+            self.versions.take(entry, self.at)
         found = [*self._miss(self.at), *self._look(self.at), *self._evaluate(), *self._detect()]
         return self.triage.tell([*lost, *found, *self._end_removed()], self.at)
 
@@ -127,6 +130,7 @@ class Judgement:
         planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(self.at)}
         snapshots.set_back(self, seconds)
         self.triage.mutes |= planned
+        self.versions = VersionHistory()  # versions bake anew, as after a restart
 
     def tick(self, at: float) -> list[IncidentEvent]:
         """Nothing arrived until ``at``: data grow stale, which is INSUFFICIENT_DATA and never an incident by itself."""
@@ -264,6 +268,7 @@ class Judgement:
             counted = lately["received"] > self.witnesses.returned_at.get(host, 0.0)
             self.intake.retract(lately[counted & self.intake.cube.covered(node, lately["place"])])
         self.intake.weigh_anew(self.witnesses.believed(self.intake.cube, lately))
+        self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS)
         self.canaries.forget_candidates()
         self.canaries.recount(self._scene())
 

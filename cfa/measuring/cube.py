@@ -68,7 +68,8 @@ def path_of(series: Series, failure: Observation | None = None) -> Path:
         known.router_zone or s.router_zone,
         known.node or s.node,
         known.node_zone or s.node_zone,
-        known.software_version or s.software_version,
+        # The gate judges the versions of services: two may share a number, and the cube never forgets a node.
+        None if s.operation is OperationClass.CHECK else known.software_version or s.software_version,
     )
 
 

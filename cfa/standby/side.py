@@ -29,6 +29,7 @@ from cfa.standby.lease import Lease
 from cfa.store.state import StateStore
 from collector.contract.access import Access, Token
 from collector.contract.listener import listening
+from collector.contract.mistakes import without_secrets
 from collector.contract.process_metrics import PROCESS
 
 logger = logging.getLogger("cfa.pair.side")
@@ -204,12 +205,17 @@ class SideBySide(Collector):
             found = await self._store.run(self._store.incidents)
             return web.json_response({"incidents": [one.to_json() for one in found]})
 
+        async def gate(_: web.Request) -> web.Response:
+            reason = f"this alarm engine is the standby; ask the active one at {without_secrets(self._pair.peer)}"
+            return web.json_response({"error": reason}, status=503)
+
         async def metrics(_: web.Request) -> web.Response:
             return web.Response(body=generate_latest(registry), headers={"Content-Type": CONTENT_TYPE_LATEST})
 
         app.router.add_get("/ready", ready)
         app.router.add_get("/v1/status", status)
         app.router.add_get("/v1/incidents", incidents)
+        app.router.add_get("/v1/gate", gate)
         app.router.add_get("/metrics", metrics)
         return app
 

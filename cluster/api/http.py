@@ -3,7 +3,6 @@
 import asyncio
 import functools
 import ssl
-from importlib.metadata import PackageNotFoundError, version
 
 from prometheus_client import CollectorRegistry
 
@@ -13,6 +12,7 @@ from cluster.api.injection import FrontFaults, NoFaults
 from cluster.api.metrics import RouterMetrics
 from cluster.config import ClusterConfig
 from cluster.config.topology import Address, Router, Topology
+from cluster.contract.build import build_version
 from cluster.contract.store import Store
 
 _HANDSHAKE_SECONDS = 5.0
@@ -50,7 +50,7 @@ async def serve_router(
         hosts=topology.endpoint_hosts,
         secrets=read_secrets(config),
         faults=faults or NoFaults(),
-        metrics=RouterMetrics(registry or CollectorRegistry(), version=installed_version()),
+        metrics=RouterMetrics(registry or CollectorRegistry(), version=build_version()),
     )
     connections = Connections(front, limits or Limits())
     front.metrics.connections.set_function(lambda: len(connections.open))
@@ -80,11 +80,3 @@ async def _listen(
         ssl_handshake_timeout=None if tls is None else _HANDSHAKE_SECONDS,
         backlog=_BACKLOG,
     )
-
-
-def installed_version() -> str:
-    """The version for ``store_build_info``."""
-    try:
-        return version("fivenines")
-    except PackageNotFoundError:
-        return "unknown"

@@ -11,11 +11,12 @@ import dns.exception
 import dns.flags
 import dns.message
 import dns.rcode
-from prometheus_client import CollectorRegistry, Counter
+from prometheus_client import CollectorRegistry, Counter, Gauge
 
 from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
 from cluster.config.topology import Address, Topology
+from cluster.contract.build import build_version
 from cluster.dns.admin import DnsAdmin
 from cluster.dns.answers import answer, directory
 from cluster.zone.http import listening
@@ -37,6 +38,7 @@ class Responder:
         routers = frozenset(router.name for router in topology.routers)
         self.admin = DnsAdmin(frozenset(topology.endpoint_hosts), routers, registry)
         self._names = directory(topology, domain)
+        Gauge("store_build_info", "Always 1", ("version",), registry=registry).labels(build_version()).set(1)
         self._turns = count()
         self._answered = Counter("store_dns_answers", "DNS queries answered", ("rcode",), registry=registry)
         self._refused = Counter("store_dns_refused", "What was no DNS query", ("reason",), registry=registry)

@@ -12,9 +12,9 @@ from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from cluster.archive.agent import ArchiveView
+from cluster.contract.build import build_version
 from cluster.contract.counters import Counts
 
-VERSION = "0.1.0"
 _FSYNC_BUCKETS = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5)
 
 
@@ -164,7 +164,7 @@ class NodeMetrics:
 
 class _Build(Collector):
     def __init__(self, node: str, zone: str) -> None:
-        self._labels = [VERSION, node, zone]
+        self._labels = [build_version(), node, zone]
 
     def collect(self) -> Iterator[Metric]:
         build = GaugeMetricFamily("store_build_info", "always 1", labels=["version", "component", "zone"])

@@ -10,6 +10,7 @@ from prometheus_client import CollectorRegistry
 
 from cluster.config import ClusterConfig
 from cluster.config.topology import Zone
+from cluster.contract.build import build_version
 from cluster.routing.memds import MemDs
 from cluster.scrub.schedule import GroupScrub
 from cluster.transport.hub import Hub
@@ -89,6 +90,7 @@ class ZoneAdmin:
         nodes = self.components.nodes()
         return {
             "zone": self.zone.name,
+            "version": build_version(),
             "at": time.time(),
             "connected": sorted(self.hub.connected()),
             "format": {"reads": self.hub.formats.reads, "writes": self.hub.formats.writes},

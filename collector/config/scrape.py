@@ -26,6 +26,13 @@ def _histogram(text: str) -> str:
     return name.removesuffix("_bucket")
 
 
+def _metric(text: str) -> str:
+    name, only = selector(text)
+    if only:
+        raise ValueError("write the metric's name alone, such as shop_build_info")
+    return name
+
+
 def _label(text: str) -> str:
     if not (text.isascii() and text.isidentifier()):
         raise ValueError(f"{text!r} is not the name of a label, such as route")
@@ -83,6 +90,12 @@ class CountedRequests(BaseModel):
     )
     duration: Annotated[str, AfterValidator(_histogram)] | None = Field(
         None, description="the histogram of the requests' durations, such as shop_request_seconds"
+    )
+    build_info: Annotated[str, AfterValidator(_metric)] | None = Field(
+        None, description="the metric whose label names the server's version, such as shop_build_info"
+    )
+    version_label: Annotated[str, AfterValidator(_label)] | None = Field(
+        None, description="the label that names the version: of build_info (none: version), or else of the counter"
     )
 
 

@@ -25,7 +25,7 @@ class Series:
     """The dimensions of a count. ``None`` means that the witness could not know.
 
     ``zone`` is the observer's zone (canary, customer) or the server's own zone (server vantage). ``host`` is the canary host, the
-    server, or the customer's name. ``software_version`` is that of the router that answered: it travels in the feed, where the
+    server, or the customer's name. ``software_version`` is that of the router or service that answered: it travels in the feed, where the
     judgement compares versions, and is left out of the ledger's rows (:func:`collector.contract.counts.collect`).
     """
 

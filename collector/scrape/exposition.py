@@ -8,13 +8,12 @@ import re
 from dataclasses import dataclass, field
 
 from collector.contract.series import DURABILITY_GAUGES
+from collector.contract.versions import version_text
 
 ROUTER_FAMILY = "store_requests_total"
 NODE_FAMILY = "store_replica_requests_total"
 SAMPLES_MAX = 20_000
 """Of one page; more is a label that has run away."""
-VERSION_TEXT_MAX = 64
-"""Characters of a software version that are kept."""
 
 _BUILD = "store_build_info{"
 _START = "process_start_time_seconds"
@@ -47,7 +46,7 @@ class Page:
     def version(self) -> str | None:
         """The software version that the page names; None when it names none."""
         build = next((line for line in self.life if line.startswith(_BUILD)), None)
-        return None if build is None else labels_of(build).get("version", "")[:VERSION_TEXT_MAX] or None
+        return None if build is None else version_text(labels_of(build).get("version", "")) or None
 
 
 def read(text: str, family: str) -> Page:

@@ -27,14 +27,15 @@ def bucket_of(histogram: str | None) -> str:
     return f"{histogram}_bucket" if histogram else ""
 
 
-def read(text: str, counter: str, histogram: str | None = None) -> Process:
+def read(text: str, counter: str, histogram: str | None = None, build_info: str | None = None) -> Process:
     """The page's process; without counters when this one is not there. Raises :class:`~collector.scrape.exposition.NotMetricsError`."""
-    found = _found(text, counter, bucket_of(histogram))
+    found = _found(text, counter, bucket_of(histogram), build_info or "")
     started = found.get(START, {}).get("{}", 0.0)
     counters: dict[str, float] = next((found[name] for name in names_of(counter) if name in found), {})
     if len(counters) > SAMPLES_MAX:
         raise NotMetricsError(f"{len(counters)} samples of {counter}, at most {SAMPLES_MAX}")
-    return Process(f"{started:.3f}", counters, found.get(bucket_of(histogram), {}), started)
+    build = next((labels for labels, value in found.get(build_info or "", {}).items() if value), "{}")
+    return Process(f"{started:.3f}", counters, found.get(bucket_of(histogram), {}), started, build=build)
 
 
 def is_idle(text: str, counter: str) -> bool:
@@ -42,10 +43,10 @@ def is_idle(text: str, counter: str) -> bool:
     return not _found(text, counter).keys() - {START} and _types(counter).search(text) is not None
 
 
-def _found(text: str, counter: str, bucket: str = "") -> dict[str, dict[str, float]]:
+def _found(text: str, counter: str, *others: str) -> dict[str, dict[str, float]]:
     """By the sample's name."""
     found: dict[str, dict[str, float]] = {}
-    for name, labels, value in _samples(counter, bucket).findall(text):
+    for name, labels, value in _samples(counter, *others).findall(text):
         found.setdefault(name, {})[in_order(labels)] = number(value)
     return found
 
@@ -70,8 +71,8 @@ def number(text: str) -> float:
 
 
 @lru_cache(maxsize=64)
-def _samples(counter: str, bucket: str) -> re.Pattern[str]:
-    names = "|".join(map(re.escape, filter(None, (*names_of(counter), bucket, START))))
+def _samples(counter: str, *others: str) -> re.Pattern[str]:
+    names = "|".join(map(re.escape, filter(None, (*names_of(counter), *others, START))))
     return re.compile(rf"^[ \t]*({names})(?:[ \t]*{_LABELS}|[ \t]+)([^\s{{]\S*)", re.MULTILINE)
 
 

@@ -29,6 +29,8 @@ class Process(NamedTuple):
     buckets: dict[str, float]
     started_at: float = 0.0
     counted_at: float = 0.0
+    build: str = "{}"
+    """The labels of its build-info metric."""
 
     @property
     def page(self) -> Page:

@@ -42,14 +42,18 @@ class _Answer(msgspec.Struct):
 _DECODER = msgspec.json.Decoder(_Answer)
 
 
-def question(server: str, name: str, matchers: Matchers, histogram: str | None = None) -> str:
+def question(
+    server: str, name: str, matchers: Matchers, histogram: str | None = None, build_info: str | None = None
+) -> str:
     """The URL that asks ``server`` for the last samples of a counter, and of a histogram's buckets."""
-    names = "|".join(filter(None, (*names_of(name), bucket_of(histogram))))
+    names = "|".join(filter(None, (*names_of(name), bucket_of(histogram), build_info)))
     picked = ",".join(filter(None, (f'__name__=~"{names}"', written(matchers))))
     return f"{server.rstrip('/').removesuffix(PATH)}{PATH}?query={quote(f'{{{picked}}}[{LOOKBACK}]', safe='')}"
 
 
-def read(text: str, name: str, replica_labels: Collection[str], histogram: str | None = None) -> list[Process]:
+def read(
+    text: str, name: str, replica_labels: Collection[str], histogram: str | None = None, build_info: str | None = None
+) -> list[Process]:
     """The counters of each process that was scraped. Raises :class:`~collector.scrape.exposition.NotMetricsError`.
 
     ``replica_labels``: in them the servers of a high-availability pair differ, and nothing else does.
@@ -74,19 +78,30 @@ def read(text: str, name: str, replica_labels: Collection[str], histogram: str |
         if one.values:
             at, value = one.values[-1]
             _add(found, one.metric, at, value, left_out)
+    for one in by_name.get(build_info or "", ()):
+        process = found.get(_process(one.metric))
+        if process and any(at == process.counted_at and number(value) for at, value in one.values):
+            found[process.name] = process._replace(build=_labels(one.metric, left_out))
     return list(found.values())
 
 
 def _add(found: dict[str, Process], metric: dict[str, str], at: float, value: str, left_out: Collection[str]) -> None:
     """All that was scraped at a time carries that time: what is older is not there any more, or is the other server's of a pair."""
-    name = "/".join(metric.get(label, "") for label in SCRAPED)
+    name = _process(metric)
     known = found.get(name)
     if known is None or at > known.counted_at:
         known = found[name] = Process(name, {}, {}, counted_at=at)
     if at == known.counted_at:
-        pairs = [f'{label}="{_escaped(metric[label])}"' for label in sorted(metric.keys() - left_out)]
         samples = known.buckets if "le" in metric else known.counters
-        samples["{" + ",".join(pairs) + "}"] = number(value)
+        samples[_labels(metric, left_out)] = number(value)
+
+
+def _process(metric: dict[str, str]) -> str:
+    return "/".join(metric.get(label, "") for label in SCRAPED)
+
+
+def _labels(metric: dict[str, str], left_out: Collection[str]) -> str:
+    return "{" + ",".join([f'{label}="{_escaped(metric[label])}"' for label in sorted(metric.keys() - left_out)]) + "}"
 
 
 def _escaped(value: str) -> str:

@@ -7,7 +7,8 @@ from functools import partial
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import hold, matchers, selector
 from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import Series
+from collector.contract.series import Reading, Series
+from collector.contract.versions import Versions
 from collector.ingest.shape import COUNT_MAX
 from collector.scrape import deltas, metrics_page, prometheus_answer
 from collector.scrape.exposition import Page, labels_of
@@ -30,12 +31,15 @@ class ServiceServer:
         self._bad, self._excluded = matchers(counters.bad), matchers(counters.excluded or "")
         self._unit_ms = 1.0 if (counters.duration or "").endswith(("_milliseconds", "_ms")) else 1000.0
         self._processes = Processes()
+        self._versions = Versions()
 
     @property
     def url(self) -> str:
         """The page, or the question to Prometheus."""
         if self._counters.source == "prometheus":
-            return prometheus_answer.question(self.target.url, self._name, self._only, self._counters.duration)
+            return prometheus_answer.question(
+                self.target.url, self._name, self._only, self._counters.duration, self._counters.build_info
+            )
         return self.target.url
 
     @property
@@ -52,8 +56,22 @@ class ServiceServer:
             return Said(problem="no_such_counter", detail=self._counters.total, keep=keep)
         if samples and (missing := self._missing(samples)):
             return Said(problem="no_such_label", detail=", ".join(missing), keep=keep)
-        grown = self._processes.grown(found)
-        return Said(readings=deltas.readings(self._meant(grown), at, self._latencies(grown)), keep=keep)
+        readings: list[Reading] = []
+        for version, grown in self._grown(found, at).items():
+            readings += deltas.readings(self._meant(grown, version), at, self._latencies(grown, version))
+        return Said(readings=tuple(readings), keep=keep)
+
+    def _grown(self, found: list[Process], at: float) -> Mapping[str | None, Counter[str]]:
+        """What the counters grew by, for each version."""
+        build_info, label = self._counters.build_info, self._counters.version_label
+        if not build_info and not label:
+            return {None: self._processes.grown(found)}
+        grown: dict[str | None, Counter[str]] = {}
+        for process in found:
+            for sample, by in self._processes.grown([process]).items():
+                version = labels_of(process.build if build_info else sample).get(label or "version", "")
+                grown.setdefault(self._versions.admit(version, at), Counter())[sample] += by
+        return grown
 
     def total(self, text: str) -> dict[Series, dict[Outcome, int]]:
         """What an answer holds of each part since the processes started."""
@@ -73,8 +91,10 @@ class ServiceServer:
     def _found(self, text: str) -> list[Process]:
         """Each with the samples that `total` means."""
         if self._counters.source == "prometheus":
-            return prometheus_answer.read(text, self._name, self._replica_labels, self._counters.duration)
-        process = metrics_page.read(text, self._name, self._counters.duration)
+            return prometheus_answer.read(
+                text, self._name, self._replica_labels, self._counters.duration, self._counters.build_info
+            )
+        process = metrics_page.read(text, self._name, self._counters.duration, self._counters.build_info)
         return [
             process._replace(counters=self._only_meant(process.counters), buckets=self._only_meant(process.buckets))
         ]
@@ -97,26 +117,26 @@ class ServiceServer:
             if not any(f'{{{label}="' in sample or f',{label}="' in sample for sample in samples)
         )
 
-    def _meant(self, grown: Mapping[str, int]) -> dict[Series, dict[Outcome, int]]:
+    def _meant(self, grown: Mapping[str, int], version: str | None = None) -> dict[Series, dict[Outcome, int]]:
         """Growth by part and outcome."""
         found: dict[Series, dict[Outcome, int]] = {}
         for sample, by in grown.items():
             labels = labels_of(sample)
             table = None if "le" in labels else self._parts.table(labels)
             if table is not None:
-                counts = found.setdefault(self._series(table), {})
+                counts = found.setdefault(self._series(table, version), {})
                 outcome = self._outcome(labels)
                 counts[outcome] = min(counts.get(outcome, 0) + by, COUNT_MAX)
         return found
 
-    def _latencies(self, grown: Mapping[str, int]) -> dict[Series, tuple[int, ...]]:
+    def _latencies(self, grown: Mapping[str, int], version: str | None) -> dict[Series, tuple[int, ...]]:
         """How long the successes took, by part."""
         found: dict[Series, Counter[float]] = {}
         for sample, by in grown.items():
             labels = labels_of(sample)
             if "le" in labels and self._outcome(labels) is Outcome.SUCCESS and (table := self._parts.table(labels)):
                 bound = number(labels["le"]) * self._unit_ms
-                found.setdefault(self._series(table), Counter())[bound] += by
+                found.setdefault(self._series(table, version), Counter())[bound] += by
         return {series: latency_of(by_bound) for series, by_bound in found.items()}
 
     def _outcome(self, labels: Mapping[str, str]) -> Outcome:
@@ -124,11 +144,12 @@ class ServiceServer:
             return Outcome.CUSTOMER_FAULT
         return Outcome.SERVER_FAULT if hold(self._bad, labels) else Outcome.SUCCESS
 
-    def _series(self, table: str) -> Series:
+    def _series(self, table: str, version: str | None) -> Series:
         return Series(
             vantage=Vantage.SERVER,
             host=self.target.name,
             zone=self.target.zone,
             operation=OperationClass.CHECK,
             table=table,
+            software_version=version,
         )

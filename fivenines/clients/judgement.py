@@ -1,6 +1,7 @@
 """A client of the alarm engine's API: what commands ask, and what operators do (shell)."""
 
 import contextlib
+import http.client
 import json
 import urllib.error
 import urllib.parse
@@ -67,6 +68,10 @@ class JudgementClient:
     def service(self, name: str) -> dict[str, Any]:
         """``GET /v1/services/NAME``; raises :class:`NotDone` when there is none."""
         return self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}")
+
+    def gate(self, query: dict[str, Any]) -> dict[str, Any]:
+        """``GET /v1/gate``; raises :class:`NotDone` when the question is wrong."""
+        return self._get(f"/v1/gate?{urllib.parse.urlencode(query)}")
 
     def now(self) -> tuple[dict[str, Any], list[dict[str, Any]]]:
         """The status, and the incidents that are open or closed within the minute that it speaks of."""
@@ -146,7 +151,7 @@ class JudgementClient:
                     f"The alarm engine at {self._base_url} needs its read token. Set cfa.read_token_file to a file that you can read."
                 ) from error
             raise NotDone(_reason(error)) from error
-        except (urllib.error.URLError, OSError, ValueError) as error:
+        except (http.client.HTTPException, OSError, ValueError) as error:
             reason = getattr(error, "reason", error)
             raise Unreachable(
                 f"Cannot reach the alarm engine at {self._base_url} ({reason}). Start `fivenines cfa run` or pass --cfa."

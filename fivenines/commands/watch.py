@@ -8,13 +8,14 @@ import typer
 
 from canary.config import CanaryConfig
 from canary.config.checks import HttpCheck, target
+from collector.contract.versions import header_text, version_text
 from fivenines.commands.answers import Answer, steps
 from fivenines.commands.asking import ask
 from fivenines.commands.options import FINDING, configured, fail
 from fivenines.commands.progress import working
 from fivenines.commands.up import up
 from fivenines.config import USUAL_FILES, Config, ConfigError, default_file, parse, text_of
-from fivenines.config.additions import NotEditable, added
+from fivenines.config.additions import Check, NotEditable, added
 from fivenines.config.typed_url import candidates, name_of
 
 ELSEWHERE = ("dns_", "certificate_")
@@ -34,6 +35,9 @@ def watch(
     urls: Annotated[list[str], typer.Argument(metavar="URL", help="Pages that show that the service works.")],
     name: Annotated[str | None, typer.Option("--name", help="The service's name. Default: the host name.")] = None,
     notify: NotifyOption = None,
+    version_header: Annotated[
+        str | None, typer.Option("--version-header", help="The response header that names the version, for `gate`.")
+    ] = None,
     mail_server: Annotated[str | None, typer.Option("--mail-server", help="HOST[:PORT], for mailto.")] = None,
     config: Annotated[
         Path | None, typer.Option("--config", "-c", help="The file to write. Default: fivenines.yaml.")
@@ -57,11 +61,20 @@ def watch(
         fail(f"fivenines watch: {error}")
     for answer in answers:
         typer.echo("\n".join(steps(answer)))
+        if version_header and answer.trace.status:
+            typer.echo(_version(answer, version_header))
     if not anyway and not all(answer.well for answer in answers):
         fail("Nothing is written. Correct it, or watch it as it is: --anyway", FINDING)
-    _write(config, _new(answers, name, loaded), told)
+    _write(config, _new(answers, name, loaded, version_header), told)
     if start:
         up(config)
+
+
+def _version(answer: Answer, header: str) -> str:
+    headers = answer.trace.headers
+    if version := version_text(header_text(headers.get(header.strip(": ").lower(), ""))):
+        return f"  version {version}"
+    return f"  no version: the answer has no header {header}, only {', '.join(sorted(headers))}"
 
 
 async def _ask(urls: list[str], canary: CanaryConfig) -> list[Answer]:
@@ -97,21 +110,26 @@ def _notice(text: str, mail_server: str | None) -> dict[str, Any]:
     raise ValueError(f"{text}: write webhook:URL, slack:FILE, mailto:ADDRESS or alertmanager:URL")
 
 
-def _new(answers: list[Answer], name: str | None, config: Config) -> dict[str, list[str]]:
+def _new(answers: list[Answer], name: str | None, config: Config, version_header: str | None) -> dict[str, list[Check]]:
     """By service, the URLs that no check asks yet."""
     known = {target(one.url): one for one in config.canary.checks if isinstance(one, HttpCheck) and one.method == "GET"}
-    found: dict[str, list[str]] = {}
+    found: dict[str, list[Check]] = {}
     for check in (answer.check for answer in answers):
         assert isinstance(check, HttpCheck)
         twin = known.setdefault(target(check.url), check)
         if twin is check:
-            found.setdefault(name or check.name, []).append(check.url)
+            written: Check = {"get": check.url, "version_header": version_header} if version_header else check.url
+            found.setdefault(name or check.name, []).append(written)
         else:
             typer.echo(f"{check.url} is watched already, as {twin.service or twin.name}.")
+            if version_header and not twin.version_header:
+                typer.echo(
+                    f"To read its version, write its check as {{get: {check.url}, version_header: {version_header}}}."
+                )
     return found
 
 
-def _write(path: Path, services: dict[str, list[str]], notify: list[dict[str, Any]]) -> None:
+def _write(path: Path, services: dict[str, list[Check]], notify: list[dict[str, Any]]) -> None:
     """Add both to the file, if the whole is right then."""
     try:
         text = text_of(path) if path.exists() else ""

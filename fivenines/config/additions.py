@@ -13,8 +13,9 @@ import yaml
 from collector.contract.yaml_tree import document
 from collector.contract.yaml_values import Shape, values_of
 
-Services = Mapping[str, Sequence[str]]
-"""Names and URLs."""
+Check = str | dict[str, str]
+"""A URL, alone or with settings."""
+Services = Mapping[str, Sequence[Check]]
 Notify = Sequence[Mapping[str, Any]]
 
 
@@ -64,7 +65,7 @@ def _said(before: dict[str, Any], services: Services, notify: Notify) -> dict[st
     return wanted
 
 
-def _with_url(text: str, name: str, url: str) -> str:
+def _with_url(text: str, name: str, url: Check) -> str:
     node = _found(yaml.compose(text, Loader=yaml.SafeLoader), ("services", name))
     if isinstance(node, yaml.ScalarNode) and node.value:  # home: URL
         start, end = node.start_mark.index, node.end_mark.index

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
-from canary.config.checks import Address, AddressedCheck, AnyCheck, HttpCheck, TcpCheck
+from canary.config.checks import Address, AddressedCheck, AnyCheck, HeaderName, HttpCheck, TcpCheck
 from fivenines.config.by_zone import apart, by_zone, several
 from fivenines.config.counters import Counters, collected
 from fivenines.config.notify import Notices
@@ -69,6 +69,9 @@ class Service(BaseModel):
     slow: Slow | None = Field(None, description="500 ms: what takes longer is slow, at most 1 % of the answers")
     zones: _Zones = Field({}, description="zone → the addresses that serve it there; or addresses alone")
     checks: _Checks = Field((), description="URLs, or checks in a few words: docs/services.md")
+    version_header: HeaderName | None = Field(
+        None, description="the response header that names the version: docs/gate.md"
+    )
     counters: Counters | None = Field(None, description="what its own servers count: docs/servers.md")
     notify: Notices = Field((), description="who is told of this service, besides those who are told of everything")
     dynamodb: Annotated[str, AfterValidator(_endpoint)] | None = Field(
@@ -116,7 +119,7 @@ def unfolded(services: Mapping[str, Service], taken: set[str]) -> dict[str, Any]
             endpoints.append(_store(its, its.dynamodb) | {"name": name, "service": service})
         for check in its.checks:
             name = _take(_name(service, check), names)
-            checks.append(check.model_dump(mode="json") | {"name": name, "service": service} | _asked_at(check, its))
+            checks.append(check.model_dump(mode="json") | {"name": name, "service": service} | _inherited(check, its))
     asked = {"checks": checks, "endpoints": endpoints, "path_hops": _hops(services.values())}
     tables = {
         table: its.objective
@@ -132,11 +135,14 @@ def unfolded(services: Mapping[str, Service], taken: set[str]) -> dict[str, Any]
     }
 
 
-def _asked_at(check: AnyCheck, service: Service) -> dict[str, Any]:
-    """The service's addresses, for a check that has none of its own and can be asked at one."""
-    if not isinstance(check, AddressedCheck) or check.addresses:
-        return {}
-    return {"addresses": service.addresses}
+def _inherited(check: AnyCheck, service: Service) -> dict[str, Any]:
+    """The service's addresses and version header, for a check that can have them and has none of its own."""
+    found: dict[str, Any] = {}
+    if isinstance(check, AddressedCheck) and not check.addresses:
+        found["addresses"] = service.addresses
+    if isinstance(check, HttpCheck) and not check.version_header:
+        found["version_header"] = service.version_header
+    return found
 
 
 def _store(service: Service, url: str) -> dict[str, Any]:

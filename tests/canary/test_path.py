@@ -2,9 +2,10 @@
 
 import pytest
 
-from canary.client.path import ADDRESSES_MAX, DAY_SECONDS, VERSION_TEXT_MAX, Map
+from canary.client.path import ADDRESSES_MAX, DAY_SECONDS, Map
 from canary.config import CanaryConfig, PathHop
 from canary.config.checks import TcpCheck
+from collector.contract.versions import VERSION_TEXT_MAX
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,117 @@
+"""``fivenines gate``: whether a deployment may go on, as an exit status for pipelines (shell)."""
+
+import contextlib
+import time
+from typing import Annotated, Any
+
+import typer
+
+from cfa.gate.decision import BAKE_SECONDS, TOLERANCE, percent
+from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
+from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options_operators import CfaOption, pasted
+from fivenines.commands.times import duration, moment
+from fivenines.config.durations import seconds_of
+
+EXIT_STATUS = {"promote": 0, "roll_back": 1, "hold": 3}
+POLL_SECONDS, PROGRESS_SECONDS = 1.0, 10.0
+EPOCH_LEAST = 1e9
+"""A smaller number is a duration without its unit."""
+
+
+def gate(
+    version: Annotated[str | None, typer.Option("--version", help="The version, as the service reports it.")] = None,
+    service: Annotated[str, typer.Option("--service", help="Default: the only service, or else the store.")] = "",
+    since: Annotated[
+        str | None,
+        typer.Option("--since", help="When the deployment began: a UTC time, seconds since 1970, 5m (ago) or now."),
+    ] = None,
+    wait: Annotated[str, typer.Option("--wait", help="Ask again for so long while the answer is hold, e.g. 10m.")] = "",
+    bake: Annotated[str, typer.Option("--bake", help="Watch the version at least so long.")] = f"{BAKE_SECONDS:g}s",
+    tolerance: Annotated[
+        str, typer.Option("--tolerance", help="Promote only when this share of failures is ruled out.")
+    ] = f"{TOLERANCE:.0%}",
+    config: ConfigOption = None,
+    cfa: CfaOption = None,
+    as_json: JsonOption = False,
+) -> None:
+    """Judge a deployed version by its errors and latency: promote, hold or roll back.
+
+    Exit status: 0 promote, 1 roll back, 3 hold, 2 wrong use or no alarm engine. For a service that reports no version,
+    give --since alone.
+
+    Example: fivenines gate --service shop --version 1.4.2 --wait 10m
+    """
+    if version is None and since is None:
+        fail("fivenines gate: pass --version VERSION, or --since TIME for a service that reports no version")
+    query = {"service": pasted(service), "bake": duration("--bake", bake), "tolerance": _share(tolerance)}
+    if version is not None:
+        query["version"] = pasted(version)
+    if since is not None:
+        query["since"] = _since(since)
+    client = JudgementClient.of(resolved(config).cfa, cfa)
+    try:
+        answer = _decided(client, query, duration("--wait", wait) if wait else 0.0)
+    except (Unreachable, NotDone) as error:
+        fail(f"fivenines gate: {error}")
+    if as_json:
+        print_json(answer)
+    else:
+        subject = " ".join(filter(None, (answer["service"], answer["version"])))
+        typer.echo(f"{answer['decision'].replace('_', ' ').upper()} {subject}: {answer['reason']}")
+        for finding in answer["evidence"]:
+            typer.echo(_line(finding))
+    raise typer.Exit(EXIT_STATUS[answer["decision"]])
+
+
+def _decided(client: JudgementClient, query: dict[str, Any], seconds: float) -> dict[str, Any]:
+    """The first answer that is not hold, or the last. An engine that has answered once may restart meanwhile."""
+    answer, began, next_line = client.gate(query), time.monotonic(), 0.0
+    reason = answer["reason"]
+    while answer["decision"] == "hold" and (waited := time.monotonic() - began) < seconds:
+        if waited >= next_line:
+            typer.echo(f"{waited:4.0f} s  hold: {reason}", err=True)
+            next_line = waited + PROGRESS_SECONDS
+        time.sleep(min(POLL_SECONDS, seconds - waited))
+        try:
+            answer = client.gate(query)
+            reason = answer["reason"]
+        except (Unreachable, NotDone) as error:
+            if time.monotonic() - began >= seconds:
+                raise
+            reason = str(error)
+    return answer
+
+
+def _since(text: str) -> float:
+    if text.strip().lower() == "now":
+        return time.time()
+    with contextlib.suppress(ValueError):
+        return float(text) if float(text) >= EPOCH_LEAST else time.time() - duration("--since", text)
+    with contextlib.suppress(ValueError):
+        return time.time() - seconds_of(text.removesuffix(" ago"))
+    at = moment("--since", text)
+    if at > time.time() + 60:
+        fail(f"--since: {text} is in the future. A time without a zone is UTC.")
+    return at
+
+
+def _share(text: str) -> float:
+    number = text.strip().replace(",", ".")
+    try:
+        return float(number[:-1]) / 100 if number.endswith("%") else float(number)
+    except ValueError:
+        fail(f"--tolerance: {text!r} is no share; write 1% or 0.01")
+
+
+def _line(one: dict[str, Any]) -> str:
+    what = "failed" if one["limit_ms"] is None else f"over {one['limit_ms']:g} ms"
+    ours = f"{one['bad']} of {one['total']}"
+    theirs = (
+        f"{one['baseline']} {one['baseline_bad']} of {one['baseline_total']}"
+        if one["baseline_total"]
+        else "no baseline"
+    )
+    return (
+        f"  {one['source']:<13} {what:<12} {ours:<14} {theirs:<26} allowed {percent(one['allowed']):<8} {one['result']}"
+    )
