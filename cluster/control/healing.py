@@ -41,7 +41,10 @@ class FleetNode:
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """Autoadmin's wish: the replica of ``group`` on ``source`` is to be on ``target``, which has less to carry, in the same zone."""
+    """Autoadmin's wish: the replica of ``group`` on ``source`` is to be on ``target``, which has less to carry, in the same zone.
+
+    A ``target`` in another zone is a member already, and is to lead instead of ``source``.
+    """
 
     group: str
     source: str
@@ -221,8 +224,16 @@ def _about_members(s: Situation, gone: list[str]) -> Action | None:
     if spare is not None and (len(members) > COPIES or len(_with_items(members)) >= COPIES):
         return Change(without_member(members, spare.node), "one log replica too many")
     if len(_with_items(members)) >= COPIES:
-        return _moved(s)
+        return _leader_moved(s) or _moved(s)
     return _grown_up(s) or _rebuilt(s, learning)
+
+
+def _leader_moved(s: Situation) -> Action | None:
+    """Put the new leader first among the members. The group then hands it the office, as after any failover."""
+    move, members = s.move, s.health.members
+    if move is None or members[0].node != move.source or all(member.node != move.target for member in members):
+        return None
+    return Change(tuple(sorted(members, key=lambda member: member.node != move.target)), "another node leads less")
 
 
 def _moved(s: Situation) -> Action | None:
@@ -231,7 +242,9 @@ def _moved(s: Situation) -> Action | None:
     if move is None or s.health.learners or move.source not in nodes or move.target in nodes:
         return None
     target = s.fleet.get(move.target)
-    able = target is not None and target.alive and not target.slow
+    able = (
+        target is not None and target.alive and not target.slow and Member(move.source, target.zone) in s.health.members
+    )
     return Teach(Member(move.target, target.zone), "a node with less to carry") if target and able else None
 
 

@@ -13,7 +13,8 @@ from collections.abc import Callable, Mapping, Sequence
 from cluster.contract.messages import FleetNow, MembersAre, NodeReport, Refused, WriteItem
 from cluster.contract.store import Table
 from cluster.control import catalogue
-from cluster.control.fleet import Fleet, next_move
+from cluster.control.balancing import next_moves
+from cluster.control.fleet import Fleet
 from cluster.control.healing import FleetNode, Move
 from cluster.replica.group import HostedGroup
 from cluster.replication.membership import names
@@ -28,7 +29,7 @@ SETTLED_SECONDS = 2.0
 """So long after its election autoadmin has not heard of every node yet, and says nothing of those it has not heard."""
 
 BALANCE_SECONDS = 5.0
-"""How often it asks whether a replica should move: while one does nothing else is moved, and between two moves the region rests."""
+"""How often it asks which replicas and leaders should move."""
 
 
 class Autoadmin:
@@ -46,7 +47,7 @@ class Autoadmin:
     ) -> None:
         self._node, self._hub, self._groups, self._nodes, self._clock = node, hub, groups, nodes, clock
         self._tables = tables
-        self._move: Move | None = None
+        self._moves: list[Move] = []
         self._balanced_at = float("-inf")
         self._fleet = Fleet()
         self._words: dict[str, MembersAre] = {}
@@ -83,25 +84,26 @@ class Autoadmin:
             if led_since is not None and at - led_since > SETTLED_SECONDS:
                 fleet = self._fleet.nodes(at)
                 replica = self._groups[catalogue.GROUP].replica
+                moves = [(move.group, move.source, move.target) for move in self._next_moves(fleet, at)]
                 now = FleetNow(
                     tuple((n, f.zone, f.alive, f.slow, f.groups) for n, f in fleet.items()),
                     names(replica.members),
                     replica.config_lsn,
-                    self._next_move(fleet, at),
+                    moves[0] if moves else None,
+                    tuple(moves[1:]),
                 )
                 for node in self._nodes:
                     self._hub.tell(self._node, node, now)
 
-    def _next_move(self, fleet: Mapping[str, FleetNode], at: float) -> tuple[str, str, str] | None:
-        """The replica that is to move now, decided anew every few seconds."""
+    def _next_moves(self, fleet: Mapping[str, FleetNode], at: float) -> list[Move]:
+        """What is to move now, decided anew every few seconds."""
         if at - self._balanced_at >= BALANCE_SECONDS:
-            before, self._move, self._balanced_at = self._move, None, at
+            before, self._moves, self._balanced_at = self._moves, [], at
             with contextlib.suppress(CorruptItem):  # the scrub meets it as well, and has it mended
-                self._move = next_move(self._tables(), fleet)
-            if self._move is not None and self._move != before:
-                logger.info("%s has a replica moved: %s", self._node, self._move)
-        move = self._move
-        return (move.group, move.source, move.target) if move is not None else None
+                self._moves = next_moves(self._tables(), fleet, before)
+            if new := [move for move in self._moves if move not in before]:
+                logger.info("%s balances the nodes: %s", self._node, new)
+        return self._moves
 
     async def _keep_writing(self) -> None:
         while True:

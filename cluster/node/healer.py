@@ -9,7 +9,7 @@ from collections import Counter as Tally
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 
-from prometheus_client import CollectorRegistry, Histogram
+from prometheus_client import CollectorRegistry, Counter, Histogram
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
@@ -51,6 +51,9 @@ class HealingMetrics(Collector):
             "from the last sign of a lost member until three members stored the log again",
             buckets=HEALED_SECONDS,
             registry=registry,
+        )
+        self.changes = Counter(
+            "store_member_changes", "changes of a group's members or of their order", ["reason"], registry=registry
         )
         self.rebuilt = Histogram(
             "store_rebuilt_seconds",
@@ -119,18 +122,17 @@ class Healer:
         self._refused: dict[str, float] = {}
         self._fleet: dict[str, FleetNode] = {}
         self._fleet_at = float("-inf")
-        self._move: Move | None = None
+        self._moves: dict[str, Move] = {}
 
     def fleet_is(self, now: FleetNow) -> None:
         """Autoadmin's word."""
         self._fleet = {name: FleetNode(zone, alive, slow, groups) for name, zone, alive, slow, groups in now.nodes}
         self._fleet_at = self._clock()
-        self._move = Move(*now.move) if now.move is not None else None
+        self._moves = {move[0]: Move(*move) for move in (now.move, *now.further_moves) if move is not None}
 
     def _move_of(self, group: str, at: float) -> Move | None:
         """Autoadmin's wish for the group, unless it was long ago."""
-        wanted = self._move is not None and self._move.group == group and at - self._fleet_at < FLEET_SECONDS
-        return self._move if wanted else None
+        return self._moves.get(group) if at - self._fleet_at < FLEET_SECONDS else None
 
     def fleet(self) -> Mapping[str, FleetNode]:
         """The storage nodes as places for replicas, as far as is known here."""
@@ -241,8 +243,8 @@ class Healer:
                 memory.learning.pop(node, None)
                 group.step(StopTeaching(node))
                 self._drop_at(group, node)
-            case healing.Change(members):
-                await self._change(group, memory, members)
+            case healing.Change(members, reason):
+                await self._change(group, memory, members, reason)
             case healing.Yield(successor):
                 group.step(HandOver(successor))
 
@@ -262,12 +264,13 @@ class Healer:
             logger.warning("%s: %s would not host %s: %s", self._node, member.node, group.name, reason)
             self._refused[member.node] = self._clock() + REFUSED_SECONDS
 
-    async def _change(self, group: HostedGroup, memory: _Memory, members: tuple[Member, ...]) -> None:
+    async def _change(self, group: HostedGroup, memory: _Memory, members: tuple[Member, ...], reason: str) -> None:
         before = set(names(group.replica.members))
         decision = await group.change_members(members)
         if not isinstance(decision, Accepted):
             logger.info("%s: %s did not change its members: %s", self._node, group.name, decision.reason)
             return
+        self._metrics.changes.labels(reason).inc()
         for node in set(names(members)) - before:
             memory.learning.pop(node, None)
         for node in sorted(before - set(names(members))):

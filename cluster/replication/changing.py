@@ -3,6 +3,8 @@
 A change is an entry of the log; see ``membership`` for when it takes effect.
 """
 
+from collections import Counter
+
 from cluster.replication import leading
 from cluster.replication.leadership import Leadership, Progress
 from cluster.replication.membership import differ_by_one, names
@@ -47,7 +49,9 @@ def _refusal(s: State, lead: Leadership | None, m: ChangeMembers, at: float) -> 
     """
     if lead is not None and lead.change_lsn > s.committed:
         return "change_pending"
-    if not differ_by_one(s.membership, m.members) or s.node not in names(m.members):
+    # Another order changes who is preferred as the leader, and no quorum.
+    reordered = m.members != s.membership and Counter(m.members) == Counter(s.membership)
+    if not (reordered or differ_by_one(s.membership, m.members)) or s.node not in names(m.members):
         return "invalid_change"
     peers = tuple(node for node in names(m.members) if node != s.node)
     if lead is not None and lead.lease.end_among(peers) <= at + s.timing.heartbeat_seconds:

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cluster.contract.store import KeyAttribute, Partition, Table
-from cluster.control import fleet, healing
+from cluster.control import balancing, healing
 from cluster.control.healing import Change, FleetNode, Forget, Move, Teach, Yield
 from cluster.replication.membership import Member, names
 from tests.cluster.test_healing import FLEET, SILENT, WELL, A, B, C, situation
@@ -41,34 +41,51 @@ def test_moves_end_with_replicas_spread_evenly(places: list[tuple[str, ...]], of
     """Wherever they are at first, each move brings them nearer, zones stay as they are, and at the end nothing moves any more."""
     places = [tuple(p[(i + offset) % 3 :] + p[: (i + offset) % 3]) for i, p in enumerate(places)]
     moves = 0
-    while (move := fleet.next_move([table(places)], FLEET)) is not None:
-        index = int(move.group.split("/")[1])
-        assert move.source[:3] == move.target[:3]
-        joined = (*places[index], move.target)
-        assert fleet.next_move([table([*places[:index], joined, *places[index + 1 :]])], FLEET) == move
-        places[index] = tuple(move.target if node == move.source else node for node in places[index])
-        moves += 1
-        assert moves <= 3 * len(places)
-    assert spread(places) < fleet.UNEVEN
+    while batch := balancing.next_moves([table(places)], FLEET):
+        assert len({name for move in batch for name in (move.group, move.source, move.target)}) == 3 * len(batch)
+        for move in batch:
+            index = int(move.group.split("/")[1])
+            if move.source[:3] == move.target[:3]:
+                joined = (*places[index], move.target)
+                assert move in balancing.next_moves([table([*places[:index], joined, *places[index + 1 :]])], FLEET)
+                places[index] = tuple(move.target if node == move.source else node for node in places[index])
+            else:
+                places[index] = (move.target, *(node for node in places[index] if node != move.target))
+            assert len(places[index]) == len({node[:3] for node in places[index]}) == 3
+        moves += len(batch)
+        assert moves <= 5 * len(places)
+    assert spread(places) < balancing.UNEVEN
+    led = Counter(replicas[0] for replicas in places)
+    assert all(led[replicas[0]] - led[node] < balancing.UNEVEN for replicas in places for node in replicas)
+
+
+def test_a_move_that_is_under_way_is_not_replaced() -> None:
+    """Every zone moves a replica at the same time, and an equally good move does not waste a copy that has begun."""
+    crowded = [table([("az1-node-1", "az2-node-1", "az3-node-1")] * 6)]
+    begun = Move("t-1/5", "az2-node-1", "az2-node-2")
+    assert begun not in balancing.next_moves(crowded, FLEET)
+    moves = balancing.next_moves(crowded, FLEET, [begun])
+    assert begun in moves
+    assert sorted(move.source[:3] for move in moves) == ["az1", "az2", "az3"]
 
 
 def test_nothing_moves_while_anything_is_to_be_healed() -> None:
     """A dead or a slow node with replicas, a log replica, a missing one: first things first."""
     crowded = [("az1-node-1", "az2-node-1", "az3-node-1")] * 3
-    assert fleet.next_move([table(crowded)], FLEET) is not None
+    assert balancing.next_moves([table(crowded)], FLEET)
     for ill in (FleetNode("az3", alive=False), FleetNode("az3", alive=True, slow=True)):
-        assert fleet.next_move([table(crowded)], FLEET | {"az3-node-1": ill}) is None
+        assert balancing.next_moves([table(crowded)], FLEET | {"az3-node-1": ill}) == []
     healing_one = table(crowded)
     partition = replace_partition(healing_one.partitions[0], log_replicas=("az3-node-2",))
     lacking = replace_partition(healing_one.partitions[0], replicas=("az1-node-1", "az2-node-1"))
     for changed in (partition, lacking):
-        assert fleet.next_move([table(crowded), with_partition(healing_one, changed)], FLEET) is None
+        assert balancing.next_moves([table(crowded), with_partition(healing_one, changed)], FLEET) == []
 
 
 def test_a_replica_that_does_not_lead_moves_first() -> None:
     """A leader would have to hand over."""
     places = [("az1-node-1", "az2-node-1", "az3-node-1"), ("az2-node-2", "az3-node-2", "az1-node-1")]
-    assert fleet.next_move([table(places)], FLEET) == Move("t-1/1", "az1-node-1", "az1-node-2")
+    assert balancing.next_moves([table(places)], FLEET) == [Move("t-1/1", "az1-node-1", "az1-node-2")]
 
 
 def test_a_follower_moves_in_three_steps() -> None:

@@ -7,6 +7,7 @@ import contextlib
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from cluster.node import copying
 from cluster.replication import leading
 from cluster.replication.lease import NEVER, Lease
 from cluster.routing.coordinator import Coordinator
@@ -57,10 +58,16 @@ def _intent_dropped() -> list[Place]:
     return [(Coordinator, "recover", lambda self, attempt, held: self.finish(attempt, held, ()))]
 
 
+def _split_skips_log() -> list[Place]:
+    """A split copies the parent's rows, but not what is written meanwhile."""
+    return [(copying, "tail", lambda parent, _lsn: ({}, parent.replica.applied_lsn))]
+
+
 MUTATIONS: dict[str, Callable[[], list[Place]]] = {
     "one_fsync": _one_fsync,
     "lease_ignored": _lease_ignored,
     "intent_dropped": _intent_dropped,
+    "split_skips_log": _split_skips_log,
     "torn_tail": _torn_tail,
     "stale_index": _stale_index,
     "early_index": _early_index,

@@ -5,6 +5,7 @@ from typing import Protocol
 
 from fivenines.simulation.store.bank import Bank
 from fivenines.simulation.store.indexing import Indexing
+from fivenines.simulation.store.splitting import Splitting
 from fivenines.simulation.store.world import World
 
 
@@ -21,6 +22,7 @@ class Workload(Protocol):
 
 
 WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
+    "splits": (0.25, Splitting),  # first: its final check waits until the parents are dropped
     "bank": (0.15, Bank),
     "indexes": (0.25, Indexing),
 }

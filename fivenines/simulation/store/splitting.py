@@ -1,0 +1,66 @@
+"""A workload that splits partitions of every table in its world, and moves their replicas and leaders, under all faults (shell)."""
+
+import asyncio
+import contextlib
+from unittest.mock import patch
+
+from cluster.contract.store import StoreError, Table
+from cluster.control import balancing, catalogue, lineage
+from cluster.control.split_point import Cause
+from cluster.node import copying, splitter
+from fivenines.simulation.checkers.partitions import tiles
+from fivenines.simulation.store.world import World
+
+PATIENCE_SECONDS = 30.0
+QUIET_SECONDS = 20.0
+"""So long before the end, nothing new begins."""
+
+
+class Splitting:
+    """See :class:`fivenines.simulation.store.workloads.Workload`. The other workloads and the world's customers bring the traffic."""
+
+    def __init__(self, world: World) -> None:
+        self._world, self._draw, self._now = world, world.draw("splits"), asyncio.get_running_loop().time
+
+    async def run(self, until: float) -> None:
+        """Plan a split every few seconds."""
+        # A copy of a few rows must take seconds, so that writes and faults meet it; and the smallest imbalance moves something.
+        with (
+            patch.object(copying, "SLICE_ROWS", 2),
+            patch.object(copying, "TAIL_ENTRIES", self._draw.choice([2, 100])),
+            patch.object(splitter, "SLICE_SECONDS", self._draw.choice([0.05, 0.5])),
+            patch.object(balancing, "UNEVEN", 1),
+        ):
+            for at in sorted(self._draw.uniform(self._now() + 5, until - QUIET_SECONDS) for _ in range(4)):
+                await asyncio.sleep(at - self._now())
+                await self._split()
+                self._tables()
+
+    async def _split(self) -> None:
+        hosted = [(node, group) for node in self._world.nodes().values() for group in node.groups.values()]
+        if led := [(node, group) for node, group in hosted if group.name != catalogue.GROUP and group.serves()]:
+            node, group = self._draw.choice(led)
+            start, end = group.partition.start, group.partition.end
+            point = start + int((end - start) * self._draw.uniform(0.2, 0.8))
+            self._world.note("split", f"{node.name} wants to split {group.name} at {point:#x}")
+            with contextlib.suppress(ConnectionError, StoreError):
+                await self._world.through(
+                    self._world.zone_of[node.name], node.split_planner.decide(group, Cause.SIZE, point)
+                )
+
+    def _tables(self) -> list[Table]:
+        """Every node's routes, checked."""
+        tables = [table for node in self._world.nodes().values() for table in node.split_planner.tables]
+        for table in tables:
+            if not tiles(table.partitions) or not tiles(lineage.leaves(table)):
+                self._world.verdict.breaks("partitions_tile", self._now(), f"{table.name}: {table.hosted}")
+        return tables
+
+    async def judge(self) -> None:
+        """Every split that began ends, and its parent is dropped."""
+        until = self._now() + PATIENCE_SECONDS
+        while left := [catalogue.group_of(table, each) for table in self._tables() for each in table.unrouted]:
+            if self._now() > until:
+                self._world.verdict.breaks("split_ends", self._now(), f"still unrouted: {sorted(set(left))}")
+                return
+            await asyncio.sleep(0.5)
