@@ -15,6 +15,8 @@ from typing import Any
 
 from aiohttp import web
 
+from cluster.admission.router import AdmittingRouter
+from cluster.admission.server import AdmissionServer
 from cluster.api.certificates import ensure, server_context
 from cluster.api.expressions.evaluation import evaluate
 from cluster.api.http import serve_router
@@ -140,6 +142,10 @@ class ZoneProcess:
             topology, zone, carrier=ports.carrier(config, topology, zone), paths=self.faults, formats=formats
         )
         self.memds = self._make_memds()
+        self._admission_servers = tuple(z.admission for z in topology.zones)
+        self.admission = AdmissionServer(
+            self.zone.admission, hub=self.hub, faults=self.faults, peak_after=config.admission.peak_after_seconds
+        )
         self.stores: dict[str, RouterBack] = {}
         self.components = ZoneComponents(
             self.hub,
@@ -154,7 +160,7 @@ class ZoneProcess:
             config=config, zone=self.zone, zone_of=self._zone_of, hub=self.hub, memds=self.memds,
             components=self.components, actions=self.actions,
         )  # fmt: skip
-        for counts in (self.memds.lookups, self.memds.batches):
+        for counts in (self.memds.lookups, self.memds.batches, self.admission.grants):
             self.admin.registry.register(counts)
 
     def _make_memds(self) -> MemDs:
@@ -173,6 +179,8 @@ class ZoneProcess:
             timing=Timing(**config.timing.model_dump(exclude={"request_timeout_seconds"})),
             catalogue=self._catalogue,
             nodes=tuple(node for node in self._zone_of if "-node-" in node),
+            admission=config.admission,
+            configured_tables=tuple(table.name for table in config.tables),
             patience=Patience(**config.healing.model_dump()),
             scrub=ScrubSettings(**config.scrub.model_dump()),
             splits=config.splits,
@@ -213,8 +221,14 @@ class ZoneProcess:
             await node.run()
 
     async def _serve_router(self, router: Router) -> None:
-        store = self.stores[router.name] = RouterBack(
-            router.name, config=self._config, hub=self.hub, zone_of=self._zone_of, memds=self._memds, faults=self.faults
+        store = self.stores[router.name] = AdmittingRouter(
+            router.name,
+            config=self._config,
+            hub=self.hub,
+            zone_of=self._zone_of,
+            memds=self._memds,
+            servers=self._admission_servers,
+            faults=self.faults,
         )
         try:
             if self._front is None:

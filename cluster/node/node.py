@@ -57,6 +57,7 @@ from cluster.node.transaction_recovery import TransactionRecovery
 from cluster.replica.group import HostedGroup
 from cluster.replica.index_requests import index_sizes
 from cluster.replica.metrics import GroupView, NodeMetrics
+from cluster.replica.node_capacity import NodeCapacity
 from cluster.replica.request_classes import WRITING
 from cluster.replication.membership import Members, names
 from cluster.replication.messages import HandOver, NeedSnapshot, PeerMessage
@@ -102,6 +103,7 @@ class StorageNode:
         self.name = settings.name
         self._settings, self._hub, self._faults, self._clock = settings, hub, faults, clock
         self.metrics = NodeMetrics(settings.name, settings.zone, self.views)
+        self.capacity = NodeCapacity(settings.admission, settings.configured_tables)
         self.paused = False
         self._outgoing = Outgoing(settings.name, hub)
         self._barrier = ReadBarrier(settings.name, hub)

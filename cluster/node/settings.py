@@ -2,7 +2,7 @@
 
 import dataclasses
 
-from cluster.config import SplitConfig
+from cluster.config import AdmissionConfig, SplitConfig
 from cluster.contract.store import Table
 from cluster.control.healing import Patience
 from cluster.replication.timing import Timing
@@ -23,3 +23,5 @@ class NodeSettings:
     patience: Patience
     scrub: ScrubSettings = dataclasses.field(default_factory=ScrubSettings)
     splits: SplitConfig = dataclasses.field(default_factory=SplitConfig)
+    admission: AdmissionConfig = dataclasses.field(default_factory=AdmissionConfig)
+    configured_tables: tuple[str, ...] = ()

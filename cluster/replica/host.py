@@ -6,6 +6,7 @@ from typing import Protocol
 from cluster.contract.messages import Position
 from cluster.contract.store import Partition, Table
 from cluster.replica.metrics import NodeMetrics
+from cluster.replica.node_capacity import NodeCapacity
 from cluster.replication.membership import Members
 from cluster.replication.messages import Accepted, NeedSnapshot, PeerMessage, Rejected
 from cluster.replication.replica import Replica
@@ -41,6 +42,7 @@ class Host(Protocol):
     items: ItemTable
     log: GroupCommit
     metrics: NodeMetrics
+    capacity: NodeCapacity
 
     @property
     def scrub(self) -> RowRepair:

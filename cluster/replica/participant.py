@@ -26,10 +26,11 @@ from cluster.contract.messages import (
 )
 from cluster.contract.store import ErrorKind, Evaluate, ItemKey, StoreError
 from cluster.contract.transactions import CONDITION_CHECK, CONFLICT, NO_REASON, THROTTLED, TOO_LARGE, Attempt
-from cluster.replica.buckets import Bucket, read_units, write_units
+from cluster.replica.buckets import read_units, write_units
 from cluster.replica.changes import changes_for
 from cluster.replica.host import Group, Host
 from cluster.replica.key_locks import KeyLocks
+from cluster.replica.node_capacity import PartitionBuckets
 from cluster.replica.transaction_rows import TransactionRows
 from cluster.replication.messages import Accepted, Rejected
 from cluster.storage.records import Change, changes_of, encode_changes
@@ -58,8 +59,8 @@ class Participant:
         evaluate: Evaluate,
         clock: Callable[[], float],
         locks: KeyLocks,
-        reads: Bucket,
-        writes: Bucket,
+        reads: PartitionBuckets,
+        writes: PartitionBuckets,
     ) -> None:
         self._group, self._node, self._evaluate, self._clock = group, node, evaluate, clock
         self._locks, self._reads, self._writes = locks, reads, writes

@@ -35,7 +35,7 @@ from cluster.contract.store import (
     StoreError,
 )
 from cluster.control.split_point import Heat
-from cluster.replica.buckets import Bucket, read_units, write_units
+from cluster.replica.buckets import read_units, write_units
 from cluster.replica.changes import changes_for
 from cluster.replica.gate import Gate
 from cluster.replica.host import Group, Host
@@ -63,8 +63,8 @@ class Requests:
         self.locks = KeyLocks()
         """Held by whoever writes a key, or mends it."""
         self._counts: dict[tuple[str, str], Count] = {}
-        self._reads = Bucket(group.table.read_units_per_partition)
-        self._writes = Bucket(group.table.write_units_per_partition)
+        self._reads = node.capacity.buckets(lambda: group.table, writes=False)
+        self._writes = node.capacity.buckets(lambda: group.table, writes=True)
         self.participant = Participant(
             group, node=node, evaluate=evaluate, clock=clock, locks=self.locks, reads=self._reads, writes=self._writes
         )

@@ -59,7 +59,7 @@ class _Drawing:
         top, bottom = self.y + 10, self.y + 10 + _PLOT
         self.y = bottom + _ROW
         for spans in self._spans.values():
-            yield from (_box(left, right, top, _PLOT, 0.09) for left, right in spans)
+            yield from (_box(left, right, top, _PLOT, 0.06) for left, right in spans)
         values = [0.0, *(value for points in figure.lines.values() for _, value in points)]
         ticks = _ticks(min(values), max(values) or 1.0, 4)
 

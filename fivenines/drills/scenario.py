@@ -131,6 +131,14 @@ class DrillTraffic(Frozen):
     rate: float = Field(60.0, gt=0, le=2000)
 
 
+class DrillTable(Frozen):
+    """A table that exists only during the drill. ``units``: reads and writes a second, provisioned or at most."""
+
+    name: str
+    mode: Literal["provisioned", "on_demand"]
+    units: int = Field(ge=1)
+
+
 class Scenario(Frozen):
     """One game day."""
 
@@ -139,6 +147,7 @@ class Scenario(Frozen):
     lasts: Duration | None = Field(
         None, description="at least this long; a calm day has nothing else to say when it is over"
     )
+    tables: tuple[DrillTable, ...] = ()
     faults: tuple[ScheduledFault, ...] = ()
     power_offs: RandomPowerOffs | None = Field(None, description="the entry of 'faults' that has 'random'")
     traffic: DrillTraffic | None = None

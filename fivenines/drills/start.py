@@ -7,8 +7,9 @@ from fivenines.drills import power_off_run
 from fivenines.drills import run as drill_run
 from fivenines.drills.ground import Ground
 from fivenines.drills.scenario import MAX_SCENARIO_BYTES, Scenario, ScenarioError, parse
+from fivenines.drills.tables import own_tables
 from fivenines.drills.verdict import Verdict
-from fivenines.drills.watch import Progress
+from fivenines.drills.watch import Progress, until_calm
 
 FOLDER = Path(__file__).parent / "scenarios"
 
@@ -38,4 +39,7 @@ def from_file(path: Path) -> Scenario:
 async def run_one(scenario: Scenario, ground: Ground, *, seed: int, progress: Progress) -> Verdict:
     """Run one scenario; raises :class:`~fivenines.drills.watch.DrillFailed` when it cannot begin."""
     run = drill_run.run if scenario.power_offs is None else power_off_run.run
-    return await run(scenario, ground, seed=seed, progress=progress)
+    if scenario.tables:
+        await until_calm(ground.zones, ground.judgement, progress)
+    async with own_tables(scenario.tables, ground, progress):
+        return await run(scenario, ground, seed=seed, progress=progress)

@@ -1,5 +1,6 @@
 """CreateTable, DescribeTable, UpdateTable, ListTables, DeleteTable; DescribeEndpoints and DescribeLimits (shell)."""
 
+import random
 import uuid
 from typing import Any
 
@@ -20,7 +21,8 @@ _TABLE_UNITS = 40_000
 
 async def create_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:
     """Create a table; it can be used when this answers."""
-    table = new_table(parameters, table_id=str(uuid.uuid4()), at=call.now())
+    table_id = uuid.UUID(int=random.getrandbits(128), version=4)  # a simulated drill can seed this, unlike uuid4
+    table = new_table(parameters, table_id=str(table_id), at=call.now())
     try:
         created = await call.store.create_table(table)
     except StoreError as error:

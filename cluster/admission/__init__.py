@@ -1,0 +1,1 @@
+"""Admission control: which requests a table, a partition and a storage node take."""

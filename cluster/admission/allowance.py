@@ -1,0 +1,98 @@
+"""One limit at a router: the tokens that it may spend without asking (pure).
+
+No request waits for admission control. Without a valid grant, a router keeps its last share of a table that was at its limit,
+and gives any other table the whole rate. So the loss of admission control throttles no table that was within its limit.
+"""
+
+import math
+
+from cluster.admission.budget import GRANT_SECONDS
+from cluster.contract.admission import Cause, Limit
+from cluster.contract.messages import Grant, WantTokens
+
+RENEW_SECONDS = 1.0
+EARLY_SECONDS = 0.01
+"""The shortest pause before a router that has spent half of its tokens asks for more."""
+SHARE_GROWTH = 1.5
+"""A share of a table at its limit grows slowly, because a new server offers everything to the first router that asks."""
+HOLD_SECONDS = 60.0
+"""A last share is kept for this long. After that it says too little about where the traffic goes."""
+
+
+class Allowance:
+    """``routers``: how many the region has."""
+
+    def __init__(self, limit: Limit, routers: int, at: float) -> None:
+        self.limit, self._routers = limit, routers
+        self._grant = Grant(1.0, limit.initial, limit.initial * limit.burst_seconds)
+        self._tokens, self._share = self._grant.level, 1.0
+        self.used_at = self._at = self._granted_at = at
+        self._expires_at, self._asked_at = math.inf, -math.inf
+        self._asking = False
+        self._used = self._refused = self._reported = 0.0
+        """Units used and refused since the last report, and units reported since the last grant."""
+
+    @property
+    def cause(self) -> Cause:
+        """Why it throttles. An on-demand table that can still grow lacks partitions."""
+        return self.limit.cause if self._grant.rate >= self.limit.most else Cause.KEY_RANGE
+
+    @property
+    def _exhausted(self) -> bool:
+        """Whether the table was at its limit. Its level includes up to a second of use that is not reported yet."""
+        return self._grant.level < 2 * RENEW_SECONDS * self._grant.rate
+
+    def admits(self, at: float) -> bool:
+        """Whether a request may begin."""
+        if at >= self._expires_at:
+            self._expire(self._expires_at)
+        if at - self._granted_at > HOLD_SECONDS:
+            self._share = 1.0
+        self._refill(at)
+        self.used_at = at
+        self._refused += self._tokens <= 0
+        return self._tokens > 0
+
+    def take(self, units: float) -> None:
+        """Spend tokens; negative ``units`` give them back."""
+        self._tokens -= units
+        self._used += units
+
+    def report(self, at: float) -> WantTokens | None:
+        """The question for admission control, if one is due. Pass its answer to :meth:`renew`."""
+        grant, waited = self._grant, at - self._asked_at
+        if waited < RENEW_SECONDS:
+            low = self._tokens < self._share * grant.level / 2 and self._used > 0 and at < self._expires_at < math.inf
+            if not low or waited < (RENEW_SECONDS / 4 if self._exhausted else EARLY_SECONDS):
+                return None
+        if self._asking:
+            return None
+        used, demand = self._used, max(1.0, self._used + self._refused) / min(waited, GRANT_SECONDS)
+        level = grant.level + (at - self._granted_at) * grant.rate - self._reported / self._share
+        self._reported += used
+        self._used, self._refused, self._asked_at, self._asking = 0.0, 0.0, at, True
+        return WantTokens(self.limit, at, used, demand, grant.rate, max(level, min(grant.level, 0.0)))
+
+    def renew(self, grant: Grant | None, at: float) -> None:
+        """Replace the tokens by the grant's. None: no server answered."""
+        self._asking = False
+        if grant is not None:
+            self._grant, self._reported = grant, 0.0
+            self._share = min(grant.share, SHARE_GROWTH * self._share) if self._exhausted else grant.share
+            self._tokens = self._share * grant.level - self._used
+            self._at, self._granted_at, self._expires_at = at, at, at + GRANT_SECONDS
+        elif self._expires_at < math.inf:
+            self._expire(at)
+
+    def _expire(self, at: float) -> None:
+        """Keep only as much of the burst as all routers could spend together."""
+        self._refill(at)
+        self._expires_at = math.inf
+        if not self._exhausted:
+            left = self._grant.level - self._reported - self._used
+            self._share, self._tokens = 1.0, min(left, max(left / self._routers, self._grant.rate))
+
+    def _refill(self, at: float) -> None:
+        rate = self._grant.rate
+        self._tokens = min(rate * self.limit.burst_seconds, self._tokens + (at - self._at) * rate * self._share)
+        self._at = at

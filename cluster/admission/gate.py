@@ -1,0 +1,71 @@
+"""Admits a router's requests, and renews its allowances in the background (shell)."""
+
+from collections.abc import Sequence
+
+from cluster.admission.allowance import Allowance
+from cluster.admission.limits import limit_of
+from cluster.admission.meter import Meter
+from cluster.config import ClusterConfig
+from cluster.config.topology import key_hash
+from cluster.contract.admission import Access, Limit, Throttled
+from cluster.contract.messages import Body, Grant, WantTokens
+from cluster.contract.store import Table
+from cluster.transport.failover import ask_in_turn
+from cluster.transport.hub import Hub
+
+ASK_SECONDS = 0.3
+
+
+class Gate:
+    """Of one router. ``servers``: all admission control servers of the region."""
+
+    def __init__(self, router: str, *, config: ClusterConfig, hub: Hub, servers: Sequence[str]) -> None:
+        self._router, self._config, self._hub, self._servers = router, config, hub, servers
+        self._allowances: dict[Limit, Allowance] = {}
+        self._meters: dict[tuple[str, int, Access, str], Meter] = {}
+        self._swept_at = hub.time()
+
+    def meter(self, table: Table, access: Access, index: str = "") -> Meter:
+        """The meter for this version of the table's definition."""
+        key = (table.id, table.version, access, index)
+        if (meter := self._meters.get(key)) is None:
+            self._sweep()
+            meter = self._meters[key] = Meter(table, access, index, self._allowances_of(table, access, index))
+        return meter
+
+    def _allowances_of(self, table: Table, access: Access, read: str) -> dict[str, Allowance]:
+        """A write needs tokens of every global index too."""
+        config, found = self._config, {}
+        for index in (None, *(each for each in table.indexes if not each.local)):
+            limit = limit_of(table, index, access, config)
+            if limit is not None and (access == "Write" or limit.index == read):
+                new = Allowance(limit, len(config.zones) * config.routers_per_zone, self._hub.time())
+                found[limit.index] = self._allowances.setdefault(limit, new)
+        return found
+
+    def _sweep(self) -> None:
+        """Forget deleted tables and old limits. Meters are made again on demand."""
+        since = self._hub.time() - self._config.admission.burst_seconds
+        if self._swept_at < since:
+            self._allowances = {limit: each for limit, each in self._allowances.items() if each.used_at > since}
+            self._meters, self._swept_at = {}, self._hub.time()
+
+    def refusal(self, meter: Meter) -> Throttled | None:
+        """Why a request may not begin; None when it may."""
+        for index, allowance in meter.allowances.items():
+            now = self._hub.time()
+            admitted = allowance.admits(now)
+            if (report := allowance.report(now)) is not None:
+                self._ask(allowance, report)
+            if not admitted:
+                return Throttled(meter.table.name, meter.access, allowance.cause, index=index)
+        return None
+
+    def _ask(self, allowance: Allowance, report: WantTokens) -> None:
+        """Rendezvous hashing gives all routers the same order of servers for a table."""
+
+        def answered(answer: Body | None) -> None:
+            allowance.renew(answer if isinstance(answer, Grant) else None, self._hub.time())
+
+        servers = sorted(self._servers, key=lambda server: key_hash(f"{server} {report.limit.table_id}".encode()))
+        ask_in_turn(self._hub, self._router, servers, report, answered, timeout_seconds=ASK_SECONDS)

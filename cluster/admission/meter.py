@@ -1,0 +1,44 @@
+"""The allowances that one kind of request spends, and what it costs each of them (pure)."""
+
+from collections.abc import Sequence
+
+import msgspec
+
+from cluster.admission.allowance import Allowance
+from cluster.api.model.capacity import item_bytes
+from cluster.contract.admission import Access, Cause
+from cluster.contract.store import Index, Item, Table
+from cluster.indexes.entries import index_write_units
+from cluster.replica.buckets import read_units, write_units
+
+_encode = msgspec.msgpack.Encoder().encode
+
+
+class Meter:
+    """The reads of a table or its global ``index``, or a table's writes. ``allowances`` are by index; "" is the table."""
+
+    def __init__(self, table: Table, access: Access, index: str, allowances: dict[str, Allowance]) -> None:
+        self.table, self.access, self.index, self.allowances = table, access, index, allowances
+        self.exact = any(each.limit.cause is not Cause.ACCOUNT for each in allowances.values())
+        """A limit that the customer set is charged as ConsumedCapacity says. For others the encoded size is near enough, and faster."""
+
+    def take(self, units: float, index: Index | None = None) -> None:
+        """A local index spends its table's units."""
+        if allowance := self.allowances.get(self.index if index is None or index.local else index.name):
+            allowance.take(units)
+
+    def read(self, items: Sequence[Item], *, strong: bool, times: int = 1) -> None:
+        """Charge items that were read together."""
+        if self.allowances:
+            self.take(times * read_units(self._size(items), strong=strong))
+
+    def wrote(self, old: Item | None, new: Item | None, *, times: int = 1) -> None:
+        """Charge a write so many ``times``, and its index entries once."""
+        if self.allowances:
+            self.take(times * write_units(max(self._size([old]) if old else 0, self._size([new]) if new else 0)))
+        if self.exact:
+            for index in self.table.indexes:
+                self.take(index_write_units(self.table, index, old, new), index)
+
+    def _size(self, items: Sequence[Item]) -> int:
+        return sum(map(item_bytes, items)) if self.exact else len(_encode(items))

@@ -1,0 +1,179 @@
+"""A router that holds tables to their limits: it admits a request, routes it, and charges what it cost (shell)."""
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from msgspec.structs import replace
+
+from cluster.admission.gate import Gate
+from cluster.admission.meter import Meter
+from cluster.contract.admission import Throttled
+from cluster.contract.store import (
+    Action,
+    Bounds,
+    ConditionFailed,
+    ErrorKind,
+    Index,
+    IndexRange,
+    Item,
+    ItemKey,
+    RangeAnswer,
+    ReadAnswer,
+    StoreError,
+    Table,
+    TransactionAnswer,
+    Via,
+    WriteAnswer,
+    WriteRequest,
+)
+from cluster.contract.transactions import THROTTLED, TransactionCancelled
+from cluster.replica.buckets import write_units
+from cluster.routing.router import RouterBack
+
+DEPOSIT = 0.5
+"""Held while a request is under way, since its cost is known only afterwards. No request costs less."""
+TRANSACTION = 2
+"""A transaction reads or writes each item twice."""
+
+
+class AdmittingRouter(RouterBack):
+    """Implements :class:`cluster.contract.store.Store`. A request that the store fails or throttles costs nothing."""
+
+    def __init__(self, name: str, *, servers: Sequence[str], **routing: Any) -> None:
+        super().__init__(name, **routing)
+        self._gate = Gate(name, config=self._config, hub=self._hub, servers=servers)
+
+    @contextmanager
+    def _admitted(self, *meters: Meter) -> Iterator[None]:
+        """Admit all or none, and give a partition's throttle its reason."""
+        for meter in meters:
+            if (refusal := self._gate.refusal(meter)) is not None:
+                raise refusal
+        for meter in meters:
+            meter.take(DEPOSIT)
+        try:
+            yield
+        except StoreError as error:
+            if error.kind is ErrorKind.THROTTLED:
+                raise Throttled(meters[0].table.name, meters[0].access, index=meters[0].index, via=error.via) from error
+            raise
+        except TransactionCancelled as cancelled:
+            if THROTTLED not in cancelled.reasons:
+                for meter in meters:
+                    meter.take(TRANSACTION)
+            raise
+        finally:
+            for meter in meters:
+                meter.take(-DEPOSIT)
+
+    def begin_read(
+        self, table: Table, key: ItemKey, *, strong: bool, then: Callable[[ReadAnswer | StoreError | None], None]
+    ) -> None:
+        """One item, without a task."""
+        meter = self._gate.meter(table, "Read")
+        if not meter.allowances:
+            RouterBack.begin_read(self, table, key, strong=strong, then=then)
+        elif self._begins(meter, then):
+
+            def charged(answer: ReadAnswer | StoreError | None) -> None:
+                meter.take(-DEPOSIT)
+                if isinstance(answer, ReadAnswer):
+                    meter.read([answer.item or {}], strong=strong)
+                then(answer)
+
+            RouterBack.begin_read(self, table, key, strong=strong, then=charged)
+
+    def begin_put(
+        self, table: Table, key: ItemKey, item: Item, *, then: Callable[[Via | StoreError | None], None]
+    ) -> None:
+        """One put, without a task. It does not see the item that it replaces, which the cost of index entries depends on."""
+        meter = self._gate.meter(table, "Write")
+        if not meter.allowances:
+            RouterBack.begin_put(self, table, key, item, then=then)
+        elif meter.exact and table.indexes:
+            then(None)
+        elif self._begins(meter, then):
+
+            def charged(answer: Via | StoreError | None) -> None:
+                meter.take(-DEPOSIT)
+                if isinstance(answer, Via):
+                    meter.wrote(None, item)
+                then(answer)
+
+            RouterBack.begin_put(self, table, key, item, then=charged)
+
+    def _begins(self, meter: Meter, refuse: Callable[[StoreError], None]) -> bool:
+        if (refusal := self._gate.refusal(meter)) is not None:
+            self._tables.hit(meter.table.name)
+            refuse(refusal)
+            return False
+        meter.take(DEPOSIT)
+        return True
+
+    async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:
+        """One item."""
+        with self._admitted(meter := self._gate.meter(table, "Read")):
+            answer = await super().read(table, key, strong=strong)
+        meter.read([answer.item or {}], strong=strong)
+        return answer
+
+    async def range(
+        self, table: Table, partition_key: bytes, bounds: Bounds, *, strong: bool, **page: Any
+    ) -> RangeAnswer:
+        """Items of one partition key."""
+        with self._admitted(meter := self._gate.meter(table, "Read")):
+            answer = await super().range(table, partition_key, bounds, strong=strong, **page)
+        meter.read(answer.items, strong=strong)
+        return answer
+
+    async def scan(self, table: Table, *, strong: bool, **page: Any) -> RangeAnswer:
+        """Items in ring order."""
+        with self._admitted(meter := self._gate.meter(table, "Read")):
+            answer = await super().scan(table, strong=strong, **page)
+        meter.read(answer.items, strong=strong)
+        return answer
+
+    async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
+        """Items in the order of a secondary index."""
+        with self._admitted(meter := self._gate.meter(table, "Read", "" if index.local else index.name)):
+            answer = await super().read_index(table, index, wanted)
+        meter.read(answer.items, strong=wanted.strong)
+        return answer
+
+    async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
+        """One write. A false condition costs units too."""
+        with self._admitted(meter := self._gate.meter(table, "Write")):
+            try:
+                answer = await super().write(table, key, _measurable(request, meter))
+            except ConditionFailed as failed:
+                meter.wrote(failed.item, failed.item)
+                raise
+        meter.wrote(answer.result.old, answer.result.new or request.parameters.get("Item"))
+        return answer
+
+    async def transact_write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
+        """A table's throttle is no cancellation, because an earlier request with the token may have committed."""
+        meters = [self._gate.meter(action.table, "Write") for action in actions]
+        actions = [replace(a, request=_measurable(a.request, meter)) for a, meter in zip(actions, meters, strict=True)]
+        with self._admitted(*meters):
+            answer = await super().transact_write(actions, token, fingerprint)
+        for meter, size, result in zip(meters, answer.sizes, answer.results or (), strict=False):
+            if meter.exact:
+                meter.wrote(result.old, result.new, times=TRANSACTION)
+            else:
+                meter.take(TRANSACTION * write_units(size))
+        return answer
+
+    async def transact_read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
+        """The items as they all were at one moment."""
+        meters = [self._gate.meter(table, "Read") for table, _ in items]
+        with self._admitted(*meters):
+            answers = await super().transact_read(items)
+        for meter, answer in zip(meters, answers, strict=True):
+            meter.read([answer.item or {}], strong=True, times=TRANSACTION)
+        return answers
+
+
+def _measurable(request: WriteRequest, meter: Meter) -> WriteRequest:
+    return replace(request, shows=True) if meter.exact else request
