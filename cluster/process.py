@@ -25,13 +25,15 @@ from cluster.archive.opening import open_configured
 from cluster.archive.store import ObjectStore
 from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
-from cluster.config.topology import Address, Router, Topology
+from cluster.config.topology import Address, Router, Topology, gateways
 from cluster.contract.formats import Formats
 from cluster.control.catalogue import catalogue_table
 from cluster.control.healing import Patience
 from cluster.faults.injection import FaultSet
 from cluster.node.node import StorageNode
 from cluster.node.settings import NodeSettings
+from cluster.regions.gateway import Gateway
+from cluster.regions.replicator import Replicator
 from cluster.replication.timing import Timing
 from cluster.replication.watch import Watch
 from cluster.routing.memds import MemDs
@@ -112,6 +114,7 @@ class Ports:
 
     topology: Callable[[ClusterConfig], Topology] = load_topology
     carrier: Callable[[ClusterConfig, Topology, str], Carrier] = tcp_carrier
+    gateway_carrier: Callable[[ClusterConfig, Topology, str], Carrier] = tcp_carrier
     formats: Callable[[ClusterConfig, str], Formats] = zone_formats
     disk: Callable[[ClusterConfig, str, FaultSet], Disk] = node_disk
     worker: Callable[[str], Worker] = ThreadWorker
@@ -142,6 +145,8 @@ class ZoneProcess:
             topology, zone, carrier=ports.carrier(config, topology, zone), paths=self.faults, formats=formats
         )
         self.memds = self._make_memds()
+        self.gateway = self._make_gateway(topology) if len(config.regions) > 1 else None
+        self.replicators: dict[str, Replicator] = {}
         self._admission_servers = tuple(z.admission for z in topology.zones)
         self.admission = AdmissionServer(
             self.zone.admission, hub=self.hub, faults=self.faults, peak_after=config.admission.peak_after_seconds
@@ -158,10 +163,16 @@ class ZoneProcess:
         self.actions = FaultActions(self.zone, self.components, self.faults)
         self.admin = ZoneAdmin(
             config=config, zone=self.zone, zone_of=self._zone_of, hub=self.hub, memds=self.memds,
-            components=self.components, actions=self.actions,
+            components=self.components, actions=self.actions, replicators=self.replicators,
         )  # fmt: skip
         for counts in (self.memds.lookups, self.memds.batches, self.admission.grants):
             self.admin.registry.register(counts)
+
+    def _make_gateway(self, topology: Topology) -> Gateway:
+        config = self._config
+        network, name = gateways(config, single=topology.single), f"{config.region}/{self.zone.name}"
+        outer = Hub(network, name, carrier=self._ports.gateway_carrier(config, network, name))
+        return Gateway(config, inner=self.hub, outer=outer, memds=self.memds)
 
     def _make_memds(self) -> MemDs:
         replicas = self._catalogue.partitions[0].replicas
@@ -218,7 +229,17 @@ class ZoneProcess:
     async def _serve_node(self, node: StorageNode) -> None:
         address = next(place.metrics for place in self.zone.nodes if place.name == node.name)
         async with self._ports.metrics(node, self.faults, address):
-            await node.run()
+            await (node.run() if self.gateway is None else self._run_replicated(node, self.gateway))
+
+    async def _run_replicated(self, node: StorageNode, gateway: Gateway) -> None:
+        node.regions = gateway
+        replicator = self.replicators[node.name] = Replicator(node, gateway, self._config.scrub.every_seconds)
+        try:
+            async with asyncio.TaskGroup() as tasks:
+                tasks.create_task(replicator.run())
+                await node.run()
+        finally:
+            del self.replicators[node.name]
 
     async def _serve_router(self, router: Router) -> None:
         store = self.stores[router.name] = AdmittingRouter(
@@ -247,7 +268,11 @@ class ZoneProcess:
         host = next((name for name in self._catalogue.partitions[0].replicas if name in here), "")
         ports = self._ports
         await keep_tables(
-            self._config, lambda: self.components.node(host), wall_clock=ports.wall_clock, nonce=ports.nonce
+            self._config,
+            lambda: self.components.node(host),
+            formats=self.hub.formats,
+            wall_clock=ports.wall_clock,
+            nonce=ports.nonce,
         )
 
     async def run(self, ready: asyncio.Event | None = None) -> None:
@@ -258,6 +283,8 @@ class ZoneProcess:
             tasks = await stack.enter_async_context(asyncio.TaskGroup())
             listens = asyncio.Event()
             background = [tasks.create_task(self.hub.run(listens)), tasks.create_task(self.memds.run())]
+            if self.gateway is not None:
+                background.append(tasks.create_task(self.gateway.run()))
             try:
                 await listens.wait()
                 await self._run_components(ready)

@@ -7,6 +7,7 @@ are stored, so that only the router decodes them.
 import msgspec
 
 from cluster.contract.admission import Limit
+from cluster.contract.regions import Results, Step
 from cluster.contract.store import (
     WHOLE_RING,
     Bounds,
@@ -566,8 +567,28 @@ class Cancelled(Said, frozen=True):
     reasons: tuple[Reason, ...]
 
 
+class StepsForTable(Said, frozen=True):
+    """From gateway to gateway. Answered by :class:`GlobalResults`."""
+
+    table: str
+    steps: tuple[Step, ...]
+
+
+class GlobalSteps(Said, frozen=True):
+    """From a gateway to a leader. Answered by :class:`GlobalResults`."""
+
+    group: str
+    steps: tuple[Step, ...]
+
+
+class GlobalResults(Said, frozen=True):
+    """What came of each step."""
+
+    results: Results
+
+
 TransactionRequest = BeginTransaction | DecideTransaction | PrepareIntents | FinishIntents | ReadTogether
-ItemRequest = TransactionRequest | ReadItem | ReadRange | ReadPage | ReadIndex | WriteItem | Overwrite
+ItemRequest = GlobalSteps | TransactionRequest | ReadItem | ReadRange | ReadPage | ReadIndex | WriteItem | Overwrite
 """What routers ask about items; only the replicas of the item's group can answer."""
 
 Body = (
@@ -621,6 +642,9 @@ Body = (
     | IntentsPrepared
     | ItemsTogether
     | Cancelled
+    | StepsForTable
+    | GlobalSteps
+    | GlobalResults
     | SplitRequest
     | RowsToCopy
     | Filled

@@ -88,6 +88,20 @@ class TableOptions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
     """On the day of ``decreased_at``."""
 
 
+class Replication(msgspec.Struct, frozen=True):
+    """Where a global table is stored. ``regions`` includes ``region``, which is this one, and the witness."""
+
+    region: str
+    regions: tuple[str, ...]
+    strong: bool = False
+    witness: str | None = None
+
+    @property
+    def others(self) -> list[str]:
+        """The other regions."""
+        return [name for name in self.regions if name != self.region]
+
+
 class Table(msgspec.Struct, frozen=True, kw_only=True):
     """A table as the catalogue knows it. ``created_at`` in UTC epoch seconds; ``status``: CREATING, ACTIVE, UPDATING or DELETING."""
 
@@ -111,6 +125,7 @@ class Table(msgspec.Struct, frozen=True, kw_only=True):
     ttl_attribute: str | None = None
     options: TableOptions = TableOptions()
     indexes: tuple[Index, ...] = ()
+    replication: Replication | None = None
     unrouted: tuple[Partition, ...] = ()
     """Partitions that have replicas but no route: the children of a split while they copy, and their parent afterwards."""
 
@@ -258,6 +273,8 @@ class ErrorKind(StrEnum):
     DISK_FULL = "disk_full"
     INTERNAL = "internal"
     CONFLICT = "conflict"
+    REPLICATED_CONFLICT = "replicated_conflict"
+    UNSUPPORTED = "unsupported"
     IN_PROGRESS = "in_progress"
     TOKEN_MISMATCH = "token_mismatch"  # noqa: S105 (no secret)
 

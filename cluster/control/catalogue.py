@@ -21,7 +21,7 @@ from cluster.contract.store import (
     WriteRequest,
     WriteResult,
 )
-from cluster.control import placement
+from cluster.control import global_tables, placement
 from cluster.control.healing import FleetNode
 from cluster.replication.membership import Member, Members, storage
 
@@ -235,7 +235,7 @@ def missing(config: ClusterConfig, existing: Iterable[Table], *, at: float, nonc
     fleet = {node.name: FleetNode(node.zone, alive=True) for node in nodes}
     created: list[Table] = []
     for wanted in config.tables:
-        if wanted.name in names:
+        if wanted.name in names or config.region not in config.regions_of(wanted):
             continue
         table = Table(
             name=wanted.name,
@@ -244,6 +244,7 @@ def missing(config: ClusterConfig, existing: Iterable[Table], *, at: float, nonc
             range_key=KeyAttribute("sk", "S") if wanted.sort_key else None,
             partitions=placement.place(wanted.partitions, config.zones, fleet, [*tables, *created]) or (),
             created_at=at,
+            replication=global_tables.configured(config, wanted.name),
             read_units_per_partition=wanted.read_units_per_partition,
             write_units_per_partition=wanted.write_units_per_partition,
         )

@@ -37,6 +37,7 @@ from cluster.contract.messages import (
     WhatRow,
     WriteItem,
 )
+from cluster.contract.regions import Regions
 from cluster.contract.store import ErrorKind, Evaluate, Item, Table, WriteRequest, WriteResult
 from cluster.control import catalogue
 from cluster.faults.injection import FaultSet
@@ -86,6 +87,9 @@ HAND_OVER_SECONDS = 1.0
 
 class StorageNode:
     """Opened from its files, run until cancelled, closed or crashed; then a new one may be opened from the same files."""
+
+    regions: Regions | None = None
+    """The zone's gateway, if there are several regions."""
 
     def __init__(
         self,

@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import Protocol
 
 from cluster.contract.messages import Position
+from cluster.contract.regions import Regions
 from cluster.contract.store import Partition, Table
 from cluster.replica.metrics import NodeMetrics
 from cluster.replica.node_capacity import NodeCapacity
@@ -42,6 +43,7 @@ class Host(Protocol):
     items: ItemTable
     log: GroupCommit
     metrics: NodeMetrics
+    regions: Regions | None
     capacity: NodeCapacity
 
     @property

@@ -74,40 +74,40 @@ class Participant:
             return await self._finish(body)
         if isinstance(body, DecideTransaction):
             return await self._decide(body)
-        self._must_lead(())
+        self.must_lead(())
         if self._node.sheds_writes():
             raise StoreError(ErrorKind.UNAVAILABLE, SPENT_REASON)
         if isinstance(body, BeginTransaction):
             return await self._begin(body)
         keys = [key for key, _ in body.actions]
-        async with self._holding([beside(intents.KIND, key) for key in keys], keys):
+        async with self.holding([beside(intents.KIND, key) for key in keys], keys):
             return await self._prepare(body)
 
     # --- records --------------------------------------------------------------------------------------------------------
 
     async def _begin(self, body: BeginTransaction) -> Body:
         place = records.place_of(body.token)
-        async with self._holding([place]):
+        async with self.holding([place]):
             old = self.rows.read(place, Record)
             new = records.begin(old, Attempt(body.token, self._stamp()), body.fingerprint, self.rows.age(place))
             if new is not old:
-                await self._log([Change(*place, encode(new), self._node.wall_clock())])
+                await self.log([Change(*place, encode(new), self._node.wall_clock())])
             return TransactionIs(new.attempt, new.votes)
 
     async def _decide(self, body: DecideTransaction) -> Body:
         place = records.place_of(body.attempt.token)
-        async with self._holding([place]):
+        async with self.holding([place]):
             old = self.rows.read(place, Record)
             new = records.decide(old, body.attempt, body.votes, self.rows.age(place))
             if new is not old:
-                await self._log([Change(*place, encode(new), self._node.wall_clock())])
+                await self.log([Change(*place, encode(new), self._node.wall_clock())])
             return TransactionIs(body.attempt, records.outcome(new, body.attempt))
 
     async def expire(self, place: Position, record: Record) -> None:
         """Delete a record whose intents are all finished, unless it has changed meanwhile."""
-        async with self._holding([place]):
+        async with self.holding([place]):
             if self.rows.read(place, Record) == record:
-                await self._log([Change(*place, None, self._node.wall_clock())])
+                await self.log([Change(*place, None, self._node.wall_clock())])
 
     # --- intents --------------------------------------------------------------------------------------------------------
 
@@ -136,21 +136,21 @@ class Participant:
         self._writes.take(2 * sum(write_units(result.size) for result in results))
         if any(result.reason != NO_REASON for result in results):
             return Cancelled(tuple(result.reason for result in results))
-        await self._log(changes)
+        await self.log(changes)
         return IntentsPrepared(stamp, tuple(result.size for result in results), tuple(shown))
 
     async def _finish(self, body: FinishIntents) -> Body:
-        self._must_lead(body.positions)
+        self.must_lead(body.positions)
         places = [place for place in self.rows.places() if place[0] in body.positions and self._own(place, body)]
-        async with self._holding(places, map(item_beside, places)):
+        async with self.holding(places, map(item_beside, places)):
             changes, at = [], self._node.wall_clock()
             for place in places:
                 if (intent := self._own(place, body)) is not None:
                     changes.append(Change(*place, None, at))
                     if intents.applies(intent, body.committed):
-                        changes += changes_for(place[0], item_beside(place), intent.image, at)
+                        changes += changes_for(self._node, self._group, place[0], item_beside(place), intent.image)
             if changes:
-                await self._log(changes)
+                await self.log(changes)
         return Written(None, None, ())
 
     def _own(self, place: Position, body: FinishIntents) -> Intent | None:
@@ -161,10 +161,10 @@ class Participant:
 
     async def _read(self, body: ReadTogether, until: float) -> Body:
         positions = [key_hash(key.partition_key) for key in body.keys]
-        self._must_lead(positions)
+        self.must_lead(positions)
         if body.unchanged_since is None:
             await self.rows.wait_for([beside(intents.KIND, key) for key in body.keys], until)
-            self._must_lead(positions)
+            self.must_lead(positions)
         changed = self._changed(body)
         reasons = tuple(CONFLICT if key in changed or self.rows.conflicts(key) else NO_REASON for key in body.keys)
         if CONFLICT in reasons:
@@ -196,7 +196,8 @@ class Participant:
         """Differs between any two writes of one row, because each holds the row's lock until it is applied. Never an address."""
         return f"{self._group.name}@{self._group.replica.applied_lsn}"
 
-    def _must_lead(self, positions: Iterable[int]) -> None:
+    def must_lead(self, positions: Iterable[int]) -> None:
+        """Raise unless this replica answers for these ring positions."""
         group = self._group
         if not group.leads():
             raise NotLogged
@@ -204,17 +205,18 @@ class Participant:
             raise StoreError(ErrorKind.UNAVAILABLE, "another partition holds the item")
 
     @asynccontextmanager
-    async def _holding(self, places: Sequence[Position], items: Iterable[ItemKey] = ()) -> AsyncIterator[None]:
+    async def holding(self, places: Sequence[Position], items: Iterable[ItemKey] = ()) -> AsyncIterator[None]:
         """Lead, with the locks of system rows and items. All take them in one order, so there is no deadlock."""
         keys = [*(ItemKey(b"", place[2]) for place in places), *items]
         with ExitStack() as stack:
             for key in sorted(keys, key=lambda key: (key.partition_key, key.sort_key)):
                 await self._locks.hold(key)
                 stack.callback(self._locks.release, key)
-            self._must_lead(place[0] for place in places)
+            self.must_lead(place[0] for place in places)
             yield
 
-    async def _log(self, changes: Sequence[Change]) -> None:
+    async def log(self, changes: Sequence[Change]) -> None:
+        """Commit the changes as one entry, or raise."""
         if self._node.log.full:
             raise StoreError(ErrorKind.DISK_FULL, "no space left on the leader's disk")
         future: asyncio.Future[Accepted | Rejected] = asyncio.get_running_loop().create_future()

@@ -8,6 +8,7 @@ from cluster.contract.messages import (
     ConditionFalse,
     DecideTransaction,
     FinishIntents,
+    GlobalSteps,
     ItemRequest,
     Overwrite,
     PrepareIntents,
@@ -22,8 +23,8 @@ from cluster.contract.messages import (
 from cluster.contract.store import ErrorKind
 from cluster.contract.transactions import THROTTLED
 
-UNCOUNTED = BeginTransaction | DecideTransaction | FinishIntents
-"""The bookkeeping of transactions."""
+UNCOUNTED = BeginTransaction | DecideTransaction | FinishIntents | GlobalSteps
+"""The bookkeeping of transactions and global tables."""
 WRITING = WriteItem | Overwrite | PrepareIntents | UNCOUNTED
 
 
@@ -50,6 +51,8 @@ def positions_of(body: ItemRequest) -> list[int]:
 _FAULT_OF = {
     ErrorKind.THROTTLED: "throttled",
     ErrorKind.CONFLICT: "customer_fault",
+    ErrorKind.REPLICATED_CONFLICT: "customer_fault",
+    ErrorKind.UNSUPPORTED: "customer_fault",
     ErrorKind.IN_PROGRESS: "customer_fault",
     ErrorKind.TABLE_EXISTS: "customer_fault",
     ErrorKind.NO_SUCH_TABLE: "customer_fault",

@@ -11,6 +11,7 @@ from cluster.contract.counters import Count
 from cluster.contract.messages import (
     Body,
     ConditionFalse,
+    GlobalSteps,
     ItemIs,
     ItemRequest,
     ItemsAre,
@@ -38,6 +39,7 @@ from cluster.control.split_point import Heat
 from cluster.replica.buckets import read_units, write_units
 from cluster.replica.changes import changes_for
 from cluster.replica.gate import Gate
+from cluster.replica.global_requests import GlobalRequests
 from cluster.replica.host import Group, Host
 from cluster.replica.index_requests import read_index
 from cluster.replica.key_locks import KeyLocks
@@ -69,6 +71,11 @@ class Requests:
             group, node=node, evaluate=evaluate, clock=clock, locks=self.locks, reads=self._reads, writes=self._writes
         )
         self._intents = self.participant.rows
+        replication = group.table.replication
+        self._global = None if replication is None else GlobalRequests(
+            group, replication, node=node, participant=self.participant, evaluate=evaluate, clock=clock,
+            reads=self._reads, writes=self._writes,
+        )  # fmt: skip
         self.gate = Gate(group, node)
         self.heat = Heat()
 
@@ -93,7 +100,11 @@ class Requests:
     async def _answer(self, body: ItemRequest, deadline: float) -> Body:
         try:
             try:
-                if isinstance(body, Writes):
+                if self._global is not None and self._global.takes(body):
+                    answer = await self._global.answer(body, deadline - ANSWER_SECONDS)
+                elif isinstance(body, GlobalSteps):
+                    answer = Refused(ErrorKind.UNSUPPORTED, "the table is not global")
+                elif isinstance(body, Writes):
                     answer = await self._write(body, deadline)
                 elif isinstance(body, TransactionRequest):
                     answer = await self.participant.answer(body, deadline - ANSWER_SECONDS)
@@ -115,6 +126,8 @@ class Requests:
 
     def answer_at_once(self, body: ReadItem) -> Body | None:
         """As :meth:`answer`, for a read of one item, which waits for nothing; None when it has to, because it is damaged or locked."""
+        if self._global is not None and self._global.takes(body):
+            return None
         if not self.gate.clear:
             return None
         try:
@@ -173,7 +186,7 @@ class Requests:
         while True:
             self._node.metrics.corrupt.inc()
             refused = Refused(ErrorKind.CORRUPT, str(error))
-            if isinstance(body, Writes | TransactionRequest) or not group.leads():
+            if isinstance(body, Writes | TransactionRequest | GlobalSteps) or not group.leads():
                 self._node.scrub.met(group.name, error)
                 return refused
             near = 1 if isinstance(body, ReadItem) else MENDED_ROWS
@@ -218,7 +231,7 @@ class Requests:
         """As :meth:`answer`, without a task; False when something is in the way: nothing was done, and :meth:`answer` knows what to do."""
         group, node = self._group, self._node
         free = group.leads() and not node.log.full and not node.sheds_writes() and self._writes.admits(self._clock())
-        if not free or not self.gate.clear or not self.locks.share_now(body.key):
+        if not free or self._global is not None or not self.gate.clear or not self.locks.share_now(body.key):
             return False
         try:
             payload = self._overwriting(body)
@@ -247,7 +260,7 @@ class Requests:
         position = body.position
         stored = self._node.items.get(self._group.name, position, body.key)
         self._writes.take(write_units(max(len(stored or b""), len(body.body or b""))))
-        changes = changes_for(position, body.key, body.body, self._node.wall_clock())
+        changes = changes_for(self._node, self._group, position, body.key, body.body)
         return encode_changes(changes)
 
     async def _write(self, body: WriteItem | Overwrite, deadline: float) -> Body:
@@ -294,7 +307,7 @@ class Requests:
             return WriteInvalid(str(invalid))
         image = None if result.new is None else _encode(result.new)
         self._writes.take(write_units(max(len(stored or b""), len(image or b""))))
-        changes = changes_for(position, body.key, image, self._node.wall_clock())
+        changes = changes_for(self._node, self._group, position, body.key, image)
         decision = await self._group.propose(encode_changes(changes))
         if isinstance(decision, Rejected):
             return self._rejected(decision)

@@ -70,6 +70,10 @@ class MemDs:
             return Routes(self.version, None if same else tuple(self._table_of.values()))
         return Refused(ErrorKind.INTERNAL, "not a question for MemDS")
 
+    def table(self, name: str) -> Table | None:
+        """The table, also if the region is only its witness."""
+        return self._table_of.get(name)
+
     def names(self) -> set[str]:
         """All table names."""
         return set(self._table_of)

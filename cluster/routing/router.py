@@ -46,7 +46,7 @@ from cluster.contract.store import (
     WriteRequest,
     WriteResult,
 )
-from cluster.control import catalogue
+from cluster.control import catalogue, global_tables
 from cluster.faults.injection import FaultSet
 from cluster.routing.coordinator import Coordinator
 from cluster.routing.fast_path import EVENTUAL_SECONDS, FastPath
@@ -107,11 +107,15 @@ class RouterBack:
 
     async def table(self, name: str) -> Table | None:
         """The table, or None; raises UNAVAILABLE when nobody knows the routes."""
-        return await self._tables.find(name)
+        return global_tables.visible(self._config, await self._tables.find(name))
 
     async def tables(self) -> list[str]:
         """All table names, sorted."""
-        return sorted(table.name for table in await self._tables.all() if table.id != records.TABLE.id)
+        return sorted(
+            table.name
+            for table in await self._tables.all()
+            if table.id != records.TABLE.id and global_tables.visible(self._config, table)
+        )
 
     async def create_table(self, table: Table) -> Table:
         """Let autoadmin place its partitions and add it to the catalogue, and wait until every partition has a leader."""
@@ -161,16 +165,18 @@ class RouterBack:
         if found.item is None:
             return None
         self._tables.put(catalogue.table_in(found.item))
-        return catalogue.table_at(found.item, at)
+        return global_tables.visible(self._config, catalogue.table_at(found.item, at))
 
     async def redefine(self, name: str, change: Callable[[Table], Table], *, at: float) -> Table:
         """Compare and set, until no other change comes between."""
         key = catalogue.item_key(name)
         item = (await self.read(self._catalogue, key, strong=True)).item
-        while item is not None:
+        while item is not None and global_tables.visible(self._config, catalogue.table_in(item)):
             table = catalogue.table_at(item, at)
             if (changed := change(table)) == table:
                 return table
+            if changed.ttl_attribute:
+                global_tables.refuse_if_strong("time to live", [changed])
             self._hub.formats.require("changes of tables")
             try:
                 answer = await self.write(self._catalogue, key, catalogue.redefinition(table, changed))
@@ -188,6 +194,8 @@ class RouterBack:
 
     async def delete_table(self, name: str) -> Table:
         """Take it out of the catalogue; the nodes drop it within a second."""
+        if self._config.regions:
+            global_tables.refuse_deletion(self._config, await self._tables.find(name))
         answer = await self.write(self._catalogue, catalogue.item_key(name), catalogue.deletion())
         self._tables.put(None, name=name)
         assert answer.result.old is not None
@@ -207,7 +215,8 @@ class RouterBack:
 
     def known(self, name: str) -> Table | None:
         """The table, if it is in the cache."""
-        return self._tables.known(name)
+        table = self._tables.known(name)
+        return table if self._config.witness is None else global_tables.visible(self._config, table)
 
     def begin_read(
         self, table: Table, key: ItemKey, *, strong: bool, then: Callable[[ReadAnswer | StoreError | None], None]
@@ -304,6 +313,7 @@ class RouterBack:
 
     async def transact_write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
         """Apply all actions or none. The region's first transaction creates the table of records."""
+        global_tables.refuse_if_strong("transactions", (action.table for action in actions))
         self._hub.formats.require("transactions")
         if await self.table(records.TABLE.name) is None:
             async with self._first_transaction:
@@ -317,6 +327,7 @@ class RouterBack:
 
     async def transact_read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
         """The items as they all were at one moment."""
+        global_tables.refuse_if_strong("transactions", (table for table, _ in items))
         return await self._coordinator.read(items)
 
     # --- asking ---------------------------------------------------------------------------------------------------------

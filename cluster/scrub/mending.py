@@ -12,7 +12,7 @@ from enum import StrEnum
 from cluster.archive.damage import Damage
 from cluster.archive.reference import Reference
 from cluster.contract.messages import Position, Row, WhatRow
-from cluster.contract.store import ItemKey
+from cluster.global_tables.rows import lock_of
 from cluster.replica.group import HostedGroup
 from cluster.replica.host import Host
 from cluster.replication.messages import Accepted
@@ -64,7 +64,7 @@ class Mender:
 
     async def mend(self, group: HostedGroup, place: Position, reference: Reference | None = None) -> Mending:
         """The row at ``place``."""
-        async with group.requests.locks.held(ItemKey(place[1], place[2])):
+        async with group.requests.locks.held(lock_of(place)):
             return await self.mend_held(group, place, reference)
 
     async def mend_held(self, group: HostedGroup, place: Position, reference: Reference | None = None) -> Mending:

@@ -11,6 +11,8 @@ from prometheus_client import CollectorRegistry
 from cluster.config import ClusterConfig
 from cluster.config.topology import Zone
 from cluster.contract.build import build_version
+from cluster.control import global_tables
+from cluster.regions.replicator import Replicator
 from cluster.routing.memds import MemDs
 from cluster.scrub.schedule import GroupScrub
 from cluster.transport.hub import Hub
@@ -30,6 +32,7 @@ class ZoneAdmin:
     memds: MemDs
     components: ZoneComponents
     actions: FaultActions
+    replicators: Mapping[str, Replicator]
     registry: CollectorRegistry = dataclasses.field(default_factory=CollectorRegistry)
     """The metrics of the zone's components that have no page of their own."""
 
@@ -43,6 +46,8 @@ class ZoneAdmin:
                 web.get("/metrics", self._metrics),
                 web.get("/scrub", self._scrubs),
                 web.post("/scrub", self._scrub),
+                web.get("/scrub/regions", self._region_scrubs),
+                web.post("/scrub/regions", self._region_scrubs),
             ]
         )
         return app
@@ -65,11 +70,24 @@ class ZoneAdmin:
     async def _scrub(self, _request: web.Request) -> web.Response:
         return web.json_response({"groups": await self.scrub()})
 
+    async def _region_scrubs(self, request: web.Request) -> web.Response:
+        return web.json_response({"comparisons": await self.region_scrubs(now=request.method == "POST")})
+
+    async def region_scrubs(self, *, now: bool) -> list[dict[str, Any]]:
+        """Each partition of a global table that is led in this zone, compared with each other region: now, or the last time."""
+        found = []
+        for replicator in list(self.replicators.values()):
+            found += await replicator.scrub() if now else replicator.scrubs()
+        return [{**dataclasses.asdict(comparison), "clean": comparison.clean} for comparison in found]
+
     def unready(self) -> str | None:
         """Why this zone cannot serve everything yet; None when it can."""
-        wanted = {table.name for table in self.config.tables}
+        wanted = {table.name for table in self.config.tables if self.config.region in self.config.regions_of(table)}
         if not wanted <= self.memds.names():
             return f"tables are being created: {', '.join(sorted(wanted - self.memds.names()))}"
+        for table in filter(None, map(self.memds.table, sorted(wanted))):
+            if table.replication != global_tables.configured(self.config, table.name):
+                return f"table {table.name} was created with other settings of global, regions or witness: restore them, or rename it"
         for name in self.zone.nodes_and_routers:
             if not self.components.up(name):
                 return f"{name} is down"

@@ -5,8 +5,9 @@ import logging
 from collections.abc import Callable
 
 from cluster.config import ClusterConfig
+from cluster.contract.formats import Formats
 from cluster.contract.messages import Refused, WriteItem
-from cluster.contract.store import Table
+from cluster.contract.store import StoreError, Table
 from cluster.control import catalogue
 from cluster.node.node import StorageNode
 from cluster.storage.table import CorruptItem, TableDamaged
@@ -21,6 +22,7 @@ async def keep_tables(
     config: ClusterConfig,
     node: Callable[[], StorageNode | None],
     *,
+    formats: Formats,
     wall_clock: Callable[[], float],
     nonce: Callable[[], str],
 ) -> None:
@@ -36,6 +38,12 @@ async def keep_tables(
             tables = _tables(found)
             wanted = catalogue.missing(config, tables, at=wall_clock(), nonce=nonce()) if tables is not None else ()
             for table in wanted:
+                try:
+                    if table.replication is not None:
+                        formats.require("global tables")
+                except StoreError as error:
+                    logger.info("table %s waits: %s", table.name, error)
+                    continue
                 request = WriteItem(catalogue.GROUP, catalogue.item_key(table.name), catalogue.creation(table))
                 answer = await group.answer(request, asyncio.get_running_loop().time() + WRITE_SECONDS)
                 logger.info("table %s: %s", table.name, answer.kind if isinstance(answer, Refused) else "created")

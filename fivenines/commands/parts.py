@@ -20,6 +20,9 @@ console = typer.Typer(help="The built-in console.\n\nExample: fivenines console 
 cfa = typer.Typer(help="The alarm engine.\n\nExample: fivenines cfa run", no_args_is_help=True)
 
 ZoneOption = Annotated[str, typer.Option("--zone", help="The zone.")]
+RegionOption = Annotated[
+    str | None, typer.Option("--region", help="One of cluster.regions; by default cluster.region.")
+]
 
 
 @cluster.callback()
@@ -32,16 +35,18 @@ def _family() -> None:
 
 
 @cluster.command("run")
-def run_cluster(zone: ZoneOption, config: ConfigOption = None) -> None:
+def run_cluster(zone: ZoneOption, config: ConfigOption = None, region: RegionOption = None) -> None:
     """Run one zone of the store: routers, storage nodes and MemDS. ``--zone dns`` runs the name server.
 
     Example: fivenines cluster run --zone az1 --config fivenines.yaml
     """
     loaded = _named(config)
+    if region is not None and region not in (regions := loaded.config.cluster.region_names):
+        fail(f"No region '{region}'. Configured: {', '.join(regions)}.")
     if zone == "dns":
-        return _serve("dns", loaded, None)
+        return _serve("dns", loaded, None, region)
     _check_zone(zone, loaded.config.cluster.zones)
-    return _serve("zone", loaded, zone)
+    return _serve("zone", loaded, zone, region)
 
 
 @canary.command("run")
@@ -89,10 +94,10 @@ def _named(path: Path | None) -> Reloader:
     return Reloader(resolved(None), None, read) if path is None else Reloader(configured(path), path)
 
 
-def _serve(kind: str, reloader: Reloader, zone: str | None) -> None:
+def _serve(kind: str, reloader: Reloader, zone: str | None, region: str | None = None) -> None:
     configure_logging()
     try:
-        serve(kind, reloader, zone)
+        serve(kind, reloader, zone, region)
     except ExceptionGroup as group:
         if not isinstance(error := first_cause(group), OSError | ValueError | MissingPackage | MissingBotocore):
             raise

@@ -12,9 +12,10 @@ from fivenines.embedded.reloading import Reloader
 
 
 class _Single(PartTasks):
-    def __init__(self, kind: str, zone: str | None) -> None:
+    def __init__(self, kind: str, zone: str | None, region: str | None) -> None:
         super().__init__()
-        self.name = f"{kind}-{zone}" if zone else kind
+        self.name = "-".join(filter(None, (kind, region, zone)))
+        self._region = region
         self._part = Part(self.name, kind, zone, "", 0)
 
     def resolve(self, given: Config) -> Config:
@@ -24,17 +25,19 @@ class _Single(PartTasks):
         return (next((part for part in watchers(config) if part.name == self.name), self._part),)
 
     async def run(self, part: Part, config: Config, ready: asyncio.Event) -> None:
+        if self._region is not None:
+            config = config.model_copy(update={"cluster": config.cluster.in_region(self._region)})
         work = coroutine_of(part.kind, config, part.zone, ready)
         settle()
         await work
 
 
-def serve(kind: str, reloader: Reloader, zone: str | None) -> None:
+def serve(kind: str, reloader: Reloader, zone: str | None, region: str | None = None) -> None:
     """Run the part until it is stopped; its error is raised in an ``ExceptionGroup``."""
 
     async def work() -> None:
         reloader.catch_sighup()
-        async with _Single(kind, zone).running(reloader):
+        async with _Single(kind, zone, region).running(reloader):
             await asyncio.Event().wait()
 
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double what every part's /metrics shows

@@ -89,6 +89,9 @@ MEANINGS: dict[str, Meaning] = {
         "IdempotentParameterMismatchException",
         "The token was used with other parameters in the last 10 minutes",
     ),
+    "ReplicatedWriteConflictException": _customer(
+        _MODEL, "ReplicatedWriteConflictException", status=409, retryable=True
+    ),
     "LimitExceededException": _customer(_MODEL, "LimitExceededException", retryable=True),
     "ValidationException": _customer("com.amazon.coral.validate#", "ValidationException"),
     "SerializationException": _customer(_CORAL, "SerializationException"),
@@ -123,6 +126,8 @@ KINDS: dict[ErrorKind, str] = {
     ErrorKind.NO_SUCH_TABLE: "ResourceNotFoundException",
     ErrorKind.TABLE_EXISTS: "ResourceInUseException",
     ErrorKind.CONFLICT: "TransactionConflictException",
+    ErrorKind.REPLICATED_CONFLICT: "ReplicatedWriteConflictException",
+    ErrorKind.UNSUPPORTED: "ValidationException",
     ErrorKind.IN_PROGRESS: "TransactionInProgressException",
     ErrorKind.TOKEN_MISMATCH: "IdempotentParameterMismatchException",
     ErrorKind.CORRUPT: "InternalServerError",

@@ -11,7 +11,7 @@ from cluster.api.model.attributes import key_attributes
 from cluster.api.model.call import Call, no_such_table
 from cluster.api.model.errors import ApiError, Invalid
 from cluster.api.model.shapes import at_least_one, table_name
-from cluster.contract.store import ErrorKind, Index, InvalidWrite, Sizes, StoreError, Table
+from cluster.contract.store import ErrorKind, Index, InvalidWrite, Replication, Sizes, StoreError, Table
 from cluster.control.catalogue import require_active
 
 _ENDPOINT_CACHE_MINUTES = 1440
@@ -66,8 +66,22 @@ def description(call: Call, table: Table, sizes: Sizes) -> dict[str, Any]:
     return (
         described
         | table_settings.described(call, table)
+        | _replicas(table.replication)
         | index_definitions.described(table, call.arn(table.name), sizes)
     )
+
+
+def _replicas(replication: Replication | None) -> dict[str, Any]:
+    """The other regions of a global table (DynamoDB's API reference, TableDescription)."""
+    if replication is None:
+        return {}
+    witness = replication.witness
+    return {
+        "GlobalTableVersion": "2019.11.21",
+        "MultiRegionConsistency": "STRONG" if replication.strong else "EVENTUAL",
+        "Replicas": [{"RegionName": name, "ReplicaStatus": "ACTIVE"} for name in replication.others if name != witness],
+        **({"GlobalTableWitnesses": [{"RegionName": witness, "WitnessStatus": "ACTIVE"}]} if witness else {}),
+    }
 
 
 async def describe_table(call: Call, parameters: dict[str, Any]) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 from cluster import process
 from cluster.archive.memory import MemoryStore
 from cluster.config import ArchiveConfig, ClusterConfig, ScrubConfig, TableConfig, TimingConfig
-from cluster.config.topology import build
+from cluster.config.topology import build, gateways
 from cluster.contract.formats import NEWEST, OLDEST, Formats
 from cluster.faults.injection import FaultSet
 from cluster.node.node import StorageNode
@@ -21,6 +21,7 @@ from fivenines.simulation.store.clocks import RATE_BOUND, DriftingClock
 from fivenines.simulation.store.disk import SimulatedDisk, SimulatedWorker
 from fivenines.simulation.store.network import Network
 from fivenines.simulation.store.stage import Stage
+from fivenines.simulation.store.trace import Trace
 from fivenines.simulation.store.zone import SimulatedZone
 
 T = TypeVar("T")
@@ -58,6 +59,11 @@ def configuration(size: Size) -> ClusterConfig:
     )
 
 
+def network_between(config: ClusterConfig, draw: random.Random, trace: Trace) -> Network:
+    """The network of all regions' gateways."""
+    return Network(tuple(zone.name for zone in gateways(config, single=False).zones), draw, trace)
+
+
 class Inline:
     """A :class:`cluster.storage.worker.Worker` for work that only computes: at once."""
 
@@ -72,10 +78,12 @@ class Inline:
 class World:
     """Everything there is in a run. Made inside a virtual loop.
 
-    ``config``: of another region than ``size`` makes.
+    ``config``: of another region than ``size`` makes. ``between``: the network between regions; without it the others are dark.
     """
 
-    def __init__(self, seed: int, size: Size, stage: Stage, config: ClusterConfig | None = None) -> None:
+    def __init__(
+        self, seed: int, size: Size, stage: Stage, config: ClusterConfig | None = None, between: Network | None = None
+    ) -> None:
         self.size = size
         self.archive = MemoryStore() if size.archived else None
         self._seed, self._stage, self.trace, self.verdict = seed, stage, stage.trace, stage.verdict
@@ -87,6 +95,7 @@ class World:
         everything = {component: zone.name for zone in self.topology.zones for component in zone.components}
         self.faults = FaultSet(everything, clock=self.wall_clock, chance=self.draw("chance").random)
         self.network = Network(self.config.zones, self.draw("network"), self.trace)
+        self.between = between or network_between(self.config, self.draw("regions"), self.trace)
         clocks = self.draw("clocks")
         self.clocks = {name: self._new_clock(clocks) for name in self.zone_of}
         self.disks = {name: SimulatedDisk(name, self.faults, self.draw(f"disk {name}")) for name in self.zone_of}
@@ -174,6 +183,7 @@ class World:
         return process.Ports(
             topology=lambda _config: self.topology,
             carrier=lambda _config, _topology, zone: self.network.carrier(zone),
+            gateway_carrier=lambda _config, _topology, name: self.between.carrier(name),
             formats=self._formats,
             disk=lambda _config, node, _faults: self.disks[node],
             worker=lambda name: SimulatedWorker(self.disks[name]) if name in self.disks else Inline(),

@@ -18,7 +18,8 @@ class SimulatedZone:
     async def start(self, failed: Callable[[BaseException], None]) -> None:
         """Switch on all but the nodes; ``failed`` hears of a component that ends by itself, which must never happen."""
         process = self.process
-        for work in (process.hub.run(), process.memds.run(), self.components.watch(), process.keep_tables()):
+        gateway = [process.gateway.run()] if process.gateway else []
+        for work in (process.hub.run(), process.memds.run(), self.components.watch(), process.keep_tables(), *gateway):
             task = asyncio.create_task(work)
             task.add_done_callback(lambda done: None if done.cancelled() else failed(_why(done)))
             self._tasks.append(task)

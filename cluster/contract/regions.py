@@ -1,0 +1,120 @@
+"""What regions ask each other about the items of a global table (pure).
+
+They name a table and keys, never a partition: each region partitions the table by itself.
+"""
+
+import zlib
+from collections.abc import Callable, Sequence
+from typing import Protocol
+
+import msgspec
+
+from cluster.contract.store import ItemKey
+
+
+class Version(msgspec.Struct, frozen=True, order=True, array_like=True):
+    """A hybrid timestamp; the region breaks ties. In a strong table it is also a ballot."""
+
+    microseconds: int = 0
+    region: str = ""
+
+    def successor(self, at: float, region: str) -> "Version":
+        """The version of a write at ``at`` (UTC seconds). It is higher than this one even if the clock is behind."""
+        return Version(max(int(at * 1e6), self.microseconds + 1), region)
+
+
+class Stamp(msgspec.Struct, frozen=True, array_like=True):
+    """An item's version and the checksum of its body. ``writes``: in a strong table, the ballots of its latest writes."""
+
+    version: Version = Version()
+    checksum: int = 0
+    writes: tuple[Version, ...] = ()
+
+
+class Copy(msgspec.Struct, frozen=True, array_like=True):
+    """An item with its stamp. Without a body it is a tombstone, or was never written."""
+
+    stamp: Stamp = Stamp()
+    body: bytes | None = None
+
+    @classmethod
+    def of(cls, version: Version, body: bytes | None, writes: tuple[Version, ...] = ()) -> "Copy":
+        """A new copy."""
+        return cls(Stamp(version, zlib.crc32(body or b""), writes), body)
+
+    @property
+    def version(self) -> Version:
+        """The stamp's version."""
+        return self.stamp.version
+
+    @property
+    def sound(self) -> bool:
+        """Whether the body is the one that the stamp was made for."""
+        return self.stamp.checksum == zlib.crc32(self.body or b"")
+
+
+class _Step(msgspec.Struct, frozen=True, tag=True, array_like=True):
+    key: ItemKey
+
+
+class Merge(_Step, frozen=True):
+    """Keep the copy if it is newer. ``ships``: and send it to the other regions."""
+
+    copy: Copy
+    ships: bool = False
+
+
+class Shipped(_Step, frozen=True):
+    """``region`` has stored ``version``, which was the newest here at ``at`` (UTC seconds)."""
+
+    region: str
+    version: Version
+    at: float
+
+
+class Compare(_Step, frozen=True):
+    """Tell the version of the stored copy, and whether it is sound."""
+
+
+class Peek(_Step, frozen=True):
+    """Show the stored and the accepted copy."""
+
+
+class Prepare(_Step, frozen=True):
+    """As :class:`Peek`, and promise to accept no lower ballot."""
+
+    ballot: Version
+
+
+class Accept(_Step, frozen=True):
+    """Accept a proposal; its version is the ballot."""
+
+    copy: Copy
+
+
+Step = Merge | Shipped | Compare | Peek | Prepare | Accept
+
+
+class Result(msgspec.Struct, frozen=True, array_like=True):
+    """What came of a step. ``version``: the highest ballot seen, or the answer to :class:`Compare`."""
+
+    ok: bool = True
+    version: Version = Version()
+    stored: Copy = Copy()
+    accepted: Copy = Copy()
+
+
+Results = tuple[Result | None, ...]
+"""One for each step. None: it may or may not have been carried out."""
+
+
+class Regions(Protocol):
+    """The way to every region, the own included."""
+
+    async def ask(self, region: str, table: str, steps: Sequence[Step]) -> Results:
+        """Have the steps carried out there. Each names another item."""
+        ...
+
+    def begin(self, region: str, table: str, step: Step, then: Callable[[Result | None], None]) -> None:
+        """As :meth:`ask`, in the background."""
+        ...

@@ -1,0 +1,39 @@
+"""Which tables the configuration makes global, and what such a table does not allow (pure)."""
+
+from collections.abc import Iterable
+
+from cluster.config import ClusterConfig
+from cluster.contract.store import ErrorKind, Replication, StoreError, Table
+
+
+def configured(config: ClusterConfig, name: str) -> Replication | None:
+    """How the configuration replicates a table; None if it does not, or not to this region."""
+    table = next((table for table in config.tables if table.name == name), None)
+    if table is None or table.global_mode is None or config.region not in config.regions_of(table):
+        return None
+    strong = table.global_mode == "strong"
+    return Replication(config.region, config.regions_of(table), strong, config.witness if strong else None)
+
+
+def visible(config: ClusterConfig, table: Table | None) -> Table | None:
+    """The table, unless this region is only its witness. Once the configuration drops it, it shows, so that it can be deleted."""
+    return None if config.region == config.witness and is_replicated(config, table) else table
+
+
+def is_replicated(config: ClusterConfig, table: Table | None) -> bool:
+    """Whether the table is global, in the way that the configuration says."""
+    return table is not None and table.replication is not None and table.replication == configured(config, table.name)
+
+
+def refuse_if_strong(feature: str, tables: Iterable[Table]) -> None:
+    """Source: DynamoDB's developer guide, "How DynamoDB global tables work": no transactions and no time to live."""
+    for table in tables:
+        if table.replication is not None and table.replication.strong:
+            problem = f"{table.name} has multi-Region strong consistency, which does not support {feature}"
+            raise StoreError(ErrorKind.UNSUPPORTED, problem)
+
+
+def refuse_deletion(config: ClusterConfig, table: Table | None) -> None:
+    """The configuration would bring it back empty, and an acceptor must never forget."""
+    if table is not None and is_replicated(config, table):
+        raise StoreError(ErrorKind.UNSUPPORTED, f"{table.name} is a global table: remove it from cluster.tables first")

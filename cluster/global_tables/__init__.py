@@ -1,0 +1,1 @@
+"""Global tables, item by item: versions, the last writer, and consensus between regions."""

@@ -1,0 +1,1 @@
+"""What connects regions: gateways, the shipping of writes, and the scrub over regions."""

@@ -1,0 +1,108 @@
+"""A storage node ships and scrubs the partitions of global tables that it leads, and shows their metrics (shell)."""
+
+import asyncio
+import logging
+from collections.abc import Iterator
+
+from prometheus_client import Counter
+from prometheus_client.core import GaugeMetricFamily, Metric
+from prometheus_client.registry import Collector
+
+from cluster.contract.regions import Regions
+from cluster.node.node import StorageNode
+from cluster.regions.lane import Lane
+from cluster.regions.scrub import Comparison, scrub
+from cluster.regions.shipping import Shipping
+
+logger = logging.getLogger("cluster")
+
+LOOK_SECONDS = 0.25
+
+
+class Replicator(Collector):
+    """Of one node, for as long as that runs."""
+
+    def __init__(self, node: StorageNode, regions: Regions, scrub_seconds: float) -> None:
+        self._node, self._regions, self._scrub_seconds = node, regions, scrub_seconds
+        self._shipping: dict[Lane, Shipping] = {}
+        self._scrubs: dict[Lane, Comparison] = {}
+        self._covered_at: dict[Lane, float] = {}
+        registry, labels = node.metrics.registry, ["table", "destination"]
+        self._mismatches = Counter(
+            "store_region_scrub_mismatch", "items that differed between regions", labels, registry=registry
+        )
+        self._repaired = Counter(
+            "store_region_scrub_repaired", "items that the scrub repaired in another region", labels, registry=registry
+        )
+        registry.register(self)
+
+    def _lanes(self) -> list[Lane]:
+        return [
+            Lane(self._node, group, replication, destination, self._regions)
+            for group in self._node.groups.values()
+            if (replication := group.table.replication) is not None and group.serves()
+            for destination in replication.others
+        ]
+
+    async def run(self) -> None:
+        """Follow the node's leaderships until cancelled."""
+        running: dict[Lane, asyncio.Task[None]] = {}
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self._keep_scrubbing())
+            while True:
+                lanes = self._lanes()
+                for lane in [lane for lane in running if lane not in lanes]:
+                    running.pop(lane).cancel()
+                    for kept in (self._shipping, self._scrubs, self._covered_at):
+                        kept.pop(lane, None)
+                for lane in [lane for lane in lanes if lane not in running]:
+                    self._shipping[lane], self._covered_at[lane] = Shipping(lane), self._node.wall_clock()
+                    running[lane] = tasks.create_task(self._shipping[lane].run())
+                    for counter in (self._mismatches, self._repaired):
+                        counter.labels(lane.group.table.name, lane.destination)
+                await asyncio.sleep(LOOK_SECONDS)
+
+    async def _keep_scrubbing(self) -> None:
+        while True:
+            await asyncio.sleep(self._scrub_seconds)
+            await self.scrub()
+
+    async def scrub(self) -> list[Comparison]:
+        """Scrub every lane now."""
+        return [self._noted(lane, await scrub(lane)) for lane in self._lanes()]
+
+    def _noted(self, lane: Lane, found: Comparison) -> Comparison:
+        self._mismatches.labels(found.table, found.destination).inc(found.mismatches)
+        self._repaired.labels(found.table, found.destination).inc(found.repaired)
+        if found.mismatches:
+            logger.error(
+                "%s: %d items of %s differ from %s; %d were repaired there",
+                self._node.name, found.mismatches, lane.group.name, lane.destination, found.repaired,
+            )  # fmt: skip
+        if lane in self._shipping:
+            self._scrubs[lane] = found
+            if found.problem is None:
+                self._covered_at[lane] = found.at
+        return found
+
+    def scrubs(self) -> list[Comparison]:
+        """The latest scrub of each lane."""
+        return list(self._scrubs.values())
+
+    def describe(self) -> Iterator[Metric]:
+        """The names, so that a page may be asked for some of them only."""
+        return self.collect()
+
+    def collect(self) -> Iterator[Metric]:
+        """The gauges of each lane."""
+        labels = ["table", "partition", "destination"]
+        lag = GaugeMetricFamily("store_replication_lag_seconds", "age of the oldest unshipped write", labels=labels)
+        backlog = GaugeMetricFamily("store_replication_backlog_items", "items with unshipped writes", labels=labels)
+        age = GaugeMetricFamily(
+            "store_region_scrub_age_seconds", "since the last complete scrub, or since the election", labels=labels
+        )
+        for lane, shipping in self._shipping.items():
+            lag.add_metric(lane.labels, round(shipping.lag_seconds(), 3))
+            backlog.add_metric(lane.labels, shipping.backlog)
+            age.add_metric(lane.labels, round(max(0.0, self._node.wall_clock() - self._covered_at[lane]), 3))
+        yield from (lag, backlog, age)

@@ -1,0 +1,133 @@
+"""A leader's part in a global table: it carries out the regions' steps, and proposes strong reads and writes (shell)."""
+
+import asyncio
+from collections.abc import Callable
+from functools import partial
+
+from msgspec.msgpack import decode, encode
+
+from cluster.archive.backlog import SPENT_REASON
+from cluster.config.topology import key_hash
+from cluster.contract.messages import (
+    Body,
+    ConditionFalse,
+    GlobalResults,
+    GlobalSteps,
+    ItemIs,
+    ItemRequest,
+    Overwrite,
+    ReadIndex,
+    ReadItem,
+    ReadPage,
+    ReadRange,
+    WriteInvalid,
+    WriteItem,
+    Written,
+)
+from cluster.contract.regions import Compare, Merge, Peek, Result
+from cluster.contract.store import ConditionFailed, ErrorKind, Evaluate, InvalidWrite, Replication, StoreError
+from cluster.global_tables import rows, state
+from cluster.global_tables.proposer import Proposer
+from cluster.replica.buckets import read_units, write_units
+from cluster.replica.host import Group, Host
+from cluster.replica.key_locks import KeyLocks
+from cluster.replica.node_capacity import PartitionBuckets
+from cluster.replica.participant import Participant
+
+
+class GlobalRequests:
+    """Of one replica. It takes locks and writes the log as ``participant`` does."""
+
+    def __init__(
+        self,
+        group: Group,
+        replication: Replication,
+        *,
+        node: Host,
+        participant: Participant,
+        evaluate: Evaluate,
+        clock: Callable[[], float],
+        reads: PartitionBuckets,
+        writes: PartitionBuckets,
+    ) -> None:
+        self._group, self._replication, self._node, self._participant = group, replication, node, participant
+        self._evaluate, self._clock, self._reads, self._writes = evaluate, clock, reads, writes
+        self._turns = KeyLocks()
+        """A region's own writes of an item queue here, so they do not conflict with each other."""
+
+    def takes(self, body: ItemRequest) -> bool:
+        """False for a request that is served as in any table."""
+        eventual = isinstance(body, ReadItem | ReadRange | ReadPage | ReadIndex) and not body.strong
+        return isinstance(body, GlobalSteps) or (self._replication.strong and not eventual)
+
+    async def answer(self, body: ItemRequest, until: float) -> Body:
+        """As :meth:`Participant.answer`."""
+        if isinstance(body, GlobalSteps):
+            return await self._carry_out(body)
+        if not isinstance(body, ReadItem | WriteItem | Overwrite):
+            raise StoreError(
+                ErrorKind.UNSUPPORTED,
+                "ConsistentRead is not supported for Query and Scan on a table with multi-Region strong consistency: "
+                "use GetItem or BatchGetItem, or leave it out",
+            )
+        self._participant.must_lead([key_hash(body.key.partition_key)])
+        try:
+            async with asyncio.timeout_at(until):
+                return await self._propose(body)
+        except TimeoutError:
+            raise StoreError(ErrorKind.TIMEOUT, "the regions did not agree in time") from None
+
+    async def _carry_out(self, body: GlobalSteps) -> GlobalResults:
+        participant, replication = self._participant, self._replication
+        async with participant.holding((), {step.key for step in body.steps if not isinstance(step, Peek | Compare)}):
+            participant.must_lead([key_hash(step.key.partition_key) for step in body.steps])
+            get, at = partial(self._node.items.get, self._group.name), self._node.wall_clock()
+            results: list[Result | None] = []
+            changes = []
+            for step in body.steps:
+                if isinstance(step, Merge) and participant.rows.locks(step.key):
+                    results.append(None)  # it is shipped again after the transaction
+                    continue
+                old = rows.load(get, step.key, replication)
+                new, result = state.apply(old, step, replication, at)
+                changes += rows.changes(step.key, old, new, replication, at)
+                results.append(result)
+            if changes and self._node.sheds_writes():
+                raise StoreError(ErrorKind.UNAVAILABLE, SPENT_REASON)
+            if changes:
+                await participant.log(changes)
+        return GlobalResults(tuple(results))
+
+    async def _propose(self, body: ReadItem | WriteItem | Overwrite) -> Body:
+        if self._node.regions is None:
+            raise StoreError(ErrorKind.UNAVAILABLE, "the table is global, but cluster.regions is empty")
+        if not (self._reads if isinstance(body, ReadItem) else self._writes).admits(self._clock()):
+            raise StoreError(ErrorKind.THROTTLED, "the partition's units are used up")
+        proposer = Proposer(
+            self._node.regions, self._group.table.name, body.key, self._replication, self._node.wall_clock
+        )
+        if isinstance(body, ReadItem):
+            found = await proposer.read()
+            self._reads.take(read_units(len(found or b""), strong=True))
+            return ItemIs(found)
+
+        def write(old: bytes | None) -> tuple[bytes | None, tuple[Body, int]]:
+            new, answer = self._evaluated(body, old)
+            return new, (answer, max(len(old or b""), len(new or b"")))
+
+        async with self._turns.held(body.key):
+            answer, size = await proposer.change(write)
+        self._writes.take(write_units(size))
+        return answer
+
+    def _evaluated(self, body: WriteItem | Overwrite, old: bytes | None) -> tuple[bytes | None, Body]:
+        if isinstance(body, Overwrite):
+            return body.body, Written(None, None, ())
+        try:
+            result = self._evaluate(body.request, self._group.table, None if old is None else decode(old))
+        except ConditionFailed:
+            return old, ConditionFalse(old)
+        except InvalidWrite as invalid:
+            return old, WriteInvalid(str(invalid))
+        new = None if result.new is None else encode(result.new)
+        return new, Written(old, new, result.updated) if body.request.shows else Written(None, None, ())
