@@ -41,6 +41,10 @@ class Judgement(Protocol):
         """``GET /v1/pages``."""
         ...
 
+    def gate(self, query: dict[str, Any]) -> dict[str, Any]:
+        """``GET /v1/gate``."""
+        ...
+
     def mitigation(self) -> dict[str, Any]:
         """``GET /v1/mitigations``."""
         ...

@@ -15,6 +15,7 @@ from cluster.config.loopback import load_topology
 from fivenines.clients.judgement import JudgementClient
 from fivenines.config import Config
 from fivenines.drills.ground import Control, Ground
+from fivenines.drills.pipeline import Pipeline
 from fivenines.drills.sampling import Sampler
 from fivenines.drills.scenario import Scenario, ScheduledFault
 from fivenines.drills.verdict import Seen, Verdict, judge, matched
@@ -69,7 +70,8 @@ async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progre
     await until_calm(ground.zones, ground.judgement, progress)
     watch = Watch(ground.judgement, time.time())
     await watch.look()
-    faults = _Faults(seeded(scenario, seed), ground.control, progress)
+    pipeline = Pipeline(ground.judgement, progress)
+    faults = _Faults(seeded(scenario, seed), ground.control, pipeline, progress)
     sampler = Sampler(scenario, ground.zones, watch)
     started = time.monotonic()
     try:
@@ -94,6 +96,7 @@ async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progre
         actions=watch.actions,
         blind_at=watch.blind_at,
         figures=sampler.measured(),
+        gate=pipeline.decisions,
     )
     return judge(scenario, seen, seed=seed)
 
@@ -112,9 +115,10 @@ def seeded(scenario: Scenario, seed: int) -> Scenario:
 class _Faults:
     """The scenario's faults, each at its time."""
 
-    def __init__(self, scenario: Scenario, control: Control, progress: Progress) -> None:
+    def __init__(self, scenario: Scenario, control: Control, pipeline: Pipeline, progress: Progress) -> None:
         self._scenario = scenario
         self._control = control
+        self._pipeline = pipeline
         self._progress = progress
         self._installed: set[str] = set()
         self._finished = asyncio.Event()
@@ -139,7 +143,10 @@ class _Faults:
         self.in_force_at = min(at, self.in_force_at or at)
         self._progress(f"in force: {scheduled.fault.model_dump(mode='json', by_alias=True, exclude_defaults=True)}")
         with contextlib.suppress(TimeoutError):
-            await asyncio.wait_for(self._finished.wait(), scheduled.lasts)
+            if (version := scheduled.fault.version) and version in self._scenario.expect.gate:
+                await asyncio.wait_for(self._pipeline.until_decided(version, at, self._finished), scheduled.lasts)
+            else:
+                await asyncio.wait_for(self._finished.wait(), scheduled.lasts)
         await self._remove(added["id"])
         self._progress(f"taken away: {scheduled.fault.kind}")
 

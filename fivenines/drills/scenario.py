@@ -4,6 +4,7 @@ from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError, model_validator
 
+from cfa.gate.decision import Decision
 from cluster.faults.fault import NOT_BUILT_YET, Fault, RolePlace
 from collector.contract.encodings import FileError
 from collector.contract.mistakes import explained
@@ -99,6 +100,7 @@ class Expectation(Frozen):
         None, description="the alarm engine says so soon that it sees nothing any more"
     )
     mitigated: Mitigated | None = Field(None, description="skipped where the configuration does not act by itself")
+    gate: dict[str, Decision] = Field({}, description="version → the gate's answer, which ends that version's fault")
     failed_probes_at_most: int | None = Field(None, ge=0, description="attempts of canaries that count as bad")
     figures: tuple[ExpectedFigure, ...] = ()
     recused: tuple[str, ...] = ()
@@ -164,6 +166,8 @@ class Scenario(Frozen):
             raise ValueError("'durable' and 'whole' can be judged where there are random power-offs and traffic")
         if self.figures and self.power_offs is not None:
             raise ValueError("'figures' need faults at fixed times, not random power-offs")
+        if missing := self.expect.gate.keys() - {one.fault.version for one in self.faults if one.lasts}:
+            raise ValueError(f"expect.gate: add a fault {{kind: version, version: {min(missing)}, for: 45s, …}}")
         for expected in self.expect.figures:
             if expected.name not in {figure.name for figure in self.figures}:
                 raise ValueError(f"expect.figures: there is no figure '{expected.name}'; add it to 'figures'")

@@ -29,6 +29,8 @@ class Seen:
     blind_at: float | None = None
     """When the judgement first said that it has no data; None: it never did."""
     figures: Sequence[Measured] = ()
+    gate: dict[str, str] = field(default_factory=dict)
+    """The gate's last answer for each version."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -81,6 +83,11 @@ def judge(scenario: Scenario, seen: Seen, *, seed: int, durability: Durability |
     incident = pairs[0][1] if pairs else _severest(seen.incidents)
     problems = [*_counted(scenario, seen), *_unwanted(scenario, seen), *_witnesses(scenario, seen)]
     problems += [check.text for figure in seen.figures for check in figure.checks if not check.passed]
+    problems += [
+        f"the gate answered {seen.gate.get(version, 'nothing')} for {version}, not {decision}"
+        for version, decision in expect.gate.items()
+        if seen.gate.get(version) != decision
+    ]
     if durability is not None:
         problems += durability.problems(durable=expect.durable, whole=expect.whole)
     for expected, told in pairs:

@@ -82,6 +82,10 @@ class SimulatedJudgement:
         """``GET /v1/pages``, as far as somebody has them."""
         return [page for page in self._store.pages(since) if page["delivered_at"] is not None]
 
+    def gate(self, query: dict[str, Any]) -> dict[str, Any]:
+        """``GET /v1/gate``."""
+        return self._built.api.gate.answer(query)
+
     def mitigation(self) -> dict[str, Any]:
         """``GET /v1/mitigations``."""
         return self._built.mitigator.view()
