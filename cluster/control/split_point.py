@@ -6,7 +6,6 @@ et al., USENIX ATC 2022, §4.4).
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
 from enum import StrEnum
 from itertools import accumulate
 
@@ -14,10 +13,13 @@ SMALLEST_SHARE = 0.2
 """Each half must get at least this share of the load or of the bytes."""
 COOL_SECONDS = 3.0
 """A partition that throttles nothing for so long is no longer hot."""
-SAMPLE_GAP_SECONDS = 0.02
 FEWEST_SAMPLES = 50
+MOST_SAMPLES = 2000
+RUNS = 80
 RUN_SAMPLES = 10
-"""So many consecutive samples count as simultaneous."""
+"""A sample is cut into about ``RUNS`` runs of at least ``RUN_SAMPLES``. The requests of one run count as simultaneous."""
+_GOLDEN = (5**0.5 - 1) / 2
+"""Its multiples modulo 1 are spread evenly, and fall into step with no client's loop."""
 
 
 class Cause(StrEnum):
@@ -39,29 +41,39 @@ class NoSplit(StrEnum):
     CATALOGUE_BUSY = "catalogue_busy"
 
 
-@dataclass(slots=True)
 class Heat:
-    """A sample of the ring positions of throttled requests, oldest first. Times are monotonic seconds."""
+    """An even sample of a partition's reads, or of its writes, taken only while it throttles them. Times are monotonic seconds."""
 
-    positions: list[int] = field(default_factory=list)
-    since: float = 0.0
-    last_at: float = float("-inf")
+    def __init__(self) -> None:
+        self.hot = False
+        self._since = self._throttled_at = self._rank = 0.0
+        self._share = 1.0
+        self._kept: list[tuple[float, int]] = []
+        """Rank and ring position of the requests whose rank is below the share, oldest first."""
 
-    def throttled(self, positions: Sequence[int], at: float) -> None:
-        """A request for these positions was throttled."""
-        if not positions or at - self.last_at < SAMPLE_GAP_SECONDS:
-            return
-        if at - self.last_at > COOL_SECONDS or not self.positions:
-            self.positions, self.since = [], at
-        self.positions.append(positions[len(self.positions) % len(positions)])
-        self.last_at = at
+    def throttled(self, at: float) -> None:
+        """A request was throttled."""
+        if not self.hot or at - self._throttled_at > COOL_SECONDS:
+            self.hot, self._since, self._share, self._kept = True, at, 1.0, []
+        self._throttled_at = at
 
-    def take(self, hot_seconds: float) -> list[int]:
-        """The sample, once it covers ``hot_seconds``; then a new one begins. Empty before that."""
-        if len(self.positions) < FEWEST_SAMPLES or self.last_at - self.since < hot_seconds:
+    def saw(self, positions: Sequence[int]) -> None:
+        """A request for these positions came while it is ``hot``, whether or not it was admitted."""
+        for position in positions:
+            self._rank = (self._rank + _GOLDEN) % 1.0
+            if self._rank < self._share:
+                self._kept.append((self._rank, position))
+        if len(self._kept) > MOST_SAMPLES:
+            self._share /= 2
+            self._kept = [kept for kept in self._kept if kept[0] < self._share]
+
+    def take(self, hot_seconds: float, at: float) -> list[int]:
+        """The sampled positions, once it has throttled for ``hot_seconds``; then it begins anew. Empty before that."""
+        self.hot = self.hot and at - self._throttled_at <= COOL_SECONDS
+        if not self.hot or len(self._kept) < FEWEST_SAMPLES or self._throttled_at - self._since < hot_seconds:
             return []
-        taken, self.positions = self.positions, []
-        return taken
+        self.hot = False
+        return [position for _, position in self._kept]
 
 
 def by_weight(weights: Mapping[int, int]) -> int | NoSplit:
@@ -80,6 +92,7 @@ def by_heat(positions: Sequence[int]) -> int | NoSplit:
     if isinstance(point, NoSplit):
         return point
     lower = [position < point for position in positions]
-    runs = (lower[start : start + RUN_SAMPLES] for start in range(0, len(lower), RUN_SAMPLES))
+    length = max(RUN_SAMPLES, len(lower) // RUNS)
+    runs = (lower[start : start + length] for start in range(0, len(lower), length))
     relieved = sum(min(sum(run), len(run) - sum(run)) for run in runs)
     return point if relieved >= SMALLEST_SHARE * len(positions) else NoSplit.SEQUENTIAL

@@ -49,7 +49,7 @@ class SplitPlanner:
         self.tables: Sequence[Table] = ()
         """The routes, as the node last heard them."""
         self._due: asyncio.Queue[tuple[HostedGroup, list[int]]] = asyncio.Queue()
-        """Groups with their sample of throttled positions; without one they are to be weighed."""
+        """Groups with their sample of requested positions; without one they are to be weighed."""
         self._weigh_at = float("-inf")
         self._small_at: WeakKeyDictionary[HostedGroup, int] = WeakKeyDictionary()
         """The LSN at which a group was last found below the limit."""
@@ -62,8 +62,9 @@ class SplitPlanner:
                 for group in filter(HostedGroup.leads, self._groups.values()):
                     self._due.put_nowait((group, []))
         for group in self._groups.values():
-            if sample := group.requests.heat.take(self._config.hot_seconds):
-                self._due.put_nowait((group, sample))
+            for heat in (group.requests.write_heat, group.requests.read_heat):
+                if heat.hot and (sample := heat.take(self._config.hot_seconds, at)):
+                    self._due.put_nowait((group, sample))
 
     async def run(self) -> None:
         """Until cancelled."""

@@ -77,7 +77,7 @@ class Requests:
             reads=self._reads, writes=self._writes,
         )  # fmt: skip
         self.gate = Gate(group, node)
-        self.heat = Heat()
+        self.read_heat, self.write_heat = Heat(), Heat()
 
     def forget(self, *, split: bool = False) -> None:
         """Drop what is cached of the system rows, because the role has changed or a ``split`` moves them."""
@@ -136,7 +136,7 @@ class Requests:
             answer = self._read(body)
         except (CorruptItem, TableDamaged):
             return None
-        if type(answer) is ItemIs:
+        if type(answer) is ItemIs and not self.read_heat.hot:
             self._count("strong_read" if body.strong else "eventual_read", "success")
         else:
             self._note(body, answer)
@@ -147,8 +147,11 @@ class Requests:
             self._node.metrics.redirects.inc()
         elif not isinstance(body, UNCOUNTED):
             self._count(operation_of(body), outcome := outcome_of(answer))
-            if outcome == "throttled":
-                self.heat.throttled(positions_of(body), self._clock())
+            heat = self.write_heat if isinstance(body, WRITING) else self.read_heat
+            if outcome == "throttled" and positions_of(body):
+                heat.throttled(self._clock())
+            if heat.hot:
+                heat.saw(positions_of(body))
 
     def _count(self, operation: str, outcome: str) -> None:
         count = self._counts.get((operation, outcome))
@@ -243,6 +246,8 @@ class Requests:
             self.locks.release(body.key)
             if type(decision) is Accepted:
                 self._count("write", "success")
+                if self.write_heat.hot:
+                    self.write_heat.saw([body.position])
                 reply(_WRITTEN)
                 return
             assert isinstance(decision, Rejected)
