@@ -109,8 +109,6 @@ class _Driver:
 
     async def round(self, case: Case, number: int) -> None:
         question = case.question
-        if number == 1:
-            await self.many.closed(question, WARM_UP_SECONDS)
         for when, crowd in (("few", self.few), ("capacity", self.many)):
             await crowd.closed(question, SECONDS / 10)
             heard = await self.record(case, when, crowd.closed(question, SECONDS))
@@ -120,12 +118,13 @@ class _Driver:
 
 
 async def _rounds(drivers: list[_Driver], cases: list[Case]) -> None:
+    turns = [(driver, case) for case in cases for driver in drivers if driver.store.name in case.stores]
+    for driver, case in turns:
+        await driver.many.closed(case.question, WARM_UP_SECONDS)
     for number in range(1, ROUNDS + 1):
         print(f"  {', '.join(case.name for case in cases)}: round {number} of {ROUNDS}", file=sys.stderr)
-        for case in cases:
-            for driver in drivers:
-                if driver.store.name in case.stores:
-                    await driver.round(case, number)
+        for driver, case in turns:
+            await driver.round(case, number)
 
 
 async def measure(
