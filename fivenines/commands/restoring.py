@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from canary.client.signature import CONTENT_TYPE, Signer
 from cluster.api.model import index_definitions, key_schemas
 from cluster.api.model.attributes import index_key_problem, key_attributes
+from cluster.api.model.capacity import write_units
 from cluster.archive.restore import Restored
 from cluster.contract.store import Index, Item, Table
 from fivenines.commands.times import moment_of
@@ -24,6 +25,10 @@ IN_FLIGHT = 8
 ATTEMPTS = 20
 PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.05, 2.0
 ACTIVE_SECONDS = 60.0
+FILL_UNITS = 4000
+"""The write limit of a table and its indexes while they are filled."""
+SMALL_SECONDS = 60
+"""A table that takes its items within this time is filled under its own limit. Its burst covers that."""
 _AGAIN = ("ProvisionedThroughputExceeded", "Throttling", "RequestLimitExceeded")
 
 
@@ -88,10 +93,18 @@ class StoreWriter:
             "BillingMode": table.billing_mode,
         }
         if table.billing_mode == "PROVISIONED":
-            units = {"ReadCapacityUnits": table.read_units, "WriteCapacityUnits": table.write_units}
-            wanted["ProvisionedThroughput"] = units
+            wanted |= _throughput(table)
         await self.call("CreateTable", wanted)
         await self._wait_until_active(name)
+
+    async def lower_limits(self, roomy: Table, table: Table, name: str) -> None:
+        """Give ``name``, which was created as ``roomy``, the write limits of ``table``."""
+        wanted = _throughput(table) if roomy.write_units != table.write_units else {}
+        if raised := [index for index in table.indexes if index not in roomy.indexes]:
+            wanted[index_definitions.UPDATES] = [{"Update": {"IndexName": i.name, **_throughput(i)}} for i in raised]
+        if wanted:
+            await self.call("UpdateTable", {"TableName": name, **wanted})
+            await self._wait_until_active(name)
 
     async def add_index(self, table: Table, name: str, index: Index) -> None:
         """Begin the backfill of one of ``table``'s global indexes in ``name``."""
@@ -167,14 +180,40 @@ async def write_table(
         table, items = restored.table, restored.items()
         # An item that is older than an index can have an invalid key for it. That index would refuse the item, so it comes last.
         late = [index for index in table.indexes if any(index_key_problem(index, item) for item in items)]
-        await writer.create(replace(table, indexes=tuple(i for i in table.indexes if i not in late)), name)
+        first = replace(table, indexes=tuple(i for i in table.indexes if i not in late))
+        roomy = _roomy(first, items)
+        await writer.create(roomy, name)
         try:
             written = await writer.write(name, items, progress)
         except BaseExceptionGroup as group:
             raise next(iter(_leaves(group))) from group
+        await writer.lower_limits(roomy, first, name)
         for index in late:
             await writer.add_index(table, name, index)
         return written
+
+
+def _throughput(of: Table | Index) -> dict[str, Any]:
+    if isinstance(of, Index) and of.on_demand_limits:
+        return {"OnDemandThroughput": {"MaxWriteRequestUnits": of.on_demand_limits[1]}}
+    return {"ProvisionedThroughput": {"ReadCapacityUnits": of.read_units, "WriteCapacityUnits": of.write_units}}
+
+
+def _roomy(table: Table, items: Sequence[Item]) -> Table:
+    """The table without write limits that would stall the restore."""
+    if not table.indexes and sum(write_units(None, item) for item in items) <= SMALL_SECONDS * table.write_units:
+        return table
+
+    def raised(units: int) -> int:
+        return max(units, FILL_UNITS) if units > 0 else units
+
+    def roomy(index: Index) -> Index:
+        most = index.on_demand_limits
+        return replace(
+            index, write_units=raised(index.write_units), on_demand_limits=most and (most[0], raised(most[1]))
+        )
+
+    return replace(table, write_units=raised(table.write_units), indexes=tuple(map(roomy, table.indexes)))
 
 
 def _leaves(group: BaseExceptionGroup[BaseException]) -> Iterator[BaseException]:

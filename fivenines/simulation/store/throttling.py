@@ -1,0 +1,76 @@
+"""A workload on a table with limits: its reads exceed theirs, its writes do not, and admission control comes and goes (shell)."""
+
+import asyncio
+import contextlib
+
+from cluster.admission.limits import ON_DEMAND_BURST_SECONDS
+from cluster.contract.admission import Throttled
+from cluster.contract.store import ItemKey, KeyAttribute, StoreError, Table, TableOptions, WriteRequest
+from cluster.faults.fault import Fault, FaultKind
+from cluster.routing.router import RouterBack
+from fivenines.simulation.store.world import World
+
+UNITS = 2
+JUDGED_SECONDS = 12.0
+"""The end of the calm. During faults, routers that cannot agree on a server may each admit the whole rate."""
+LIMITED = Table(
+    name="limited",
+    id="limited",
+    hash_key=KeyAttribute("pk", "S"),
+    range_key=None,
+    partitions=(),
+    created_at=0.0,
+    options=TableOptions(on_demand_limits=(UNITS, UNITS)),
+)
+_KEY = ItemKey(b"k")
+_PUT = WriteRequest(operation="PutItem", parameters={"Item": {"pk": {"S": "k"}}})
+
+
+class Throttling:
+    """Satisfies :class:`fivenines.simulation.store.workloads.Workload`."""
+
+    def __init__(self, world: World) -> None:
+        self._world, self._draw = world, world.draw("throttling")
+        self._now = asyncio.get_running_loop().time
+        self._reads: list[float] = []
+        self._until = 0.0
+
+    async def run(self, until: float) -> None:
+        """Read at four times the limit and write at half of it, through any router."""
+        self._until = until
+        await asyncio.gather(
+            self._customer(4 * UNITS, writes=False), self._customer(UNITS / 2, writes=True), self._outage()
+        )
+
+    async def judge(self) -> None:
+        """The reader got no more than its rate and its burst."""
+        admitted = sum(at > self._until - JUDGED_SECONDS for at in self._reads)
+        most = UNITS * (JUDGED_SECONDS + ON_DEMAND_BURST_SECONDS) + len(self._world.topology.routers)
+        if admitted > most:
+            problem = f"{admitted} reads in {JUDGED_SECONDS:g} s at a limit of {UNITS} a second"
+            self._world.verdict.breaks("limit_holds", self._now(), problem)
+
+    async def _outage(self) -> None:
+        await asyncio.sleep(self._draw.uniform(0.0, 25.0))
+        self._world.faults.add("admission", Fault(kind=FaultKind.ADMISSION_DOWN))
+        await asyncio.sleep(self._draw.uniform(1.0, 20.0))
+        self._world.faults.remove("admission")
+
+    async def _customer(self, rate: float, *, writes: bool) -> None:
+        while self._now() < self._until:
+            await asyncio.sleep(1 / rate)
+            zone = self._draw.choice(self._world.config.zones)
+            if (router := self._world.router(zone)) is not None:
+                with contextlib.suppress(StoreError, ConnectionError, TimeoutError):
+                    await self._world.through(zone, self._write(router) if writes else self._read(router))
+
+    async def _write(self, router: RouterBack) -> None:
+        try:
+            await router.write(await router.table(LIMITED.name) or await router.create_table(LIMITED), _KEY, _PUT)
+        except Throttled as throttle:
+            self._world.verdict.breaks("within_limit_served", self._now(), f"{router.name}: {throttle}")
+
+    async def _read(self, router: RouterBack) -> None:
+        if (table := await router.table(LIMITED.name)) is not None:
+            await router.read(table, _KEY, strong=True)
+            self._reads.append(self._now())
