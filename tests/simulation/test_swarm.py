@@ -32,7 +32,7 @@ def test_no_seed_breaks_a_promise(share):
     assert tally.operations["ok"] > 50 * tally.worlds
 
 
-SLOWLY_FOUND = ("stale_index", "early_index", "lease_ignored", "torn_tail")
+SLOWLY_FOUND = ("silent_hits", "use_not_charged", "stale_index", "early_index", "lease_ignored", "torn_tail")
 
 
 @pytest.mark.parametrize(
@@ -56,9 +56,19 @@ def promising(seed, mutation):
     return sum(strike.trouble in SHOWN_BY.get(mutation, ()) for strike in options(seed).strikes)
 
 
-KNOWN_SEED = {"intent_dropped": 5, "stale_index": 5, "early_index": 5}
+KNOWN_SEED = {
+    "silent_hits": 18,
+    "use_not_charged": 10,
+    "fails_closed": 10,
+    "intent_dropped": 5,
+    "stale_index": 5,
+    "early_index": 5,
+}
 SHOWN_BY = {"torn_tail": {Trouble.CRASH_IN_FSYNC, Trouble.CRASH}}
 FOUND_BY = {
+    "silent_hits": {"constant_work"},
+    "use_not_charged": {"limit_holds"},
+    "fails_closed": {"within_limit_served"},
     "intent_dropped": {"sum_stays", "exactly_once"},
     "stale_index": {"index_equal"},
     "early_index": {"index_equal"},

@@ -4,13 +4,17 @@ Each replaces one decision of the store's code for as long as it is planted. ``t
 """
 
 import contextlib
+import math
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from cluster.admission.allowance import Allowance
+from cluster.admission.budget import Budget
 from cluster.node import copying
 from cluster.replication import leading
 from cluster.replication.lease import NEVER, Lease
 from cluster.routing.coordinator import Coordinator
+from cluster.routing.tables import TableCache
 from cluster.storage.index_rows import IndexRows
 from cluster.storage.table import ItemTable
 from cluster.storage.wal import Wal
@@ -63,7 +67,25 @@ def _split_skips_log() -> list[Place]:
     return [(copying, "tail", lambda parent, _lsn: ({}, parent.replica.applied_lsn))]
 
 
+def _silent_hits() -> list[Place]:
+    """A hit in a router's cache does not ask MemDS."""
+    return [(TableCache, "hit", lambda *_args: None)]
+
+
+def _use_not_charged() -> list[Place]:
+    """Admission control ignores what routers have used."""
+    return [(Budget, "charge", lambda *_args: None)]
+
+
+def _fails_closed() -> list[Place]:
+    """A router without a valid grant admits nothing."""
+    return [(Allowance, "_expire", lambda self, _at: setattr(self, "_tokens", -math.inf))]
+
+
 MUTATIONS: dict[str, Callable[[], list[Place]]] = {
+    "silent_hits": _silent_hits,
+    "use_not_charged": _use_not_charged,
+    "fails_closed": _fails_closed,
     "one_fsync": _one_fsync,
     "lease_ignored": _lease_ignored,
     "intent_dropped": _intent_dropped,

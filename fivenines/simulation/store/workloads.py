@@ -4,8 +4,10 @@ from collections.abc import Callable
 from typing import Protocol
 
 from fivenines.simulation.store.bank import Bank
+from fivenines.simulation.store.cold_caches import ColdCaches
 from fivenines.simulation.store.indexing import Indexing
 from fivenines.simulation.store.splitting import Splitting
+from fivenines.simulation.store.throttling import Throttling
 from fivenines.simulation.store.world import World
 
 
@@ -25,6 +27,8 @@ WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
     "splits": (0.25, Splitting),  # first: its final check waits until the parents are dropped
     "bank": (0.15, Bank),
     "indexes": (0.25, Indexing),
+    "throttling": (0.12, Throttling),
+    "cold caches": (0.15, ColdCaches),
 }
 """By name: the share of the worlds that have it, and what makes it."""
 
