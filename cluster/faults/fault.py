@@ -82,6 +82,7 @@ class Fault(BaseModel):
     partition: str | None = Field(None, description="replica_down: of the table")
     key: str | None = Field(None, description="load")
     rate: float | None = Field(None, gt=0, description="load: requests a second")
+    units: int | None = Field(None, ge=1, le=390, description="load: write units (KB) of each item; none: 1")
     answer: Literal["empty", "servfail", "wrong"] | None = Field(None, description="dns")
     problem: Literal["expired", "unknown_ca"] | None = Field(None, description="tls")
     version: str | None = Field(
@@ -134,7 +135,7 @@ _FIELDS_OF: dict[FaultKind, tuple[str, ...]] = {
     FaultKind.METADATA_CACHE: ("mode",),
     FaultKind.DNS: ("answer",),
     FaultKind.TLS: ("problem",),
-    FaultKind.LOAD: ("table", "key", "rate"),
+    FaultKind.LOAD: ("table", "key", "rate", "units"),
     FaultKind.VERSION: ("version", "status", "probability", "seed", "operation", "table"),
     FaultKind.REPLICA_DOWN: ("table", "partition"),
 }

@@ -140,8 +140,9 @@ async def steady(config: TrafficConfig, applications: list[Application]) -> None
 
 
 async def load(application: Application, fault: dict[str, Any]) -> None:
-    """The ``load`` fault: writes to one key at a rate, each a single attempt of one write unit."""
-    item = {"pk": {"S": fault["key"]}, "sk": {"S": "current"}, "note": {"S": "y" * 400}}
+    """The ``load`` fault: writes to one key at a rate, each a single attempt."""
+    size = 400 + 1024 * ((fault.get("units") or 1) - 1)
+    item = {"pk": {"S": fault["key"]}, "sk": {"S": "current"}, "note": {"S": "y" * size}}
     parameters = {"TableName": fault["table"], "Item": item}
     in_flight: set[asyncio.Task[None]] = set()
     started, sent = time.monotonic(), 0
