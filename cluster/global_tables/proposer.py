@@ -15,11 +15,12 @@ from cluster.contract.store import ErrorKind, ItemKey, Replication, StoreError
 T = TypeVar("T")
 MAJORITY = 2
 REMEMBERED_WRITES = 8
-ROUNDS = 4
+ROUNDS = 3
 """A write that has lost so many rounds, and certainly has no effect, is a conflict."""
 PEEKS = 3
 """A read looks so often for the outcome of a write in progress before it runs a round of its own."""
 PAUSE_SECONDS = 0.01
+LEAD_SECONDS = 0.1
 
 
 class Proposer:
@@ -49,7 +50,7 @@ class Proposer:
         proposed: dict[Version, T] = {}
         for rounds in itertools.count(1):
             began = loop.time()
-            ballot = self._highest = self._highest.successor(self._wall_clock(), self._replication.region)
+            ballot = self._ballot(rounds if proposed or not yields else 0)
             if promises := await self._majority(Prepare(self._key, ballot)):
                 stored, newest = _newest(promises)
                 body, writes = newest.body, newest.stamp.writes
@@ -66,10 +67,16 @@ class Proposer:
                     return answer
             if yields and rounds >= ROUNDS and not proposed:
                 break
-            # Regions pause for different times, so that one of them gets through.
+            # The winner needs two round trips. Regions pause for different times, so that they do not meet again.
             turn = (self._replication.regions.index(self._replication.region) + rounds) % len(self._replication.regions)
-            await asyncio.sleep(turn * max(PAUSE_SECONDS, loop.time() - began))
+            await asyncio.sleep((turn / 2 if proposed else 2 + turn) * max(PAUSE_SECONDS, loop.time() - began))
         raise StoreError(ErrorKind.REPLICATED_CONFLICT, "The item is being modified by a request in another Region")
+
+    def _ballot(self, urgency: int) -> Version:
+        """A request that cannot give up bids higher with each round, so that newcomers do not interrupt it again."""
+        at = max(self._wall_clock(), self._highest.microseconds / 1e6) + urgency * LEAD_SECONDS
+        self._highest = self._highest.successor(at, self._replication.region)
+        return self._highest
 
     async def _majority(self, step: Step) -> list[Result]:
         """The first two answers if both agree; otherwise none. The third region may be dark, so nobody waits for it."""

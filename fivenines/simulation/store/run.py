@@ -13,8 +13,10 @@ from fivenines.simulation.checkers.history import History, Kind, Operation, Outc
 from fivenines.simulation.checkers.verdict import Verdict
 from fivenines.simulation.store import convergence, deployment
 from fivenines.simulation.store.clients import SLOTS, Client, Habits
+from fivenines.simulation.store.global_run import GlobalRun, mode_of
 from fivenines.simulation.store.nemesis import Ground, Strike, plan
 from fivenines.simulation.store.network import Weather
+from fivenines.simulation.store.regions import Mode
 from fivenines.simulation.store.stage import Stage, act
 from fivenines.simulation.store.strikes import Striker
 from fivenines.simulation.store.tally import Report
@@ -72,7 +74,11 @@ def run(seed: int, *, keeps_trace: bool = False) -> Report:
     report = Report(seed)
     stage = Stage(Trace(keeps=keeps_trace), Verdict())
     try:
-        act(stage, lambda: _live(seed, options(seed), stage, report))
+        mode = mode_of(seed)
+        act(
+            stage,
+            lambda: _live_globally(seed, mode, stage, report) if mode else _live(seed, options(seed), stage, report),
+        )
     except Exception:  # noqa: BLE001 (one seed that fails in an unforeseen way must not end the swarm)
         stage.verdict.breaks("runs_to_its_end", stage.now(), traceback.format_exc())
         report.broken, report.digest, report.lines = stage.verdict.broken, stage.trace.digest, stage.trace.lines
@@ -116,15 +122,25 @@ async def _live(seed: int, chosen: Options, stage: Stage, report: Report) -> Non
         await convergence.judge(world, history, clients[0], keys=chosen.habits.keys, calm_at=calm_at)
         await deployment.roll(world, clients[0])
     judge(history, SLOTS, stage.verdict, loop.time())
-    report.broken = stage.verdict.broken
     report.elections = world.watch.agreement.elections
-    report.seconds = loop.time() - began
-    report.operations.update(_outcome(operation) for operation in history.operations)
     report.strikes.update(strike.trouble.value for strike in chosen.strikes)
+    _conclude(report, stage, history, began)
+    world.close()
+
+
+async def _live_globally(seed: int, mode: Mode, stage: Stage, report: Report) -> None:
+    began, story = stage.now(), GlobalRun(seed, mode, stage)
+    _conclude(report, stage, await story.live(report), began)
+    story.regions.close()
+
+
+def _conclude(report: Report, stage: Stage, history: History, began: float) -> None:
+    report.broken = stage.verdict.broken
+    report.seconds = stage.now() - began
+    report.operations.update(_outcome(operation) for operation in history.operations)
     report.events = stage.trace.counts
     # What follows is the loop's own end, which cancels tasks in no order.
     report.digest, report.lines = stage.trace.digest, list(stage.trace.lines)
-    world.close()
 
 
 def _clients(world: World, habits: Habits, history: History) -> list[Client]:

@@ -1,0 +1,35 @@
+"""What an eventual global table holds in the end is what a last writer wrote (pure).
+
+It uses only what customers saw, never the store's versions. A write that began after another was acknowledged must win over it if both
+were made in one region, if it saw the other's value, or if more time lay between them than clocks can be wrong.
+"""
+
+from collections.abc import Mapping, Sequence
+
+from fivenines.simulation.checkers.history import WRITES, Kind, Operation, Outcome
+
+TICKS_SECONDS = 0.001
+"""A hybrid timestamp runs ahead of the clocks by a microsecond for each write."""
+
+
+def explain(
+    operations: Sequence[Operation], final: str | None, region_of: Mapping[str, str], skew_seconds: float
+) -> tuple[str, str] | None:
+    """The promise that ``final`` breaks after the operations on one item, and why. ``region_of``: by client."""
+    writes = [op for op in operations if op.kind in WRITES and op.outcome in (Outcome.OK, Outcome.UNKNOWN)]
+    acknowledged = [write for write in writes if write.outcome is Outcome.OK]
+
+    def beats(later: Operation, earlier: Operation) -> bool:
+        if earlier.value is not None and later.seen.get(later.sk) == earlier.value:
+            return True
+        margin = 0.0 if region_of[later.client] == region_of[earlier.client] else skew_seconds + TICKS_SECONDS
+        return earlier.outcome is Outcome.OK and earlier.returned_at + margin < later.called_at
+
+    authors = [write for write in writes if write.value == final]
+    if not authors and final is not None:
+        return "only_what_was_written", f"nobody wrote {final}"
+    winners = [[write for write in acknowledged if beats(write, author)] for author in authors] or [acknowledged]
+    if not all(winners):
+        return None
+    lost = winners[-1][-1]
+    return "delete_stays" if lost.kind is Kind.DELETE else "last_writer_wins", f"the item is {final} in spite of {lost}"

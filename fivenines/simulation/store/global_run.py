@@ -1,0 +1,137 @@
+"""A seed with several regions: one of them goes dark, then faults strike all, then calm, then the judgement (shell)."""
+
+import asyncio
+import itertools
+import random
+
+from fivenines.simulation.checkers import answers, last_writer
+from fivenines.simulation.checkers.history import History, Kind, Outcome
+from fivenines.simulation.store import convergence
+from fivenines.simulation.store.clients import SLOTS, Client, Habits
+from fivenines.simulation.store.nemesis import DAMAGE, Ground, Strike, Trouble, plan
+from fivenines.simulation.store.network import Weather
+from fivenines.simulation.store.regions import FAR, Mode, Regions
+from fivenines.simulation.store.stage import Stage
+from fivenines.simulation.store.strikes import Striker
+from fivenines.simulation.store.tally import Report
+from fivenines.simulation.store.world import TABLE
+
+MODES: dict[int, Mode] = {19: "eventual", 39: "strong"}
+"""By the remainder of the seed. Such a world costs several plain ones."""
+MODULUS = 40
+SETTLE_SECONDS, DARK_SECONDS, FAULTY_SECONDS, CALM_SECONDS = 4.0, 8.0, 30.0, 18.0
+
+
+def mode_of(seed: int) -> Mode | None:
+    """The mode of the seed's global table; None: the seed has one region."""
+    return MODES.get(seed % MODULUS)
+
+
+class GlobalRun:
+    """Made inside a virtual loop."""
+
+    def __init__(self, seed: int, mode: Mode, stage: Stage) -> None:
+        self._stage, self._strong, self._history = stage, mode == "strong", History()
+        draw = self._draw = random.Random(f"{seed} regions")
+        count = 3 if self._strong else draw.choice([2, 2, 3])
+        self.regions = Regions(seed, stage, mode, count=count, witness=self._strong and draw.random() < 0.5)
+        # Strong tables need contention. Eventual ones need many items, because only an item's last writes are judged.
+        weights = ((Kind.PUT, 2.0), (Kind.PUT_IF, 1.0), (Kind.DELETE, 1.0), (Kind.READ, 2.0 if self._strong else 0.5))
+        self._habits = Habits(clients=2, keys=2 if self._strong else 12, gap_seconds=0.8, weights=weights)
+        self._region_of = {f"{name}-c{n}": name for name in self.regions.serving for n in range(self._habits.clients)}
+        self._clients = [
+            Client(
+                name, region=self.regions.worlds[region], zones=self.regions.zones, table=TABLE, habits=self._habits,
+                history=self._history, draw=random.Random(f"{seed} {name}"), trace=stage.trace,
+            )
+            for name, region in self._region_of.items()
+        ]  # fmt: skip
+        self._strikes = {name: self._plan() for name in self.regions.worlds}
+
+    def _plan(self) -> tuple[Strike, ...]:
+        """A region's faults. Damaged disks are left to the plain worlds: they would excuse the scrub's errors in the log."""
+        nodes: dict[str, tuple[str, ...]] = {zone: (f"{zone}-node-1",) for zone in self.regions.zones}
+        strikes = plan(self._draw, Ground(nodes), begins_at=0.0, ends_at=FAULTY_SECONDS)
+        skew = self._draw.choice([0.2, 2.0, 3600.0]) * self._draw.uniform(-1.0, 1.0)
+        skewed = [Strike(0.0, Trouble.SKEW, node, FAULTY_SECONDS, skew) for node in nodes.values()]
+        return (
+            *skewed,
+            *(strike for strike in strikes if strike.trouble not in (*DAMAGE, Trouble.SKEW, Trouble.TABLE)),
+        )
+
+    async def live(self, report: Report) -> History:
+        """Live through it; what the customers saw."""
+        await self.regions.start()
+        await asyncio.sleep(SETTLE_SECONDS)
+        await self._one_region_dark()
+        await self._faults()
+        await asyncio.sleep(CALM_SECONDS)
+        await self._judge()
+        report.elections = sum(world.watch.agreement.elections for world in self.regions.worlds.values())
+        report.strikes.update(strike.trouble.value for strikes in self._strikes.values() for strike in strikes)
+        return self._history
+
+    def _breaks(self, promise: str, text: str) -> None:
+        self._stage.verdict.breaks(promise, self._stage.now(), text)
+
+    async def _traffic(self, seconds: float) -> None:
+        until = self._stage.now() + seconds
+        await asyncio.gather(asyncio.sleep(seconds), *(client.run(until) for client in self._clients))
+
+    async def _one_region_dark(self) -> None:
+        name = self._draw.choice(list(self.regions.worlds))
+        traffic = asyncio.create_task(self._traffic(DARK_SECONDS))
+        await asyncio.sleep(DARK_SECONDS / 4)
+        async with self.regions.dark(name):
+            await traffic
+        for op in self._history.operations:
+            served = op.outcome in (Outcome.OK, Outcome.CONDITION_FALSE) or op.reason.startswith("replicated_conflict")
+            if self._region_of[op.client] != name and not served:
+                self._breaks("other_regions_serve", f"only {name} is dark, and yet: {op}")
+
+    async def _faults(self) -> None:
+        regions, draw = self.regions, self._draw
+        regions.network.weather = Weather(
+            usual=(FAR[0], draw.choice([0.02, 0.1])), hiccup=(0.03, draw.choice([0.3, 3.0]))
+        )
+        strikers = {name: Striker(world) for name, world in regions.worlds.items()}
+        for name, striker in strikers.items():
+            striker.schedule(self._strikes[name], self._stage.now())
+        traffic = asyncio.create_task(self._traffic(FAULTY_SECONDS))
+        while not traffic.done():
+            await asyncio.wait([traffic], timeout=draw.uniform(2.0, 12.0))
+            with regions.cut(*draw.sample(list(regions.worlds), 2)):
+                await asyncio.wait([traffic], timeout=draw.uniform(0.5, 8.0))
+        async with asyncio.timeout(convergence.PATIENCE_SECONDS):
+            await asyncio.gather(traffic, *(striker.over() for striker in strikers.values()))
+        regions.network.weather = Weather(usual=FAR)
+
+    async def _judge(self) -> None:
+        for name, world in self.regions.worlds.items():
+            await convergence.judge(world, History(), self._clients[0], keys=0, calm_at=0.0)
+            if any(backlog := self.regions.metric(name, "store_replication_backlog_items")):
+                self._breaks("regions_equal", f"{name} has not shipped {backlog} items")
+        for number, sk in itertools.product(range(self._habits.keys), SLOTS):
+            await self._judge_item(f"k{number}", sk)
+        if self._strong:
+            answers.judge(self._history, SLOTS, self._stage.verdict, self._stage.now())
+        for found in await self.regions.scrub():
+            if not found["clean"] or found["in_flight"]:
+                self._breaks("regions_equal", f"the scrub finds {found}")
+
+    async def _judge_item(self, pk: str, sk: str) -> None:
+        zone, reads = self.regions.zones[0], []
+        readers = self._clients[:: self._habits.clients]
+        if self._strong:  # These may finish a write whose proposer fell.
+            reads += [await client.ask(Kind.READ, pk, sk, zone) for client in readers]
+            await asyncio.sleep(0.5)
+        final = [await client.ask(Kind.EVENTUAL_READ, pk, sk, zone) for client in readers] + reads[-1:]
+        if failed := [read for read in reads + final if read.outcome is not Outcome.OK]:
+            self._breaks("calm_serves", f"in the end a read is not answered: {failed[0]}")
+        elif len({read.seen[sk] for read in final}) > 1:
+            self._breaks("regions_equal", "; ".join(map(str, final)))
+        elif not self._strong:
+            skews = [0.0, *(s.amount for plan in self._strikes.values() for s in plan if s.trouble is Trouble.SKEW)]
+            operations = [operation for operation in self._history.of(pk) if operation.sk == sk]
+            if broken := last_writer.explain(operations, final[0].seen[sk], self._region_of, max(skews) - min(skews)):
+                self._breaks(*broken)

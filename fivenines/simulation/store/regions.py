@@ -1,0 +1,78 @@
+"""Several regions in virtual time, with one global table, and the network between them (shell)."""
+
+import asyncio
+import itertools
+import random
+from collections.abc import AsyncIterator
+from contextlib import ExitStack, asynccontextmanager
+from typing import Any, Literal
+
+from cluster.config import TableConfig
+from fivenines.simulation.store.network import Weather
+from fivenines.simulation.store.stage import Stage
+from fivenines.simulation.store.world import TABLE, Size, World, configuration, network_between
+
+NAMES = ("east", "west", "north")
+FAR = (0.005, 0.02)
+"""Seconds from region to region."""
+Mode = Literal["eventual", "strong"]
+
+
+class Regions:
+    """Made inside a virtual loop. The first region has two partitions and the others one: they must not rely on each other's."""
+
+    def __init__(self, seed: int, stage: Stage, mode: Mode, *, count: int = 3, witness: bool = False) -> None:
+        size, names = Size(nodes_per_zone=1), NAMES[:count]
+        update = {"regions": names, "region": names[0], "witness": names[-1] if witness else None}
+        config = configuration(size).model_copy(update=update)
+        self.network = network_between(config, random.Random(f"{seed} between"), stage.trace)
+        self.network.weather = Weather(usual=FAR)
+        self.worlds: dict[str, World] = {}
+        for number, name in enumerate(names):
+            table = TableConfig.model_validate({"name": TABLE, "partitions": 1 if number else 2, "global": mode})
+            its = config.model_copy(update={"tables": (table,)}).in_region(name)
+            self.worlds[name] = World(len(NAMES) * seed + number, size, stage, its, self.network)
+        self.zones = config.zones
+        self.serving = [name for name in names if name != config.witness]
+
+    async def start(self) -> None:
+        """Switch everything on, and wait until every zone is ready."""
+        await asyncio.gather(*(world.start() for world in self.worlds.values()))
+        async with asyncio.timeout(30):
+            for zone in [zone for world in self.worlds.values() for zone in world.zones.values()]:
+                while zone.process.admin.unready():
+                    await asyncio.sleep(0.25)
+
+    def close(self) -> None:
+        """See :meth:`World.close`."""
+        for world in self.worlds.values():
+            world.close()
+
+    @asynccontextmanager
+    async def dark(self, name: str) -> AsyncIterator[None]:
+        """The region has no power inside the block."""
+        world = self.worlds[name]
+        world.note("strike", f"{name} loses its power")
+        await world.zones_off(*self.zones)
+        yield
+        world.note("relief", f"{name} has power")
+        await asyncio.gather(*map(world.zone_on, self.zones))
+
+    def cut(self, one: str, other: str) -> ExitStack:
+        """Nothing passes between two regions until the result is closed."""
+        stack, note = ExitStack(), self.worlds[one].note
+        note("strike", f"{one} is cut off from {other}")
+        stack.callback(note, "relief", f"{one} reaches {other}")
+        for here, there in itertools.product(self.zones, repeat=2):
+            stack.callback(self.network.break_link(f"{one}/{here}", f"{other}/{there}"))
+        return stack
+
+    def metric(self, region: str, name: str) -> list[float]:
+        """Every sample of a metric on the region's storage nodes."""
+        pages = [node.metrics.registry.restricted_registry([name]) for node in self.worlds[region].nodes().values()]
+        return [sample.value for page in pages for family in page.collect() for sample in family.samples]
+
+    async def scrub(self) -> list[dict[str, Any]]:
+        """What the scrub over regions finds now, in every zone."""
+        zones = [zone for world in self.worlds.values() for zone in world.zones.values()]
+        return [found for zone in zones for found in await zone.process.admin.region_scrubs(now=True)]
