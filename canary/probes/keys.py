@@ -2,6 +2,7 @@
 
 import asyncio
 import logging
+import re
 from collections.abc import Sequence
 from time import monotonic
 
@@ -24,6 +25,8 @@ COMPLAIN_SECONDS = 5.0
 RELEARN_GAP_SECONDS = 10.0
 INCOMPLETE_GAP_SECONDS = 60.0
 SEARCH_GAP_SECONDS = 600.0
+_CHILD = re.compile(r"[0-9]+[ab]+")
+"""The name of a partition that came from a split (docs/partitions.md): the table has more than the configuration says."""
 
 
 class KeyBook:
@@ -86,12 +89,12 @@ class KeyBook:
     async def _learn(self) -> tuple[Key, ...]:
         found: dict[str, Key] = {}
         number = fruitless = 0
-        wanted = None if self._split else self._config.partitions
-        while goes_on(len(found), fruitless=fruitless, wanted=wanted):
+        while goes_on(len(found), fruitless=fruitless, wanted=None if self._split else self._config.partitions):
             pk = candidate_key(number)
             partition = await self._partition_of(pk)
             if partition is None:
                 return self._any_keys()
+            self._split = self._split or _CHILD.fullmatch(partition) is not None
             fruitless = fruitless + 1 if partition in found else 0
             found.setdefault(partition, Key(pk, partition))
             number += 1

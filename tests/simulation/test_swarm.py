@@ -57,6 +57,7 @@ def promising(seed, mutation):
 
 
 KNOWN_SEED = {
+    "split_skips_log": 14,
     "silent_hits": 18,
     "use_not_charged": 10,
     "fails_closed": 10,
@@ -66,6 +67,7 @@ KNOWN_SEED = {
 }
 SHOWN_BY = {"torn_tail": {Trouble.CRASH_IN_FSYNC, Trouble.CRASH}}
 FOUND_BY = {
+    "split_skips_log": {"split_keeps_rows"},
     "silent_hits": {"constant_work"},
     "use_not_charged": {"limit_holds"},
     "fails_closed": {"within_limit_served"},
