@@ -65,7 +65,7 @@ KNOWN_SEED = {
     "stale_index": 5,
     "early_index": 5,
 }
-SHOWN_BY = {"torn_tail": {Trouble.CRASH_IN_FSYNC, Trouble.CRASH}}
+SHOWN_BY = {"lease_ignored": {Trouble.PAUSE, Trouble.CUT}, "torn_tail": {Trouble.CRASH_IN_FSYNC, Trouble.CRASH}}
 FOUND_BY = {
     "split_skips_log": {"split_keeps_rows"},
     "silent_hits": {"constant_work"},
