@@ -42,10 +42,16 @@ class Proposer:
             if stored.version >= needed:
                 return stored.body
             await asyncio.sleep(PAUSE_SECONDS)
-        return await self.change(lambda body: (body, body), yields=False)
+        return await self.change(lambda body: (body, body), self._highest, yields=False)
 
-    async def change(self, function: Callable[[bytes | None], tuple[bytes | None, T]], *, yields: bool = True) -> T:
-        """Apply ``function`` (from the item to the new item and an answer) at most once. ``yields``: report a conflict."""
+    async def change(
+        self, function: Callable[[bytes | None], tuple[bytes | None, T]], above: Version, *, yields: bool = True
+    ) -> T:
+        """Apply ``function`` (from the item to the new item and an answer) at most once.
+
+        ``above``: a ballot that is known to be used. ``yields``: report a conflict instead of trying until the deadline.
+        """
+        self._highest = above
         loop = asyncio.get_running_loop()
         proposed: dict[Version, T] = {}
         for rounds in itertools.count(1):

@@ -33,11 +33,6 @@ def supersedes(new: Copy, old: Copy) -> bool:
     return new.version > old.version or (new.version == old.version and not old.sound)
 
 
-def may_accept(ballot: Version, promised: Version) -> bool:
-    """An acceptor keeps its promise."""
-    return ballot >= promised
-
-
 def apply(state: State, step: Step, replication: Replication, at: float) -> tuple[State, Result]:
     """The state after a step, and the answer to give once that is durable."""
     promised = max(state.acceptor.promised, state.copy.version)
@@ -54,7 +49,7 @@ def apply(state: State, step: Step, replication: Replication, at: float) -> tupl
         # Strictly higher: of two proposers with the same ballot, at most one gets a majority.
         case Prepare() if step.ballot > promised:
             return replace(state, acceptor=Acceptor(step.ballot, state.acceptor.accepted)), shown
-        case Accept() if may_accept(step.copy.version, promised):
+        case Accept() if step.copy.version >= promised:
             stored = step.copy.version == state.copy.version
             return state if stored else replace(state, acceptor=Acceptor(step.copy.version, step.copy)), Result()
     return state, Result(ok=False, version=promised)

@@ -52,6 +52,7 @@ class GlobalRequests:
     ) -> None:
         self._group, self._replication, self._node, self._participant = group, replication, node, participant
         self._evaluate, self._clock, self._reads, self._writes = evaluate, clock, reads, writes
+        self._get = partial(node.items.get, group.name)
         self._turns = KeyLocks()
         """A region's own writes of an item queue here, so they do not conflict with each other."""
 
@@ -81,14 +82,14 @@ class GlobalRequests:
         participant, replication = self._participant, self._replication
         async with participant.holding((), {step.key for step in body.steps if not isinstance(step, Peek | Compare)}):
             participant.must_lead([key_hash(step.key.partition_key) for step in body.steps])
-            get, at = partial(self._node.items.get, self._group.name), self._node.wall_clock()
+            at = self._node.wall_clock()
             results: list[Result | None] = []
             changes = []
             for step in body.steps:
                 if isinstance(step, Merge) and participant.rows.locks(step.key):
                     results.append(None)  # it is shipped again after the transaction
                     continue
-                old = rows.load(get, step.key, replication)
+                old = rows.load(self._get, step.key, replication)
                 new, result = state.apply(old, step, replication, at)
                 changes += rows.changes(step.key, old, new, replication, at)
                 results.append(result)
@@ -116,7 +117,9 @@ class GlobalRequests:
             return new, (answer, max(len(old or b""), len(new or b"")))
 
         async with self._turns.held(body.key):
-            answer, size = await proposer.change(write)
+            self._participant.must_lead(())
+            stored = rows.load(self._get, body.key, self._replication).copy
+            answer, size = await proposer.change(write, stored.version)
         self._writes.take(write_units(size))
         return answer
 

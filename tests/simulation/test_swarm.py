@@ -32,7 +32,16 @@ def test_no_seed_breaks_a_promise(share):
     assert tally.operations["ok"] > 50 * tally.worlds
 
 
-SLOWLY_FOUND = ("silent_hits", "use_not_charged", "stale_index", "early_index", "lease_ignored", "torn_tail")
+SLOWLY_FOUND = (
+    "last_arrival_wins",
+    "one_region_decides",
+    "silent_hits",
+    "use_not_charged",
+    "stale_index",
+    "early_index",
+    "lease_ignored",
+    "torn_tail",
+)
 
 
 @pytest.mark.parametrize(
@@ -57,6 +66,8 @@ def promising(seed, mutation):
 
 
 KNOWN_SEED = {
+    "last_arrival_wins": 19,
+    "one_region_decides": 39,
     "split_skips_log": 14,
     "silent_hits": 18,
     "use_not_charged": 10,
@@ -67,6 +78,8 @@ KNOWN_SEED = {
 }
 SHOWN_BY = {"lease_ignored": {Trouble.PAUSE, Trouble.CUT}, "torn_tail": {Trouble.CRASH_IN_FSYNC, Trouble.CRASH}}
 FOUND_BY = {
+    "last_arrival_wins": {"last_writer_wins", "delete_stays", "regions_equal", "no_errors_in_the_log"},
+    "one_region_decides": {"linearizable", "regions_equal"},
     "split_skips_log": {"split_keeps_rows"},
     "silent_hits": {"constant_work"},
     "use_not_charged": {"limit_holds"},

@@ -11,6 +11,7 @@ from fivenines.simulation.store.clients import SLOTS, Client, Habits
 from fivenines.simulation.store.nemesis import DAMAGE, Ground, Strike, Trouble, plan
 from fivenines.simulation.store.network import Weather
 from fivenines.simulation.store.regions import FAR, Mode, Regions
+from fivenines.simulation.store.splitting import Splitting
 from fivenines.simulation.store.stage import Stage
 from fivenines.simulation.store.strikes import Striker
 from fivenines.simulation.store.tally import Report
@@ -37,7 +38,7 @@ class GlobalRun:
         self.regions = Regions(seed, stage, mode, count=count, witness=self._strong and draw.random() < 0.5)
         # Strong tables need contention. Eventual ones need many items, because only an item's last writes are judged.
         weights = ((Kind.PUT, 2.0), (Kind.PUT_IF, 1.0), (Kind.DELETE, 1.0), (Kind.READ, 2.0 if self._strong else 0.5))
-        self._habits = Habits(clients=2, keys=2 if self._strong else 12, gap_seconds=0.8, weights=weights)
+        self._habits = Habits(clients=2, keys=2 if self._strong else 12, gap_seconds=0.6, weights=weights)
         self._region_of = {f"{name}-c{n}": name for name in self.regions.serving for n in range(self._habits.clients)}
         self._clients = [
             Client(
@@ -64,8 +65,11 @@ class GlobalRun:
         await self.regions.start()
         await asyncio.sleep(SETTLE_SECONDS)
         await self._one_region_dark()
+        splitting = Splitting(self._draw.choice(list(self.regions.worlds.values())))
+        splits = asyncio.create_task(splitting.run(self._stage.now() + FAULTY_SECONDS + CALM_SECONDS))
         await self._faults()
-        await asyncio.sleep(CALM_SECONDS)
+        await asyncio.gather(splits, asyncio.sleep(CALM_SECONDS))
+        await splitting.judge()
         await self._judge()
         report.elections = sum(world.watch.agreement.elections for world in self.regions.worlds.values())
         report.strikes.update(strike.trouble.value for strikes in self._strikes.values() for strike in strikes)

@@ -10,6 +10,7 @@ from typing import Any
 
 from cluster.admission.allowance import Allowance
 from cluster.admission.budget import Budget
+from cluster.global_tables import proposer, state
 from cluster.node import copying
 from cluster.replication import leading
 from cluster.replication.lease import NEVER, Lease
@@ -82,10 +83,22 @@ def _fails_closed() -> list[Place]:
     return [(Allowance, "_expire", lambda self, _at: setattr(self, "_tokens", -math.inf))]
 
 
+def _last_arrival_wins() -> list[Place]:
+    """A region keeps whatever another sends, even if it has something newer."""
+    return [(state, "supersedes", lambda _new, _old: True)]
+
+
+def _one_region_decides() -> list[Place]:
+    """The first region that answers decides a strong read or write."""
+    return [(proposer, "MAJORITY", 1)]
+
+
 MUTATIONS: dict[str, Callable[[], list[Place]]] = {
     "silent_hits": _silent_hits,
     "use_not_charged": _use_not_charged,
     "fails_closed": _fails_closed,
+    "last_arrival_wins": _last_arrival_wins,
+    "one_region_decides": _one_region_decides,
     "one_fsync": _one_fsync,
     "lease_ignored": _lease_ignored,
     "intent_dropped": _intent_dropped,
