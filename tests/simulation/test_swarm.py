@@ -60,12 +60,13 @@ def test_planted_bugs_are_found(mutation):
 
 def promising(seed, mutation):
     """How many strikes of a seed could show the bug: the test looks there first, among the same two hundred seeds."""
-    if mutation in KNOWN_SEED:
-        return seed == KNOWN_SEED[mutation]
+    if seed == KNOWN_SEED.get(mutation):
+        return float("inf")
     return sum(strike.trouble in SHOWN_BY.get(mutation, ()) for strike in options(seed).strikes)
 
 
 KNOWN_SEED = {
+    "torn_tail": 168,
     "last_arrival_wins": 19,
     "one_region_decides": 39,
     "split_skips_log": 14,
