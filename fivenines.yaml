@@ -156,6 +156,8 @@ canary:
   deadline_seconds: 2.0
   # An eventually consistent read that is further behind is a stale_read.
   eventual_age_seconds: 60.0
+  # A ticket when another region's heartbeat in a global table is so much overdue.
+  freshness_seconds: 60.0
   # How often a host repeats its own failed probes, at most; 0: never.
   extra_probes_per_second: 1.0
   # How often a host probes at once what has just failed for another zone, at most; 0: never.
@@ -376,6 +378,9 @@ console:
   cfa_token_file: null
   # File with the password that browsers are asked for; null: no login.
   read_token_file: null
+  # Region → URL of its console, for links in the header, and which one this is; `fivenines up` fills these in.
+  regions: {}
+  region: null
   # The heading of /status, the page for your customers.
   status_title: Service status
   # The services that /status shows, without a login; empty: all services, behind the login if there is one.

@@ -21,6 +21,7 @@ from canary.client.resolver import Resolver
 from canary.config import CanaryConfig
 from canary.config.tables import tables
 from canary.probes.checks import Checks
+from canary.probes.heartbeats import exchange_heartbeats
 from canary.probes.history import History
 from canary.probes.host_parts import HostParts
 from canary.probes.sdk_stream import SdkStream
@@ -187,6 +188,8 @@ class Process:
             logger.info("%s listens on %s:%d", self._zone, host, port)
             for store in self._stores:
                 group.create_task(store.keys.run())
+                if store.table.other_regions:
+                    group.create_task(exchange_heartbeats(self._hosts[0], store))
                 if store.credentials is not None:
                     group.create_task(store.credentials.keep(store.signer))
             group.create_task(SdkStream(self._hosts[0], seed=random.getrandbits(64)).run())
@@ -232,6 +235,10 @@ class Process:
             self._metrics.partitions.set(
                 sum(len(store.keys.keys) for store in self._stores if store.keys.found.is_set())
             )
+            self._metrics.freshness.clear()
+            for store in self._stores:
+                for source, age in store.freshness.ages.items():
+                    self._metrics.freshness.labels(store.table.label, source).set(age)
             self._metrics.loop_lag.set(self._ticker.worst_ms("metrics") / 1000)
             await asyncio.sleep(1.0)
 

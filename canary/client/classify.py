@@ -77,6 +77,7 @@ OUTCOMES: dict[str, Outcome] = {
     "check_raised": Outcome.SERVER_FAULT,
     # A warning beside a success: customers are served.
     "certificate_expires_soon": Outcome.SUCCESS,
+    "replica_stale": Outcome.SUCCESS,
 }
 """Every reason there is, and its outcome."""
 

@@ -13,6 +13,7 @@ from canary.config.transport import CollectorTlsConfig, JetStreamConfig, SpoolCo
 
 OperationName = Literal["write", "strong_read", "eventual_read", "query", "transaction", "batch", "control"]
 FIRST_ADMIN_PORT = 8091
+RegionName = Annotated[str, Field(pattern=r"^[a-z0-9][a-z0-9-]*$")]
 Seconds = Annotated[float, Field(gt=0)]
 
 
@@ -44,6 +45,10 @@ class EndpointConfig(Frozen):
     )
     addresses: tuple[Address, ...] = Field(
         (), description="IP addresses that are asked in turn; none: those that the name has"
+    )
+    operations: tuple[OperationName, ...] | None = Field(None, description="only these of canary.operations; none: all")
+    replicas: tuple[RegionName, ...] = Field(
+        (), description="of a global table: the regions that have canaries; their freshness is measured"
     )
 
 
@@ -95,6 +100,9 @@ class CanaryConfig(Frozen):
     deadline_seconds: float = Field(2.0, gt=0, description="an attempt without an answer by then is a timeout")
     eventual_age_seconds: float = Field(
         60.0, gt=0, description="an eventually consistent read that is further behind is a stale_read"
+    )
+    freshness_seconds: float = Field(
+        60.0, gt=0, description="a ticket when another region's heartbeat in a global table is so much overdue"
     )
     extra_probes_per_second: float = Field(
         1.0, ge=0, description="budget of a host for asking again what has just failed; 0: none"

@@ -44,6 +44,11 @@ class Table:
         """What counts call it."""
         return f"{self.service}/{self.name}" if self.service else self.name
 
+    @property
+    def other_regions(self) -> list[str]:
+        """Those whose canaries write to other replicas of a global table."""
+        return sorted({name for endpoint in self.endpoints for name in endpoint.replicas} - {self.key.region})
+
 
 def tables(config: CanaryConfig) -> tuple[Table, ...]:
     """In the order of their first endpoints."""

@@ -1,17 +1,14 @@
 """Removes what canaries of earlier versions have left in a table: items whose names do not begin with the region (shell)."""
 
 import asyncio
-from time import monotonic, time
+from time import time
 
-from canary.client.attempt import Request, new_call_id
-from canary.client.classify import SUCCESS, answered
 from canary.probes import answers, dynamodb
-from canary.probes.dynamodb import Question
 from canary.probes.host_parts import HostParts
 from canary.probes.items import BadItem
 from canary.probes.store import Store
+from canary.probes.uncounted import ask
 from canary.schedule.plan import Key
-from collector.contract.observation import Connection
 
 LOOK_SECONDS = 3600.0
 OLD_SECONDS = 7 * 86_400.0
@@ -30,7 +27,7 @@ async def remove_old_items(parts: HostParts, store: Store) -> None:
 async def _is_left(parts: HostParts, store: Store, key: Key) -> bool:
     """Whether there is still one with this partition key, or nobody says."""
     prefix = f"{parts.host.name}/"
-    body = await _ask(parts, store, dynamodb.query(store.table.name, key.pk, prefix))
+    body = await ask(parts, store, dynamodb.query(store.table.name, key.pk, prefix))
     if body is None:
         return True
     try:
@@ -39,16 +36,5 @@ async def _is_left(parts: HostParts, store: Store, key: Key) -> bool:
         return False  # no canary's
     old = [name for name, stored in found.items() if time() - stored.written_ms / 1000 > OLD_SECONDS]
     for name in old:
-        await _ask(parts, store, dynamodb.delete(store.table.name, (key.pk, name)))
+        await ask(parts, store, dynamodb.delete(store.table.name, (key.pk, name)))
     return bool(found or covered)
-
-
-async def _ask(parts: HostParts, store: Store, question: Question) -> bytes | None:
-    build = lambda host: dynamodb.request(question, host, store.signer, parts.clock.wall(), call_id=new_call_id())  # noqa: E731
-    until = monotonic() + parts.config.deadline_seconds
-    trace = await parts.asker.attempt(Request(store.table.endpoints[0], Connection.POOLED, 0, build, until))
-    return (
-        trace.body
-        if trace.verdict is None and answered(trace.status or 0, trace.headers, trace.body) is SUCCESS
-        else None
-    )

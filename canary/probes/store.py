@@ -10,6 +10,7 @@ from canary.client.credentials import FileKey, SdkCredentials, in_environment
 from canary.client.signature import Signer
 from canary.config import CanaryConfig
 from canary.config.tables import Table
+from canary.probes.freshness import Freshness
 from canary.probes.keys import KeyBook
 from collector.contract.renewal import Renewed
 from collector.contract.secret_file import token_in
@@ -23,12 +24,14 @@ class Store:
     signer: Signer
     credentials: FileKey | SdkCredentials | None
     keys: KeyBook
+    freshness: Freshness
 
 
 def open_store(table: Table, config: CanaryConfig, askers: Sequence[Asker]) -> Store:
     """``askers``: any of them may look for keys. Raises ValueError or OSError when the key cannot be had."""
     signer, credentials = signer_of(table)
-    return Store(table, signer, credentials, KeyBook(table, config, askers, signer, Clock()))
+    freshness = Freshness(config.freshness_seconds + config.cadence_seconds)
+    return Store(table, signer, credentials, KeyBook(table, config, askers, signer, Clock()), freshness)
 
 
 def signer_of(table: Table) -> tuple[Signer, FileKey | SdkCredentials | None]:

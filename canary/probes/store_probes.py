@@ -145,6 +145,7 @@ class StoreProbes:
         verdict = verdict_of(asked, trace)
         asked.ended(verdict is SUCCESS, trace.ended)
         if verdict is SUCCESS:
+            trace.warning = self._store.freshness.warning(trace.ended)
             for refused in self._refusals.accepted(probe.started, asked.question.target):
                 self._record(*refused)
         elif self._refusals.refused((probe, trace, verdict), trace.ended, verdict.reason, asked.question.target):

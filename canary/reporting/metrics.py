@@ -100,6 +100,12 @@ class Metrics:
         )
         self.recused = Gauge("canary_recused", "1 while the host does not believe itself", ("host",), registry=registry)
         self.loop_lag = Gauge("canary_loop_lag_seconds", "Longest stall of the last second", registry=registry)
+        self.freshness = Gauge(
+            "canary_freshness_seconds",
+            "Age of another region's heartbeat in a global table",
+            ("table", "source"),
+            registry=registry,
+        )
         self.refused = Counter("canary_admin_refused", "Refused admin requests", ("reason",), registry=registry)
 
     def figures(self, cell: Cell, level: Level = Level.ATTEMPT) -> Figures:

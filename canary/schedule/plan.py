@@ -74,6 +74,7 @@ def cells(config: CanaryConfig) -> tuple[Cell, ...]:
         for operation in (config.operations if config.endpoints else ())
         for connection in config.connections
         for endpoint in config.endpoints
+        if endpoint.operations is None or operation in endpoint.operations
     ]
     named += [(check.name, OperationClass.CHECK, Connection(check.connection)) for check in config.checks]
     return tuple(Cell(index, *names) for index, names in enumerate(named))

@@ -30,6 +30,7 @@ from cfa.detectors.archive import StalledArchive
 from cfa.detectors.canaries import CanaryDetector
 from cfa.detectors.expiring_certificates import ExpiringCertificates
 from cfa.detectors.refused_canaries import RefusedCanaries
+from cfa.detectors.stale_replicas import StaleReplicas
 from cfa.engine import snapshots
 from cfa.engine.views import availability_view, targets_view
 from cfa.gate.history import VersionHistory
@@ -80,7 +81,8 @@ class Judgement:
         self.stalled_archive = StalledArchive(config.region, config.durability)
         self.refused_canaries = RefusedCanaries(config.region)
         self.expiring_certificates = ExpiringCertificates(config.region)
-        self.detectors = (self.stalled_archive, self.refused_canaries, self.expiring_certificates)
+        self.stale_replicas = StaleReplicas(config.region)
+        self.detectors = (self.stalled_archive, self.refused_canaries, self.expiring_certificates, self.stale_replicas)
         """In the order in which they speak."""
         self.others = OpenIncidents()
         """The incidents of these."""
@@ -109,6 +111,8 @@ class Judgement:
             self._hear(entry)
             self.refused_canaries.take(entry)
             self.expiring_certificates.take(entry)
+            if entry.host not in self.witnesses.recused:
+                self.stale_replicas.take(entry)
         elif entry.vantage is Vantage.SERVER:
             self.servers.take(entry)
             self.joins.take(entry)

@@ -42,6 +42,7 @@ def _parts(judgement: "Judgement") -> dict[str, Any]:
         "durability": judgement.stalled_archive,
         "refused": judgement.refused_canaries,
         "expiring": judgement.expiring_certificates,
+        "stale": judgement.stale_replicas,
         "desk": judgement.triage,
     }
 
@@ -76,7 +77,10 @@ def load(judgement: "Judgement", data: bytes) -> None:
         version = state.get("version") if isinstance(state, dict) else None
         if version not in (VERSION, *BEFORE):
             raise ValueError(f"a snapshot of version {VERSION} is needed, or of {' or '.join(map(str, BEFORE))}")
-        _load(judgement, {"refused": {}, "expiring": {}} | (state if version == VERSION else _upgraded(state)))
+        _load(
+            judgement,
+            {"refused": {}, "expiring": {}, "stale": {}} | (state if version == VERSION else _upgraded(state)),
+        )
     except (msgspec.DecodeError, KeyError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
 

@@ -6,7 +6,7 @@ Whoever installs a fault can remove it. A fault names its place by exactly one o
 """
 
 from enum import StrEnum
-from typing import Literal, Self
+from typing import Any, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
@@ -60,6 +60,7 @@ class Fault(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
 
     kind: FaultKind
+    region: str | None = Field(None, description="where its place is; alone, in a power_off or crash: all zones")
     zone: str | None = None
     node: str | None = None
     router: str | None = None
@@ -89,6 +90,15 @@ class Fault(BaseModel):
         None, min_length=1, max_length=64, description="version: what the routers then say that they run"
     )
 
+    @property
+    def is_regional(self) -> bool:
+        """Whether it strikes a whole region."""
+        return "region" in places_of(self.kind) and not (self.zone or self.node or self.router)
+
+    def as_told(self) -> dict[str, Any]:
+        """As JSON for the process that carries it out, which is in its region."""
+        return self.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude={"region"})
+
     @model_validator(mode="after")
     def _fits_its_kind(self) -> Self:
         check(self)
@@ -99,8 +109,8 @@ _PLACES = ("zone", "node", "router", "canary", "endpoint")
 _ZONE_OR_NODE = ("zone", "node")
 _CRASHES = ("zone", "node", "router")
 _PLACES_OF: dict[FaultKind, tuple[str, ...]] = {
-    FaultKind.POWER_OFF: _ZONE_OR_NODE,
-    FaultKind.CRASH: _CRASHES,
+    FaultKind.POWER_OFF: (*_ZONE_OR_NODE, "region"),
+    FaultKind.CRASH: (*_CRASHES, "region"),
     FaultKind.PAUSE: _ZONE_OR_NODE,
     FaultKind.PARTITION: ("from",),
     FaultKind.DELAY: ("from",),
@@ -169,12 +179,13 @@ def check(fault: Fault) -> None:
     """Raise ValueError, saying what would be right, when ``fault`` has fields that its kind does not know or lacks some."""
     given = {name for name in type(fault).model_fields if name != "kind" and getattr(fault, name) not in (None, False)}
     places = {name for name in given if name in _PLACES} | ({"from"} if "source" in given else set())
+    places = places or given & {"region"}
     allowed = _PLACES_OF[fault.kind]
     if allowed and (len(places) != 1 or not places <= set(allowed)):
         raise ValueError(f"a {fault.kind} names its place by exactly one of: {', '.join(allowed)} (from goes with to)")
     if ("source" in given) != ("target" in given):
         raise ValueError("'from' and 'to' go together")
-    spare = given - set(_PLACES if allowed else ()) - {"source", "target"} - set(fields_of(fault.kind))
+    spare = given - set(_PLACES if allowed else ()) - {"region", "source", "target"} - set(fields_of(fault.kind))
     if spare:
         raise ValueError(
             f"a {fault.kind} has no {', '.join(sorted(spare))}; it has: {', '.join(fields_of(fault.kind)) or 'no other fields'}"

@@ -10,7 +10,7 @@ from enum import StrEnum
 
 import msgspec
 
-from collector.contract.observation import Level, Observation, Vantage
+from collector.contract.observation import Level, Observation, Outcome, Vantage
 from collector.contract.wire import Batch
 
 CLOCKS_SECONDS = 1.0
@@ -66,7 +66,8 @@ def joinable(batch: Batch) -> Iterator[Observation]:
     """The failures of a batch that a router can be asked about: single attempts that were sent, under a name, to one we know."""
     for reading in batch.readings:
         if reading.series.vantage is Vantage.CANARY and reading.series.level is Level.ATTEMPT:
-            yield from (one for one in reading.failures if one.request_id and one.router and _speakable(one.request_id))
+            failures = (one for one in reading.failures if one.outcome is not Outcome.SUCCESS)  # no warnings
+            yield from (one for one in failures if one.request_id and one.router and _speakable(one.request_id))
 
 
 def _speakable(request_id: str) -> bool:

@@ -1,6 +1,7 @@
 """The dashboards' section of ``fivenines.yaml``."""
 
 from pathlib import Path
+from typing import Annotated
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -19,6 +20,10 @@ class ConsoleConfig(Frozen):
     cfa: str = "http://127.0.0.1:8082"
     cfa_token_file: Path | None = Field(None, description="the token of cfa.read_token_file, if that is set")
     read_token_file: Path | None = Field(None, description="the password of the login; none: everyone may read")
+    region: str | None = Field(None, description="which of `regions` this console shows")
+    regions: dict[str, Annotated[str, Field(pattern="^https?://")]] = Field(
+        {}, description="region → URL of its console, for links in the header"
+    )
     status_title: str = Field("Service status", description="the heading of /status")
     public_services: tuple[str, ...] = Field(
         (), max_length=100, description="what /status shows without a login; none: all services, behind the login"

@@ -65,7 +65,7 @@ class Console:
         """The aiohttp application."""
         app = web.Application(middlewares=[self._guard], client_max_size=BODY_BYTES_MAX)
         app.on_response_prepare.append(_add_default_headers)
-        renderer, histories = Renderer(), Histories(self._judgement)
+        renderer, histories = Renderer(self._config), Histories(self._judgement)
         Pages(self._judgement, histories, renderer).add_routes(app.router)
         ReportPages(self._judgement, renderer).add_routes(app.router)
         StatusPage(self._config, self._judgement, histories, renderer).add_routes(app.router)

@@ -14,6 +14,7 @@ import jinja2
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
+from dashboards.config import ConsoleConfig
 from dashboards.console import graphs, incident, overview, wording
 from dashboards.console.upstream import NotFound, Standby, Unavailable
 
@@ -51,7 +52,7 @@ class _Rendered:
 class Renderer:
     """The templates, and what was rendered from them a moment ago."""
 
-    def __init__(self) -> None:
+    def __init__(self, config: ConsoleConfig) -> None:
         self._recent: dict[str, asyncio.Task[_Rendered]] = {}
         self._templates = jinja2.Environment(
             loader=jinja2.FileSystemLoader(Path(__file__).parent / "templates"),
@@ -62,6 +63,7 @@ class Renderer:
             auto_reload=False,
         )
         self._templates.globals |= {"say": wording, "graphs": graphs, "incidents": incident, "overview": overview}
+        self._templates.globals |= {"consoles": config.regions, "own_region": config.region}
         self._templates.filters["segment"] = segment
 
     def text(self, view: View) -> str:

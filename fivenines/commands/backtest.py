@@ -21,7 +21,7 @@ from cfa.incident.incident import Incident
 from collector.contract.text_file import text_in
 from fivenines.clients.judgement import JudgementClient, Unreachable
 from fivenines.commands.backtest_policy import policy_of
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.times import moment_of
 from fivenines.config import Config
 from fivenines.config.durations import seconds_of
@@ -43,6 +43,7 @@ def backtest(
     ] = False,
     as_json: JsonOption = False,
     config: ConfigOption = None,
+    _region: RegionOption = None,
 ) -> None:
     """Replay the ledger through the alarm engine: the pages it would have sent, their delay, missed incidents, false pages.
 

@@ -42,8 +42,10 @@ def run_demo(reloader: Reloader, *, quiet: bool) -> None:
 
 
 def _greet(stack: Stack) -> None:
-    typer.echo(f"\n  Console   {stack.state()['console']}")
-    typer.echo("  Next      fivenines drill run zone-power-off     (in another terminal: .venv/bin/fivenines …)")
+    consoles = [f"{name} {url}" for name, url in stack.config.console.regions.items()]
+    drill = "region-power-off" if len(consoles) > 1 else "zone-power-off"
+    typer.echo(f"\n  Console   {' · '.join(consoles) or stack.state()['console']}")
+    typer.echo(f"  Next      fivenines drill run {drill}     (in another terminal: .venv/bin/fivenines …)")
     typer.echo("  Look      fivenines status · fivenines incidents · fivenines endpoints")
     typer.echo(f"  Logs      {stack.config.state_dir / 'logs'}")
     typer.echo("  Stop      Ctrl-C\n")

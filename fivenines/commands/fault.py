@@ -11,7 +11,8 @@ from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind, fields_of, pla
 from fivenines.commands.options import ConfigOption, JsonOption, configured, fail, print_json
 from fivenines.commands.progress import working
 from fivenines.config.durations import seconds_of
-from fivenines.embedded.control import ControlClient, ControlError, NotRunning, explain
+from fivenines.embedded.control import ControlError, NotRunning, explain
+from fivenines.embedded.region_faults import RegionFaults
 
 app = typer.Typer(
     help="Break the bundled store by hand.\n\nExample: fivenines fault add power_off zone=az1 --for 30s",
@@ -41,7 +42,7 @@ def list_(
             places = "|".join(row["places"]).replace("from", "from,to") or "-"
             typer.echo(f"{row['kind']:<15} {places:<28} {' '.join(row['fields'])}{built}")
         return None
-    active = _run(ControlClient(configured(config).state_dir).faults())
+    active = _run(RegionFaults(configured(config)).faults())
     if as_json:
         return print_json(active)
     for fault in active:
@@ -57,7 +58,7 @@ def add(
     settings: Annotated[
         list[str] | None,
         typer.Argument(
-            help="name=value: zone=az1 · from=az1-router-1 to=az2-node-1 ms=50 · endpoint=fips answer=empty"
+            help="name=value: zone=az1 · region=west · from=az1-router-1 to=az2-node-1 ms=50 · endpoint=fips answer=empty"
         ),
     ] = None,
     lasts: Annotated[
@@ -81,7 +82,7 @@ def add(
         fail(f"fivenines fault add: {explain(error)}")
     except ValueError as error:
         fail(f"fivenines fault add: settings are name=value, --for is a duration like 30s ({error})")
-    added = _run(ControlClient(configured(config).state_dir).add(fault, seconds))
+    added = _run(RegionFaults(configured(config)).add(fault, seconds))
     if as_json:
         return print_json(added)
     typer.echo(f"{added['id']} is active. End it with: fivenines fault clear {added['id']}")
@@ -98,7 +99,7 @@ def clear(
 
     Example: fivenines fault clear
     """
-    client = ControlClient(configured(config).state_dir)
+    client = RegionFaults(configured(config))
 
     async def work() -> list[dict[str, Any]]:
         wanted = ids or [fault["id"] for fault in await client.faults()]

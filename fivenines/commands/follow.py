@@ -7,6 +7,7 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
+from functools import partial
 from pathlib import Path
 from typing import TypeVar
 
@@ -16,8 +17,10 @@ from rich.live import Live
 
 from fivenines.clients.judgement import JudgementClient, Unreachable
 from fivenines.commands.options import configured
+from fivenines.commands.region_status import regions_screen
 from fivenines.commands.status import screen
 from fivenines.config import Config
+from fivenines.config.regions import is_witness, regions
 from fivenines.embedded.reloading import Reloader
 
 Running = TypeVar("Running")
@@ -56,39 +59,40 @@ async def follow(
     reloader.catch_sighup()
     since = time.time()
 
-    def client() -> JudgementClient:
-        config = reloader.config
-        return JudgementClient.of(config.cfa)
-
     with contextlib.suppress(asyncio.CancelledError):
         async with running as what:
             started = True
             greet(what)
             sys.stdout.flush()
-            await (_tell_events(client, since, stop) if quiet or not sys.stdout.isatty() else _show(client, stop))
+            await (_tell_events(reloader, since, stop) if quiet or not sys.stdout.isatty() else _show(reloader, stop))
             say("stopping")
     say("stopped; nothing is left running")
 
 
-async def _show(client: Callable[[], JudgementClient], stop: asyncio.Event) -> None:
+async def _show(reloader: Reloader, stop: asyncio.Event) -> None:
     with Live(console=Console(), auto_refresh=False) as live:
         while not stop.is_set():
             with contextlib.suppress(Unreachable):
-                shown, _ = await asyncio.to_thread(screen, client(), live.console.width)
+                configs, client = regions(reloader.config), JudgementClient.of(reloader.config.cfa)
+                look = partial(regions_screen, configs) if len(configs) > 1 else partial(screen, client)
+                shown, _ = await asyncio.to_thread(look, live.console.width)
                 live.update(shown, refresh=True)
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(stop.wait(), 1.0)
 
 
-async def _tell_events(client: Callable[[], JudgementClient], since: float, stop: asyncio.Event) -> None:
+async def _tell_events(reloader: Reloader, since: float, stop: asyncio.Event) -> None:
     """Without a terminal: a line when an incident opens, pages or closes."""
     seen: dict[str, tuple[str, str]] = {}
     while not stop.is_set():
-        with contextlib.suppress(Unreachable):
-            for incident in await asyncio.to_thread(client().incidents, "all", since):
-                now = (incident["state"], incident["severity"])
-                if seen.get(incident["id"]) != now:
-                    seen[incident["id"]] = now
-                    say(f"incident {incident['state']} ({incident['severity']}): {incident['summary']}")
+        watched = {name: its for name, its in regions(reloader.config).items() if not is_witness(its)}
+        for name, config in watched.items():
+            where = f"{name}: " if len(watched) > 1 else ""
+            with contextlib.suppress(Unreachable):
+                for incident in await asyncio.to_thread(JudgementClient.of(config.cfa).incidents, "all", since):
+                    now = (incident["state"], incident["severity"])
+                    if seen.get(where + incident["id"]) != now:
+                        seen[where + incident["id"]] = now
+                        say(f"{where}incident {incident['state']} ({incident['severity']}): {incident['summary']}")
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(stop.wait(), 1.0)

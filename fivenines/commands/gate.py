@@ -8,7 +8,7 @@ import typer
 
 from cfa.gate.decision import BAKE_SECONDS, TOLERANCE, percent
 from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
-from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.options_operators import CfaOption, pasted
 from fivenines.commands.times import duration, moment
 from fivenines.config.durations import seconds_of
@@ -32,6 +32,7 @@ def gate(
         str, typer.Option("--tolerance", help="Promote only when this share of failures is ruled out.")
     ] = f"{TOLERANCE:.0%}",
     config: ConfigOption = None,
+    _region: RegionOption = None,
     cfa: CfaOption = None,
     as_json: JsonOption = False,
 ) -> None:

@@ -8,7 +8,7 @@ from rich.console import Console
 
 from cfa.incident.incident import Severity
 from fivenines.clients.judgement import NotDone, Unreachable
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json
+from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json
 from fivenines.commands.options_operators import ByOption, CfaOption, judgement, pasted, who
 from fivenines.commands.views import incident_table, incident_text
 
@@ -33,6 +33,7 @@ def incidents(
     ] = "",
     by: ByOption = None,
     config: ConfigOption = None,
+    _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:

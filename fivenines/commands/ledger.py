@@ -12,7 +12,7 @@ import typer
 from collector.contract.interval import INTERVAL_SECONDS, interval_of
 from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
 from fivenines.commands.names import AnywayOption, check_place
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.options_operators import pasted, who
 from fivenines.commands.progress import working
 from fivenines.commands.times import duration, from_until, moment
@@ -47,6 +47,7 @@ def verify_(
     history: HistoryOption = None,
     as_json: JsonOption = False,
     config: ConfigOption = None,
+    _region: RegionOption = None,
 ) -> None:
     """Check the whole ledger: checksums, sums, missing data. Exit status 1 on a finding, which names file and row.
 
@@ -94,7 +95,7 @@ def exclude(
     undo: Annotated[int | None, typer.Option("--undo", help="Exclusion to remove.")] = None,
     list_: Annotated[bool, typer.Option("--list", help="List exclusions.")] = False,
     as_json: JsonOption = False,
-    config: ConfigOption = None,
+    config: ConfigOption = None, _region: RegionOption = None,
 ) -> None:  # fmt: skip
     """Exclude a time span from all availability figures. The data are kept, and each exclusion is recorded.
 
@@ -137,6 +138,7 @@ def availability(
     ] = None,
     as_json: JsonOption = False,
     config: ConfigOption = None,
+    _region: RegionOption = None,
 ) -> None:
     """How available a table was, as seen by canaries, customers and servers, and the interval versions used. Exit status 1: never observed.
 

@@ -12,7 +12,7 @@ from cfa.incident.recurrence import Repeat, zone_named
 from fivenines.clients.judgement import NotDone, Unreachable
 from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
 from fivenines.commands.names import AnywayOption, check_scope
-from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.options_operators import (
     AllOption,
     ByOption,
@@ -49,7 +49,7 @@ def add(
     comment: CommentOption = "",
     anyway: AnywayOption = False,
     by: ByOption = None,
-    config: ConfigOption = None,
+    config: ConfigOption = None, _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:  # fmt: skip
@@ -89,7 +89,11 @@ def add(
 
 @maintenance.command("list")
 def list_(
-    everything: AllOption = False, config: ConfigOption = None, as_json: JsonOption = False, cfa: CfaOption = None
+    everything: AllOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
 ) -> None:
     """List maintenance windows, present and planned.
 
@@ -113,6 +117,7 @@ def expire(
     name: Annotated[str, typer.Argument(metavar="ID", help="As 'fivenines maintenance list' shows it.")],
     by: ByOption = None,
     config: ConfigOption = None,
+    _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:

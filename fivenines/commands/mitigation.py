@@ -6,10 +6,10 @@ from typing import Any
 import typer
 
 from fivenines.clients.judgement import JudgementClient, Unreachable
-from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 
 
-def mitigation(config: ConfigOption = None, as_json: JsonOption = False) -> None:
+def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_json: JsonOption = False) -> None:
     """Show automatic mitigation: the decision for each open incident, and all actions, dry runs included.
 
     Example: fivenines mitigation

@@ -2,12 +2,14 @@
 
 import json
 import sys
+from contextvars import ContextVar
 from pathlib import Path
 from typing import Annotated, Any, NoReturn
 
 import typer
 
 from fivenines.config import Config, ConfigError, load
+from fivenines.config.regions import is_witness, regions
 from fivenines.embedded.resolved import read
 
 ConfigOption = Annotated[
@@ -23,6 +25,19 @@ StateDirOption = Annotated[
 QuietOption = Annotated[bool, typer.Option("--quiet", help="No live table, only progress and events.")]
 
 FINDING, USAGE = 1, 2
+REGION: ContextVar[str | None] = ContextVar("region", default=None)
+"""The ``--region`` of the command that runs."""
+
+
+def _choose_region(context: typer.Context, name: str | None) -> None:
+    REGION.set(name)
+    context.find_root().call_on_close(lambda: REGION.set(None))
+
+
+RegionOption = Annotated[
+    str | None, typer.Option("--region", callback=_choose_region, help="Ask this one of cluster.regions.")
+]
+"""A command only declares it; :func:`resolved` applies it."""
 
 
 def fail(message: str, status: int = USAGE) -> NoReturn:
@@ -49,7 +64,19 @@ def first_cause(error: BaseException) -> BaseException:
 
 def resolved(path: Path | None) -> Config:
     """The file, with what ``fivenines up`` filled in when it was started by the same settings; else the file as it is."""
-    return read(configured(path))
+    return next(iter(resolved_regions(path).values()))
+
+
+def resolved_regions(path: Path | None) -> dict[str, Config]:
+    """As :func:`resolved`, for the region of ``--region`` or else for all."""
+    known, wanted = regions(configured(path)), REGION.get()
+    if wanted is None:
+        return {name: read(its) for name, its in known.items()}
+    if wanted not in known:
+        fail(f"No region '{wanted}'. Configured: {', '.join(known)}.")
+    if is_witness(known[wanted]):
+        fail(f"{wanted} is the witness: it has no canaries and serves no global table. See `fivenines status`.")
+    return {wanted: read(known[wanted])}
 
 
 def print_json(value: Any) -> None:

@@ -23,15 +23,19 @@ _STATES = {
 }
 
 
-def overview(board: dict[str, Any], width: int = 80) -> RenderableType:
-    """The verdict, the worst incidents, the worst services, and what is wrong with the monitoring itself."""
+def overview(board: dict[str, Any], width: int = 80, *, alone: bool = True) -> RenderableType:
+    """The verdict, the worst incidents, the worst services, and what is wrong with the monitoring itself.
+
+    ``alone``: no other region shares the screen.
+    """
     warnings = [_line(text, "yellow") for text in _warnings(board["monitoring"])]
-    head = [_verdict(board, is_sound=not warnings), *warnings[:WARNINGS_MOST], *_incidents(board), _line("")]
+    head = [_verdict(board, is_sound=not warnings), *warnings[:WARNINGS_MOST], *_incidents(board)]
+    head += [_line("")] if alone else []
     rows = board["services"][: ROWS - len(head) - 2]
     room = max(7, min(max((len(row["name"]) for row in rows), default=0), width - 60))
     more = f"{board['total'] - len(rows):,} more services. " if board["total"] > len(rows) else ""
-    foot = _line(f"{more}Details: fivenines status SERVICE, or --detail", "dim")
-    return Group(*head, _heading(room), *(_service(row, board["at"], room) for row in rows), foot)
+    foot = [_line(f"{more}Details: fivenines status SERVICE, or --detail", "dim")] if alone or more else []
+    return Group(*head, _heading(room), *(_service(row, board["at"], room) for row in rows), *foot)
 
 
 def service_detail(row: dict[str, Any]) -> RenderableType:

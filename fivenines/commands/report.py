@@ -11,7 +11,7 @@ import typer
 from cfa.report.figures import Report
 from cfa.report.period import Period
 from fivenines.clients.judgement import JudgementClient
-from fivenines.commands.options import ConfigOption, fail, resolved
+from fivenines.commands.options import ConfigOption, RegionOption, fail, resolved
 from fivenines.commands.progress import working
 from fivenines.config import Config
 
@@ -40,6 +40,7 @@ def report(
     ] = None,
     send: Annotated[bool, typer.Option("--send", help="Also send it to the receivers in report.to, now.")] = False,
     config: ConfigOption = None,
+    _region: RegionOption = None,
 ) -> None:
     """Write the report of a week: how available each service was to its customers.
 

@@ -6,7 +6,7 @@ import typer
 
 from fivenines.clients.judgement import NotDone, Unreachable
 from fivenines.commands.names import AnywayOption, check_scope
-from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.options_operators import (
     AllOption,
     ByOption,
@@ -42,7 +42,7 @@ def add(
     comment: CommentOption = "",
     anyway: AnywayOption = False,
     by: ByOption = None,
-    config: ConfigOption = None,
+    config: ConfigOption = None, _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:  # fmt: skip
@@ -68,7 +68,11 @@ def add(
 
 @silence.command("list")
 def list_(
-    everything: AllOption = False, config: ConfigOption = None, as_json: JsonOption = False, cfa: CfaOption = None
+    everything: AllOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
+    as_json: JsonOption = False,
+    cfa: CfaOption = None,
 ) -> None:
     """List silences: scope, author, end.
 
@@ -92,6 +96,7 @@ def expire(
     name: Annotated[str, typer.Argument(metavar="ID", help="As 'fivenines silence list' shows it.")],
     by: ByOption = None,
     config: ConfigOption = None,
+    _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:

@@ -2,6 +2,7 @@
 
 import contextlib
 import time
+from functools import partial
 from typing import Annotated
 
 import typer
@@ -9,9 +10,19 @@ from rich.console import Console, RenderableType
 from rich.live import Live
 
 from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    print_json,
+    resolved_regions,
+)
 from fivenines.commands.overview import overview, service_detail
+from fivenines.commands.region_status import regions_screen
 from fivenines.commands.views import render
+from fivenines.config.regions import is_witness
 
 
 def status(
@@ -20,6 +31,7 @@ def status(
     ] = None,
     detail: Annotated[bool, typer.Option("--detail", help="Show the whole matrix and every rolling window.")] = False,
     config: ConfigOption = None,
+    _region: RegionOption = None,
     as_json: JsonOption = False,
     once: Annotated[
         bool, typer.Option("--once", help="Print once and exit. Default when the output is not a terminal.")
@@ -30,21 +42,24 @@ def status(
 
     Example: fivenines status --json
     """
-    client = JudgementClient.of(resolved(config).cfa, cfa)
+    configs = resolved_regions(config)
+    client = JudgementClient.of(next(iter(configs.values())).cfa, cfa)
+    of_all = len(configs) > 1 and not (service or detail or cfa)
+    look = partial(regions_screen, configs) if of_all else partial(screen, client, service=service, detail=detail)
     console = Console()
     try:
         if as_json:
             body = client.service(service) if service else client.status()
             print_json(body)
             raise typer.Exit(FINDING if body["incidents" if service else "incidents_open"] else 0)
-        shown, is_open = screen(client, console.width, service, detail=detail)
+        shown, is_open = look(console.width)
         if once or not console.is_terminal:
             console.print(shown)
             raise typer.Exit(FINDING if is_open else 0)
         with Live(shown, console=console, auto_refresh=False) as live:
             while True:
                 time.sleep(1.0)
-                live.update(screen(client, console.width, service, detail=detail)[0], refresh=True)
+                live.update(look(console.width)[0], refresh=True)
     except Unreachable as error:
         fail(str(error))
     except NotDone as error:
@@ -70,6 +85,7 @@ def screen(
 
 def endpoints(
     config: ConfigOption = None,
+    _region: RegionOption = None,
     as_json: JsonOption = False,
     env: Annotated[
         bool,
@@ -82,7 +98,8 @@ def endpoints(
     """
     from fivenines.commands.endpoints import listing, shell_lines  # noqa: PLC0415
 
-    listed = listing(resolved(config))
+    first, *rest = resolved_regions(config).values()
+    listed, others = listing(first), [listing(its) for its in rest if not is_witness(its)]
     if env and listed["secret_access_key"] is None:
         fail("No credentials yet. Run `fivenines up` first.")
     if env:
@@ -90,8 +107,11 @@ def endpoints(
     elif as_json:
         print_json(listed)
     else:
-        for endpoint in listed["endpoints"]:
-            typer.echo(f"{endpoint['name']:<10} {endpoint['https_url']}  (DNS {listed['dns']}, CA {listed['ca_file']})")
-            typer.echo(f"{'':<10} {'  '.join(endpoint['urls'])}")
+        for its in (listed, *others):
+            if others:
+                typer.echo(f"Region {its['region']}")
+            for endpoint in its["endpoints"]:
+                typer.echo(f"{endpoint['name']:<10} {endpoint['https_url']}  (DNS {its['dns']}, CA {its['ca_file']})")
+                typer.echo(f"{'':<10} {'  '.join(endpoint['urls'])}")
         lines = shell_lines(listed) if listed["secret_access_key"] else ["none yet: run `fivenines up` first"]
         typer.echo("\nCredentials of the bundled store:\n  " + "\n  ".join(lines))

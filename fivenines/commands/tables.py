@@ -11,7 +11,7 @@ from rich.text import Text
 from dashboards.console.wording import duration
 from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
 from fivenines.commands.names import table_names, there_are
-from fivenines.commands.options import ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.views import percent
 from fivenines.config.durations import seconds_of
 
@@ -25,6 +25,7 @@ def tables(
     ] = "burned",
     limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Number of tables.")] = 20,
     config: ConfigOption = None,
+    _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")] = None,
 ) -> None:

@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
+from canary.config import RegionName
 from canary.config.checks import Address, AddressedCheck, AnyCheck, HeaderName, HttpCheck, TcpCheck
 from fivenines.config.by_zone import apart, by_zone, several
 from fivenines.config.counters import Counters, collected
@@ -20,6 +21,8 @@ from fivenines.config.slow import Slow
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _NAME_LENGTH = 60
+GLOBAL_OBJECTIVE = 0.99999
+"""The DynamoDB SLA's, for global tables."""
 
 
 def _service_name(name: str) -> str:
@@ -64,7 +67,7 @@ class Service(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     objective: Annotated[float, BeforeValidator(ratio_of, json_schema_input_type=str | float)] | None = Field(
-        None, description="99.9 % or 0.999; none: cfa.objectives.default"
+        None, description="99.9 % or 0.999; none: cfa.objectives.default, or 99.999 % with replicas"
     )
     slow: Slow | None = Field(None, description="500 ms: what takes longer is slow, at most 1 % of the answers")
     zones: _Zones = Field({}, description="zone → the addresses that serve it there; or addresses alone")
@@ -78,6 +81,12 @@ class Service(BaseModel):
         None, description="the URL of a DynamoDB endpoint or of a store like it: docs/watch-dynamodb.md"
     )
     table: str = Field("canary", min_length=1, description="with dynamodb: the canaries' own table")
+    replicas: Annotated[tuple[RegionName, ...], BeforeValidator(several, json_schema_input_type=str | list[str])] = (
+        Field(
+            (),
+            description="with dynamodb, of a global table: the regions that have canaries; their freshness is measured",
+        )
+    )
     profile: str | None = Field(None, description="with dynamodb: the AWS profile that has the key")
     signing_region: str | None = Field(None, description="with dynamodb; none: as in the endpoint's name")
     access_key_id: str | None = Field(None, description="with dynamodb; none: canary.access_key_id")
@@ -87,6 +96,8 @@ class Service(BaseModel):
     def _is_asked(self) -> Self:
         if not self.checks and not self.dynamodb and not self.counters:
             raise ValueError("say what to ask: {checks: [URL, …]}, {dynamodb: URL} or {counters: {scrape: URL, …}}")
+        if self.replicas and not self.dynamodb:
+            raise ValueError("replicas are the regions of a global table: add {dynamodb: URL}")
         return self
 
     def tables(self, name: str) -> tuple[str, ...]:
@@ -122,9 +133,9 @@ def unfolded(services: Mapping[str, Service], taken: set[str]) -> dict[str, Any]
             checks.append(check.model_dump(mode="json") | {"name": name, "service": service} | _inherited(check, its))
     asked = {"checks": checks, "endpoints": endpoints, "path_hops": _hops(services.values())}
     tables = {
-        table: its.objective
+        table: its.objective or GLOBAL_OBJECTIVE
         for service, its in services.items()
-        if its.objective is not None
+        if its.objective is not None or its.replicas
         for table in its.tables(service)
     }
     slow = {table: its.slow.settings for name, its in services.items() if its.slow for table in its.tables(name)}
@@ -149,7 +160,7 @@ def _store(service: Service, url: str) -> dict[str, Any]:
     parts = urlsplit(url)
     tls = parts.scheme == "https"
     port = parts.port or (443 if tls else 80)
-    same = {"table", "profile", "signing_region", "access_key_id", "secret_access_key_file"}
+    same = {"table", "replicas", "profile", "signing_region", "access_key_id", "secret_access_key_file"}
     told = service.model_dump(include=same)
     return {"host": parts.hostname, "port": port, "tls": tls, "addresses": service.addresses} | told
 

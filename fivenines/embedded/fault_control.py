@@ -109,7 +109,7 @@ class FaultControl:
         return self._supervisor.children[part].part.ready_url.removesuffix("/ready") + "/faults"
 
     async def _tell(self, part: str, identity: str, fault: Fault) -> None:
-        body = {"id": identity, "fault": fault.model_dump(mode="json", by_alias=True, exclude_defaults=True)}
+        body = {"id": identity, "fault": fault.as_told()}
         try:
             async with self._session() as session, session.post(self._url(part), json=body) as answer:
                 if answer.status >= 400:

@@ -1,10 +1,11 @@
 """Who carries out a fault: which processes are killed, stopped or told (pure)."""
 
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 
 from cluster.config.topology import Topology
 from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind, places_of
 from fivenines.config import Config
+from fivenines.config.regions import is_witness
 
 
 class FaultRefused(ValueError):
@@ -31,8 +32,19 @@ def plan(fault: Fault, config: Config, topology: Topology) -> Plan:
     if fault.kind in NOT_BUILT_YET:
         raise FaultRefused(f"{fault.kind} is not built yet: the bundled store has no such part to break")
     _check_places(fault, config, topology)
+    found = _plan(fault, config, topology)
+    if is_witness(config):
+        found = Plan(*(tuple(name for name in names if name.startswith("zone-")) for names in astuple(found)))
+        if found == Plan():
+            raise FaultRefused(f"{config.cluster.region} is the witness: it runs only the store's zones")
+    return found
+
+
+def _plan(fault: Fault, config: Config, topology: Topology) -> Plan:
     zones = tuple(f"zone-{zone.name}" for zone in topology.zones)
     canaries = tuple(f"canary-{zone}" for zone in config.canary.zones)
+    if fault.is_regional:
+        return Plan(kill=(*zones, *canaries) if fault.kind is FaultKind.POWER_OFF else zones)
     if fault.kind is FaultKind.COLLECTOR_DOWN:
         return Plan(kill=("collector",))
     if fault.kind is FaultKind.LOAD:
@@ -69,6 +81,7 @@ def _check_places(fault: Fault, config: Config, topology: Topology) -> None:
     hosts = {f"{z}-canary-{n}" for z in config.canary.zones for n in range(1, config.canary.hosts_per_zone + 1)}
     routers, nodes = {r.name for r in topology.routers}, {n.name for n in topology.nodes}
     known = {
+        "region": {config.cluster.region},
         "zone": {zone.name for zone in topology.zones},
         "node": nodes,
         "router": routers,

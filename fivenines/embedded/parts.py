@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 from cluster.config.topology import Address, Topology
 from fivenines.config import Config
+from fivenines.config.regions import is_witness
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,11 +26,14 @@ class Part:
 
 def parts_of(config: Config, topology: Topology) -> tuple[Part, ...]:
     """Every process of the stack: first the store and the judges, then those who ask."""
+    zones = tuple(_zone_part(topology, index) for index in range(len(topology.zones)))
+    if is_witness(config):
+        return zones
     dns = Part("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
     traffic = Address(config.traffic.admin_host, config.traffic.admin_port)
     return (
         dns,
-        *(_zone_part(topology, index) for index in range(len(topology.zones))),
+        *zones,
         *watchers(config),
         Part("traffic", "traffic", None, f"http://{traffic}/ready", 1, (traffic,)),
     )

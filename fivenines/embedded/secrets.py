@@ -23,6 +23,14 @@ def ensure(state_dir: Path) -> None:
             file.write(secrets.token_hex(20))
 
 
+def share(state_dir: Path, other: Path) -> None:
+    """Let the region in ``other`` use the secrets of ``state_dir``: one key signs everywhere, and gateways prove one token."""
+    ensure(state_dir)
+    other.mkdir(parents=True, exist_ok=True, mode=0o700)
+    if not secrets_dir(other).exists():
+        secrets_dir(other).symlink_to(os.path.relpath(secrets_dir(state_dir).resolve(), other.resolve()))
+
+
 def read(path: Path | None) -> str | None:
     """The secret in ``path``, or None when none is configured."""
     return token_in(path) if path else None

@@ -4,7 +4,7 @@ import asyncio
 import os
 import time
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
 from typing import Any
 
 import cluster.api.certificates
@@ -12,6 +12,7 @@ from cfa.config.mitigation import Hook, ScopeKind
 from cluster.config.loopback import load_topology
 from cluster.config.topology import Topology
 from fivenines.config import Config
+from fivenines.config.regions import is_witness, regions
 from fivenines.embedded import control, preflight, secrets
 from fivenines.embedded.fault_control import FaultControl
 from fivenines.embedded.mitigation import Mitigations
@@ -67,7 +68,8 @@ class Stack:
         started = time.monotonic()
         async with asyncio.timeout(patience):
             await self._first_wave(progress)
-            await self._second_wave(progress)
+            if not is_witness(self.config):
+                await self._second_wave(progress)
         progress(f"ready in {time.monotonic() - started:.1f} s")
 
     async def _first_wave(self, progress: Progress) -> None:
@@ -151,6 +153,32 @@ async def running(config: Config, progress: Progress) -> AsyncIterator[Stack]:
             await stack.supervisor.stop()
 
 
+@asynccontextmanager
+async def running_regions(config: Config, progress: Progress) -> AsyncIterator[list[Stack]]:
+    """As :func:`running`, with a stack for each region. They start together: a strong table needs two."""
+    cluster = config.cluster
+    if cluster.region != cluster.region_names[0] or is_witness(config):
+        raise StackFailed(
+            "to start all regions, leave cluster.region out, and do not name the witness first in cluster.regions"
+        )
+    first, *others = regions(config).values()
+    async with AsyncExitStack() as stacks:
+        if not others:
+            yield [await stacks.enter_async_context(running(first, progress))]
+            return
+
+        async def start(its: Config) -> Stack:
+            return await stacks.enter_async_context(
+                running(its, lambda line: progress(f"{its.cluster.region}: {line}"))
+            )
+
+        for other in others:
+            secrets.share(first.state_dir, other.state_dir)
+        async with asyncio.TaskGroup() as group:
+            started = [group.create_task(start(its)) for its in (first, *others)]
+        yield [task.result() for task in started]
+
+
 def _assemble(config: Config, topology: Topology) -> Stack:
     supervisor = Supervisor(parts_of(config, topology), config.state_dir / RESOLVED, config.state_dir / "logs")
     token = secrets.read(secrets_dir(config.state_dir) / "admin_token")
@@ -170,14 +198,15 @@ def _assemble(config: Config, topology: Topology) -> Stack:
 
 async def _start(stack: Stack, progress: Progress) -> None:
     children = stack.supervisor.children
+    patience = READY_PATIENCE_SECONDS * len(stack.config.cluster.region_names)
     await asyncio.gather(*(stack.supervisor.start(name) for name, child in children.items() if child.part.wave == 0))
     try:
-        await stack.until_ready(progress)
+        await stack.until_ready(progress, patience)
     except TimeoutError as error:
-        raise StackFailed(_why_not_ready(stack.supervisor)) from error
+        raise StackFailed(_why_not_ready(stack.supervisor, patience)) from error
 
 
-def _why_not_ready(supervisor: Supervisor) -> str:
+def _why_not_ready(supervisor: Supervisor, patience: float) -> str:
     late = [name for name, child in supervisor.children.items() if child.ready_at is None]
-    lines = [f"not ready after {READY_PATIENCE_SECONDS:g} s: {', '.join(late) or 'some cells have not answered'}"]
+    lines = [f"not ready after {patience:g} s: {', '.join(late) or 'some cells have not answered'}"]
     return "\n".join([*lines, *map(supervisor.last_words, late)])

@@ -6,11 +6,12 @@ from collections.abc import AsyncIterator
 
 from fivenines.config import Config
 from fivenines.config.changes import FIXED
+from fivenines.config.regions import is_witness, regions
 from fivenines.embedded.part import REFUSED
 from fivenines.embedded.parts import Part, parts_of
 from fivenines.embedded.reloading import Refused, Reloader, Running
 from fivenines.embedded.resolved import save
-from fivenines.embedded.stack import READY_PATIENCE_SECONDS, Progress, Stack, running, with_hooks
+from fivenines.embedded.stack import READY_PATIENCE_SECONDS, Progress, Stack, running_regions, with_hooks
 from fivenines.embedded.supervisor import READY_POLL_SECONDS, status_of
 from fivenines.embedded.wiring import resolve
 
@@ -21,21 +22,23 @@ FOR_FAULTS = ("canary.admin_host", "canary.admin_ports", "traffic.admin_host", "
 
 @contextlib.asynccontextmanager
 async def reloadable(reloader: Reloader, progress: Progress) -> AsyncIterator[Stack]:
-    """As :func:`~fivenines.embedded.stack.running`."""
-    async with running(reloader.config, progress) as stack, reloader.serving(_Supervised(stack)):
-        yield stack
+    """As :func:`~fivenines.embedded.stack.running_regions`; yields the first region's stack."""
+    async with running_regions(reloader.config, progress) as stacks, reloader.serving(_Supervised(stacks)):
+        yield stacks[0]
 
 
 class _Supervised(Running):
     fixed = (*FIXED, *FOR_FAULTS)
 
-    def __init__(self, stack: Stack) -> None:
-        self._stack = stack
+    def __init__(self, stacks: list[Stack]) -> None:
+        self._stack = stacks[0]
+        self._watched = [stack for stack in stacks if not is_witness(stack.config)]
+        """They have the same parts, and a part restarts in all of them."""
 
     def resolve(self, given: Config) -> Config:
         if given.services:
             raise Refused("services cannot be added beside the bundled store; restart for them")
-        return with_hooks(resolve(given, self._stack.topology, self._stack.config.state_dir))
+        return _resolved(given, self._stack)
 
     def parts(self, config: Config) -> tuple[Part, ...]:
         return parts_of(config, self._stack.topology)
@@ -43,6 +46,10 @@ class _Supervised(Running):
     def save(self, given: Config, resolved: Config) -> None:
         save(resolved.state_dir, given, resolved)
         self._stack.config = resolved
+        for stack in self._watched[1:]:
+            its = regions(given)[stack.config.cluster.region]
+            stack.config = _resolved(its, stack)
+            save(stack.config.state_dir, its, stack.config)
 
     def report(self, *, successful: bool) -> None:
         marker = self._stack.config.state_dir / REFUSED
@@ -52,16 +59,26 @@ class _Supervised(Running):
             marker.touch()
 
     async def stop(self, part: Part) -> None:
-        await self._stack.supervisor.shut_down(part.name, HOLDER)
+        await asyncio.gather(*(stack.supervisor.shut_down(part.name, HOLDER) for stack in self._watched))
 
     async def start(self, part: Part, _config: Config) -> None:
-        """Until it listens: during an outage it may never be ready. A part that a fault holds down stays down."""
-        supervisor = self._stack.supervisor
-        child = supervisor.children[part.name]
-        child.part, restarts = part, child.restarts
-        await supervisor.release(part.name, HOLDER)
-        async with asyncio.timeout(READY_PATIENCE_SECONDS):
-            while not child.holders and await status_of(part.ready_url) is None:
-                if child.restarts > restarts:
-                    raise ChildProcessError(supervisor.last_words(part.name).strip())
-                await asyncio.sleep(READY_POLL_SECONDS)
+        await _start(self._stack, part)
+        for stack in self._watched[1:]:
+            await _start(stack, next(its for its in parts_of(stack.config, stack.topology) if its.name == part.name))
+
+
+def _resolved(given: Config, stack: Stack) -> Config:
+    return with_hooks(resolve(given, stack.topology, stack.config.state_dir))
+
+
+async def _start(stack: Stack, part: Part) -> None:
+    """Until it listens: during an outage it may never be ready. A part that a fault holds down stays down."""
+    supervisor = stack.supervisor
+    child = supervisor.children[part.name]
+    child.part, restarts = part, child.restarts
+    await supervisor.release(part.name, HOLDER)
+    async with asyncio.timeout(READY_PATIENCE_SECONDS):
+        while not child.holders and await status_of(part.ready_url) is None:
+            if child.restarts > restarts:
+                raise ChildProcessError(supervisor.last_words(part.name).strip())
+            await asyncio.sleep(READY_POLL_SECONDS)

@@ -14,15 +14,13 @@ from cluster.config.topology import Topology
 from collector.config.customers import CustomersConfig
 from collector.config.scrape import ScrapeTarget
 from fivenines.config import Config, TrafficConfig
+from fivenines.config.regions import CSM_PORT, consoles
+from fivenines.embedded import global_canaries
 
 Section = TypeVar("Section", bound=BaseModel)
 
 ACCESS_KEY_ID = "fivenines"
 """The access key of the embedded store; its secret is in ``<state_dir>/secrets/store_key``."""
-
-
-CSM_PORT = 31000
-"""Where AWS SDKs send their events by themselves."""
 
 
 def secrets_dir(state_dir: Path) -> Path:
@@ -40,7 +38,7 @@ def store_config(config: Config, state_dir: Path) -> ClusterConfig:
         "transport_token_file": secrets / "transport_token",
         "credentials": (Credential(access_key_id=ACCESS_KEY_ID, secret_access_key_file=secrets / "store_key"),),
     }
-    return _fill(config.cluster, filled)
+    return _fill(config.cluster, filled).model_copy(update={"tables": global_canaries.tables(config.cluster)})
 
 
 def joined(config: Config, state_dir: Path) -> Config:
@@ -105,7 +103,11 @@ def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
         "matrix_cells": cells,
         "sla": "dynamodb",
     }
-    rooms = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": _fill(config.cfa, region)}
+    given = config.cfa.objectives
+    objectives = given.model_copy(update={"tables": global_canaries.objectives(cluster) | given.tables})
+    cfa = _fill(config.cfa, region).model_copy(update={"objectives": objectives})
+    console = _fill(config.console, {"region": cluster.region, "regions": consoles(config)} if cluster.regions else {})
+    rooms = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": cfa, "console": console}
     watching = joined(config.model_copy(update=rooms), state_dir)
     return watching.model_copy(update={"traffic": _traffic(watching, topology)})
 
@@ -139,13 +141,12 @@ def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[
     hops = tuple(
         PathHop(address=str(router.https), router=router.name, zone=router.zone) for router in topology.routers
     )
+    regional = [EndpointConfig(name=name, host=host, port=port) for name, host in topology.endpoint_hosts.items()]
     canary_table = next((table for table in cluster.tables if table.name == config.canary.table), None)
     return {
         "region": cluster.region,
         "zones": cluster.zones,
-        "endpoints": tuple(
-            EndpointConfig(name=name, host=host, port=port) for name, host in topology.endpoint_hosts.items()
-        ),
+        "endpoints": (*regional, *global_canaries.endpoints(cluster, regional[0])),
         "ca_file": state_dir / "certificates" / "ca.pem",
         "partitions": canary_table.partitions if canary_table else cluster.default_partitions,
         "path_hops": hops,

@@ -75,7 +75,7 @@ def test_every_kind_of_fault_is_planned_or_says_that_it_is_not_built() -> None:
     }  # fmt: skip
     places: dict[str, dict[str, object]] = {
         "zone": {"zone": "az1"}, "node": {"node": "az1-node-1"}, "endpoint": {"endpoint": "any"}, "router": {"router": "az1-router-1"},
-        "canary": {"canary": "az1-canary-1"}, "from": {"from": "az1-router-1", "to": "az2-node-1"},
+        "canary": {"canary": "az1-canary-1"}, "region": {"region": "local"}, "from": {"from": "az1-router-1", "to": "az2-node-1"},
     }  # fmt: skip
     from cluster.faults.fault import NOT_BUILT_YET, places_of
 

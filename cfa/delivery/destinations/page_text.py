@@ -35,6 +35,7 @@ NEXT_STEPS: tuple[tuple[str, str], ...] = (
 
 _REASON_STEPS: tuple[tuple[str, str], ...] = (
     ("dns_", "the name does not resolve: check the endpoint's DNS records and servers"),
+    ("replica_stale", "check the other region and its canaries, then replication; reads here miss its recent writes"),
     ("certificate_expires_soon", "renew the certificate; until it ends customers are served"),
     ("certificate_", "the certificate is refused: renew or roll back the endpoint's certificate"),
     ("tls_", "the TLS handshake fails: check the endpoint's certificate and ciphers"),

@@ -106,8 +106,7 @@ class SimulatedControl:
         elif part == "traffic":
             self._customers.add(identity, fault)
         elif part.startswith("canary-"):
-            said = fault.model_dump(mode="json", by_alias=True, exclude_defaults=True)
-            self._canaries[_zone(part)][identity] = CanaryFault.model_validate(said)
+            self._canaries[_zone(part)][identity] = CanaryFault.model_validate(fault.as_told())
         else:
             await self._region.strike(_zone(part), identity, fault)
 

@@ -1,0 +1,92 @@
+"""One configuration for each region of the bundled store: every region has its own canaries, collector, alarm engine and console (pure)."""
+
+from operator import attrgetter
+from pathlib import Path
+from typing import Any
+
+from pydantic import BaseModel
+
+from cfa.config.report import Receiver
+from cluster.config.topology import REGION_PORTS
+from fivenines.config import Config
+
+CSM_PORT = 31000
+"""Where AWS SDKs send their events by themselves."""
+
+FIRST_REGION_ONLY = {
+    "canary": "region signing_region endpoints checks path_hops ca_file peers collectors jetstream",
+    "collector": "scrape service_counters jetstream remote_write history.url",
+    "cfa": "region collector feeds more_ledgers counters_feed pair heartbeat console_url mitigation.hooks",
+    "console": "cfa region",
+    "traffic": "routers collector csm_port",
+}
+"""Settings that name one deployment's peers. Other regions take the defaults: they would mix their figures with the first's."""
+_FOLDERS = ("cluster.data_dir", "cluster.certificates_dir", "collector.data_dir", "cfa.data_dir", "canary.spool.dir")
+_PORTS = ("collector.port", "cfa.port", "console.port", "traffic.admin_port")
+
+
+def regions(config: Config) -> dict[str, Config]:
+    """The configuration of every region that ``fivenines up`` starts; the first is ``config`` itself."""
+    names = config.cluster.region_names
+    if config.services or config.cluster.region != names[0]:
+        return {config.cluster.region: config}
+    return {name: _other(config, name, number) if number else config for number, name in enumerate(names)}
+
+
+def is_witness(config: Config) -> bool:
+    """Whether this region only votes: nothing asks it, and nothing watches it."""
+    return config.cluster.region == config.cluster.witness
+
+
+def consoles(config: Config) -> dict[str, str]:
+    """The address of each region's console, from the configuration of any region."""
+    cluster, console = config.cluster, config.console
+    first = console.port - REGION_PORTS * cluster.region_names.index(cluster.region)
+    ports = {name: first + REGION_PORTS * number for number, name in enumerate(cluster.regions)}
+    return {name: f"http://{console.host}:{port}" for name, port in ports.items() if name != cluster.witness}
+
+
+def _other(config: Config, name: str, number: int) -> Config:
+    shift, default, csm = REGION_PORTS * number, Config(), config.collector.customers.csm_port
+    reset = [f"{section}.{key}" for section, keys in FIRST_REGION_ONLY.items() for key in keys.split()]
+    changes: dict[str, Any] = {
+        "state_dir": config.state_dir / "regions" / name,
+        "cluster": config.cluster.in_region(name),
+        "canary.admin_ports": {zone: port + shift for zone, port in _canary_ports(config).items()},
+        "collector.customers.csm_port": 0 if csm == 0 else (csm or CSM_PORT) + number,
+        **{key: _get(default, key) for key in reset},
+        **{key: _get(config, key) + shift for key in _PORTS},
+    }
+    for key in _FOLDERS:  # a default follows state_dir
+        folder: Path | None = _get(config, key)
+        changes[key] = (
+            folder.parent / "regions" / name / folder.name if folder and folder != _get(default, key) else folder
+        )
+    if config.cfa.report:
+        changes["cfa.report.to"] = tuple(_below(receiver, name) for receiver in config.cfa.report.to)
+    for key, value in changes.items():
+        config = _set(config, key, value)
+    return config
+
+
+def _canary_ports(config: Config) -> dict[str, int]:
+    zones = tuple(dict.fromkeys((*config.cluster.zones, *config.canary.zones)))
+    canary = config.canary.model_copy(update={"zones": zones})
+    return {zone: canary.admin_port(zone) for zone in zones}
+
+
+def _below(receiver: Receiver, region: str) -> Receiver:
+    """The reports of two regions have the same file names."""
+    folder, bucket = receiver.folder, receiver.bucket
+    return receiver.model_copy(
+        update={"folder": folder and folder / region, "bucket": bucket and f"{bucket.rstrip('/')}/{region}"}
+    )
+
+
+def _get(model: BaseModel, key: str) -> Any:
+    return attrgetter(key)(model)
+
+
+def _set(model: BaseModel, key: str, value: object) -> Any:
+    first, _, rest = key.partition(".")
+    return model.model_copy(update={first: _set(getattr(model, first), rest, value) if rest else value})
