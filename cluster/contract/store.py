@@ -49,7 +49,7 @@ class Partition(msgspec.Struct, frozen=True):
 class Index(msgspec.Struct, frozen=True, kw_only=True):
     """A secondary index. ``id`` tells it from an earlier one of the same name; ``status``: CREATING or ACTIVE.
 
-    ``projection``: ALL, KEYS_ONLY or INCLUDE (with ``included``). Its units, in pairs of reads and writes, are only shown.
+    ``projection``: ALL, KEYS_ONLY or INCLUDE (with ``included``). Pairs of units are reads and writes.
     """
 
     name: str
@@ -72,7 +72,7 @@ class Index(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class TableOptions(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """What a table remembers only to show it. Pairs are read and write units; times are UTC epoch seconds."""
+    """A table's rarer settings; most are only shown. Pairs are read and write units; times are UTC epoch seconds."""
 
     tags: tuple[tuple[str, str], ...] = ()
     policy: str | None = None
