@@ -39,6 +39,13 @@ BOARD = board(
         ),
         p.graph("Batches waiting", "A queue grows while its canary cannot reach a collector.", p.COUNT, {"{{host}}": f"max by (host) ({_QUEUE})"}).axis_soft_max(10),
     ],
+    [
+        p.graph(
+            "Freshness across regions", "Age of each other region's heartbeat in a global table. Empty without global tables.",
+            p.SECONDS,
+            {"{{source}} → {{region}}, {{table}}": f"max by (region, source, table) ({q.fresh('canary_freshness_seconds', q.ZONE)})"},
+        ),
+    ],
     "Collectors",
     [
         p.graph("Batches received", "Duplicates are harmless repeats.", p.RATE, {"{{result}}": q.rate("collector_batches_total", by="result")}),

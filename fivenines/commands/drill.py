@@ -16,6 +16,7 @@ from fivenines.commands.options import FINDING, ConfigOption, JsonOption, config
 from fivenines.config import Config
 from fivenines.config.durations import seconds_of
 from fivenines.drills.chart import chart as drawn
+from fivenines.drills.region_loss import NEEDS_REGIONS
 from fivenines.drills.report import Row, lines, table
 from fivenines.drills.run import a_stack
 from fivenines.drills.scenario import Scenario, ScenarioError, not_built
@@ -182,6 +183,9 @@ async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list
                 continue
             if scenario.expect.mitigated and (mode := ground.judgement.mitigation()["mode"]) != "act":
                 rows.append(Row(scenario.name, None, f"cfa.mitigation.mode is {mode}, not act", 0.0))
+                continue
+            if scenario.expect.region_loss and not ground.others:
+                rows.append(Row(scenario.name, None, NEEDS_REGIONS, 0.0))
                 continue
             try:
                 verdict = await run_one(scenario, ground, seed=seed, progress=progress)

@@ -74,6 +74,10 @@ class Zones(Protocol):
         """``clean`` when all replicas were compared and nothing differs; or what does."""
         ...
 
+    async def scrub_regions(self) -> list[dict[str, Any]]:
+        """The comparisons of all global tables with the other regions, now. Raises ControlError when a zone does not answer."""
+        ...
+
 
 class Customer(Protocol):
     """Asks the store as a customer does; :class:`fivenines.drills.witness_client.WitnessClient` does."""
@@ -87,7 +91,7 @@ class Customer(Protocol):
 class Ground:
     """One world. ``customer``: makes one for as long as a block runs; ``first_endpoint``: whose plain HTTP it asks.
 
-    ``look_seconds``: how often a drill looks at the judgement.
+    ``look_seconds``: how often a drill looks at the judgement. ``others``: the other regions, but for a witness.
     """
 
     control: Control
@@ -97,3 +101,5 @@ class Ground:
     first_endpoint: str
     customer: Callable[[], AbstractAsyncContextManager[Customer]]
     look_seconds: float = 0.25
+    region: str = "local"
+    others: tuple["Ground", ...] = ()

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from fivenines.drills.durability import Durability
+from fivenines.drills.region_loss import RegionLoss
 from fivenines.drills.verdict import Verdict, describe
 
 
@@ -29,7 +30,25 @@ def lines(verdict: Verdict) -> list[str]:
     word = "pass" if verdict.passed else "FAIL"
     first = f"{word}  {verdict.scenario:<26} {verdict.pages} pages  {scope:<24} {shown}  {verdict.reason}"
     checks = [f"      {check.text}" for figure in verdict.figures or () for check in figure.checks]
+    checks += _region_loss(verdict.region_loss) if verdict.region_loss else []
     return [first, *checks, *(_durability(verdict.durability) if verdict.durability else [])]
+
+
+def _region_loss(loss: RegionLoss) -> list[str]:
+    noticed, converged = (
+        "never" if s is None else f"after {s:.1f} s" for s in (loss.noticed_seconds, loss.converged_seconds)
+    )
+    rows = (
+        (
+            "survivor's probes",
+            f"{loss.probes} good while {loss.region} was dark, {loss.global_probes} on the global table",
+        ),
+        ("outage shown", noticed),
+        ("writes", f"{loss.writes} acknowledged, {loss.writes_failed} failed"),
+        ("converged", converged),
+        ("scrub", loss.scrub),
+    )
+    return [f"      {what:<18} {value}" for what, value in rows]
 
 
 def _durability(found: Durability) -> list[str]:

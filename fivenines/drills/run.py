@@ -9,11 +9,13 @@ import contextlib
 import time
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from dataclasses import replace
 from typing import Any
 
 from cluster.config.loopback import load_topology
 from fivenines.clients.judgement import JudgementClient
 from fivenines.config import Config
+from fivenines.config.regions import is_witness, regions
 from fivenines.drills.ground import Control, Ground
 from fivenines.drills.pipeline import Pipeline
 from fivenines.drills.sampling import Sampler
@@ -23,7 +25,7 @@ from fivenines.drills.watch import Progress, Watch, until_calm
 from fivenines.drills.witness_client import WitnessClient, session
 from fivenines.embedded import secrets
 from fivenines.embedded.control import ControlClient, NotRunning
-from fivenines.embedded.stack import running
+from fivenines.embedded.stack import running_regions
 from fivenines.embedded.wiring import ACCESS_KEY_ID, secrets_dir
 from fivenines.embedded.zone_states import ZoneStates, admin_headers
 
@@ -35,18 +37,19 @@ DEFAULT_CLEAR_SECONDS = 60.0
 @asynccontextmanager
 async def a_stack(config: Config, progress: Progress) -> AsyncIterator[Ground]:
     """The running stack of this folder, or one of our own for the time being."""
+    async with contextlib.AsyncExitStack() as own:
+        try:
+            await ControlClient(config.state_dir).state()
+        except NotRunning:
+            progress("no stack is running here: starting one for this drill")
+            await own.enter_async_context(running_regions(config, progress))
+        first, *others = [await _ground(its) for its in regions(config).values() if not is_witness(its)]
+        yield replace(first, others=tuple(others))
+
+
+async def _ground(config: Config) -> Ground:
     control = ControlClient(config.state_dir)
-    try:
-        state = await control.state()
-    except NotRunning:
-        progress("no stack is running here: starting one for this drill")
-        async with running(config, progress) as stack:
-            yield _ground(config, control, stack.state()["cfa"])
-        return
-    yield _ground(config, control, state["cfa"])
-
-
-def _ground(config: Config, control: ControlClient, judgement_url: str) -> Ground:
+    judgement_url = (await control.state())["cfa"]
     topology = load_topology(config.cluster)
 
     @asynccontextmanager
@@ -62,6 +65,7 @@ def _ground(config: Config, control: ControlClient, judgement_url: str) -> Groun
         topology=topology,
         first_endpoint=config.cluster.endpoints[0],
         customer=customer,
+        region=config.cluster.region,
     )
 
 

@@ -12,6 +12,7 @@ from collector.contract.yaml_tree import Node, document
 from collector.contract.yaml_values import shape_of, values_of
 from fivenines.drills.figures import Duration, ExpectedFigure, Figure
 from fivenines.drills.power_off import RandomPowerOffs
+from fivenines.drills.region_loss import ExpectedRegionLoss
 
 MAX_SCENARIO_BYTES = 256 * 1024
 
@@ -103,6 +104,7 @@ class Expectation(Frozen):
     gate: dict[str, Decision] = Field({}, description="version → the gate's answer, which ends that version's fault")
     failed_probes_at_most: int | None = Field(None, ge=0, description="attempts of canaries that count as bad")
     figures: tuple[ExpectedFigure, ...] = ()
+    region_loss: ExpectedRegionLoss | None = Field(None, description="skipped where only one region runs")
     recused: tuple[str, ...] = ()
     durable: bool = Field(False, description="nothing acknowledged is lost, nothing is read that nobody wrote")
     whole: bool = Field(False, description="in the end every replication group has its replicas and a leader")
@@ -171,6 +173,15 @@ class Scenario(Frozen):
         for expected in self.expect.figures:
             if expected.name not in {figure.name for figure in self.figures}:
                 raise ValueError(f"expect.figures: there is no figure '{expected.name}'; add it to 'figures'")
+        return self
+
+    @model_validator(mode="after")
+    def _a_lost_region_is_the_only_fault(self) -> Self:
+        is_alone = len(self.faults) == 1 and self.faults[0].fault.is_regional and self.faults[0].lasts
+        if self.expect.region_loss and (not is_alone or self.figures):
+            raise ValueError(
+                "'region_loss' needs one fault such as {for: 30s, kind: power_off, region: second}, and no figures"
+            )
         return self
 
     @property

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from collector.contract.text_file import text_in
-from fivenines.drills import power_off_run
+from fivenines.drills import power_off_run, region_loss_run
 from fivenines.drills import run as drill_run
 from fivenines.drills.ground import Ground
 from fivenines.drills.scenario import MAX_SCENARIO_BYTES, Scenario, ScenarioError, parse
@@ -39,6 +39,8 @@ def from_file(path: Path) -> Scenario:
 async def run_one(scenario: Scenario, ground: Ground, *, seed: int, progress: Progress) -> Verdict:
     """Run one scenario; raises :class:`~fivenines.drills.watch.DrillFailed` when it cannot begin."""
     run = drill_run.run if scenario.power_offs is None else power_off_run.run
+    if scenario.expect.region_loss:
+        run = region_loss_run.run
     if scenario.tables:
         await until_calm(ground.zones, ground.judgement, progress)
     async with own_tables(scenario.tables, ground, progress):

@@ -6,6 +6,7 @@ from typing import Any
 
 from fivenines.drills.durability import Durability
 from fivenines.drills.figures import Measured
+from fivenines.drills.region_loss import RegionLoss
 from fivenines.drills.scenario import ExpectedIncident, Scenario, Scoped
 
 Told = dict[str, Any]
@@ -29,6 +30,7 @@ class Seen:
     blind_at: float | None = None
     """When the judgement first said that it has no data; None: it never did."""
     figures: Sequence[Measured] = ()
+    region_loss: RegionLoss | None = None
     gate: dict[str, str] = field(default_factory=dict)
     """The gate's last answer for each version."""
 
@@ -66,11 +68,20 @@ class Verdict:
     found: list[Found] | None = None
     durability: Durability | None = None
     figures: Sequence[Measured] | None = None
+    region_loss: RegionLoss | None = None
 
     def to_json(self) -> dict[str, Any]:
         """The verdict as a JSON object, keys in the documented order; what was not judged is left out at the end."""
         shown = asdict(self)
-        for last in ("failed_probes", "blind_seconds", "mitigated_seconds", "found", "durability", "figures"):
+        for last in (
+            "failed_probes",
+            "blind_seconds",
+            "mitigated_seconds",
+            "found",
+            "durability",
+            "figures",
+            "region_loss",
+        ):
             if shown[last] is None:
                 del shown[last]
         return shown
@@ -88,6 +99,8 @@ def judge(scenario: Scenario, seen: Seen, *, seed: int, durability: Durability |
         for version, decision in expect.gate.items()
         if seen.gate.get(version) != decision
     ]
+    if expect.region_loss and seen.region_loss:
+        problems += seen.region_loss.problems(expect.region_loss)
     if durability is not None:
         problems += durability.problems(durable=expect.durable, whole=expect.whole)
     for expected, told in pairs:
@@ -111,6 +124,7 @@ def judge(scenario: Scenario, seen: Seen, *, seed: int, durability: Durability |
         mitigated_seconds=_mitigated(scenario, seen),
         found=[_found(seen, *pair) for pair in pairs] if len(pairs) > 1 else None,
         durability=durability,
+        region_loss=seen.region_loss,
         figures=seen.figures or None,
     )
 

@@ -11,6 +11,7 @@ from prometheus_client.parser import text_string_to_metric_families
 from cluster.config.topology import Topology
 from fivenines.config import Config
 from fivenines.embedded import secrets
+from fivenines.embedded.control import ControlError
 from fivenines.embedded.wiring import secrets_dir
 
 SCRUB_SECONDS = 120.0
@@ -77,14 +78,23 @@ class ZoneStates:
 
     async def scrub(self) -> str:
         """``clean`` when every zone has compared all replicas that it leads, with the archive, and nothing differs; or what does."""
-        timeout = aiohttp.ClientTimeout(total=SCRUB_SECONDS)
-        groups: dict[str, Any] = {}
+        try:
+            answers = await self._scrubs("/scrub")
+        except ControlError as error:
+            return str(error)
+        return scrub_verdict({name: view for answer in answers for name, view in answer["groups"].items()})
+
+    async def scrub_regions(self) -> list[dict[str, Any]]:
+        """The comparisons of all global tables with the other regions, now. Raises :class:`ControlError`."""
+        return [one for answer in await self._scrubs("/scrub/regions") for one in answer["comparisons"]]
+
+    async def _scrubs(self, path: str) -> list[dict[str, Any]]:
+        timeout, answers = aiohttp.ClientTimeout(total=SCRUB_SECONDS), []
         async with aiohttp.ClientSession(headers=self._headers, timeout=timeout) as http:
             for url in self._urls:
                 try:
-                    async with http.post(f"{url}/scrub") as answer:
-                        answer.raise_for_status()
-                        groups |= (await answer.json())["groups"]
+                    async with http.post(url + path, raise_for_status=True) as answer:
+                        answers.append(await answer.json())
                 except (aiohttp.ClientError, TimeoutError, OSError) as error:
-                    return f"{url} did not scrub: {error or type(error).__name__}"
-        return scrub_verdict(groups)
+                    raise ControlError(f"{url} did not scrub: {str(error) or type(error).__name__}") from error
+        return answers

@@ -42,6 +42,8 @@ def samples() -> dict[str, dict[int, float]]:
                     at: count * i for i, at in enumerate(TIMES)
                 }
     return series | {
+        'canary_freshness_seconds{region="eu",zone="az1",source="us",table="t"}': dict.fromkeys(TIMES, 70),
+        'canary_freshness_seconds{region="eu",zone="az2",source="us",table="t"}': dict.fromkeys(TIMES, 72),
         'cfa_pages_total{region="eu",instance="one",event="trigger"}': dict.fromkeys(TIMES[-2:], 1),
         'shop_build_info{job="shop",instance="old",version="1"}': dict.fromkeys(TIMES[:30], 1),
         'shop_build_info{job="shop",instance="new",version="2"}': dict.fromkeys(TIMES[40:], 1),
@@ -113,3 +115,8 @@ def test_the_first_page_is_drawn(url: str) -> None:
 def test_only_a_change_of_version_is_a_deployment(url: str) -> None:
     """The first scrape is none, nor is one more instance, nor a library with a version of its own."""
     assert [at for at in TIMES if Reader(url, at).values(q.deployments())] == [TIMES[40]]
+
+
+def test_freshness_is_the_oldest_that_any_zone_sees(url: str) -> None:
+    """One line for each source region and table."""
+    assert Reader(url, NOW).shown("canary-fleet", "Freshness across regions") == [72]

@@ -9,12 +9,13 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from fivenines.config import Config
+from fivenines.drills.ground import Ground
 from fivenines.drills.scenario import Scenario
 from fivenines.drills.start import run_one
 from fivenines.drills.verdict import Verdict, could_not_run
 from fivenines.drills.watch import DrillFailed, Progress
 from fivenines.simulation.checkers.verdict import Verdict as Promises
-from fivenines.simulation.stack.whole import SimulatedStack, prepared
+from fivenines.simulation.stack.regions import prepared_regions, running_regions, with_two_regions
 from fivenines.simulation.store.clockwork import exchanged
 from fivenines.simulation.store.networked_loop import NetworkedLoop
 from fivenines.simulation.store.stage import Stage, act
@@ -44,17 +45,14 @@ def live(scenario: Scenario, config: Config, *, seed: int, progress: Progress, k
     began = time.process_time()
     stage = Stage(Trace(keeps=keeps_trace), Promises())
     with tempfile.TemporaryDirectory(prefix="fivenines-drill-", dir=MEMORY if MEMORY.is_dir() else None) as folder:
-        resolved, topology = prepared(_acting(scenario, config), Path(folder))
+        config = with_two_regions(config) if scenario.expect.region_loss else config
+        regions = prepared_regions(_acting(scenario, config), Path(folder))
 
         async def story() -> Lived:
             loop = asyncio.get_running_loop()
             with exchanged(loop.time, lambda: WALL_CLOCK_EPOCH + loop.time()):
-                stack = SimulatedStack(resolved, topology, seed, stage)
-                await stack.start()
-                try:
-                    return await _run(scenario, stack, stage, seed=seed, progress=progress)
-                finally:
-                    await stack.stop()
+                async with running_regions(regions, seed, stage) as ground:
+                    return await _run(scenario, ground, stage, seed=seed, progress=progress)
 
         random.seed(seed)
         lived: Lived = act(stage, story, NetworkedLoop, ROOMS)
@@ -62,11 +60,11 @@ def live(scenario: Scenario, config: Config, *, seed: int, progress: Progress, k
     return replace(lived, cpu_seconds=time.process_time() - began)
 
 
-async def _run(scenario: Scenario, stack: SimulatedStack, stage: Stage, *, seed: int, progress: Progress) -> Lived:
+async def _run(scenario: Scenario, ground: Ground, stage: Stage, *, seed: int, progress: Progress) -> Lived:
     loop = asyncio.get_running_loop()
     began = loop.time()
     try:
-        verdict = await run_one(scenario, stack.ground(), seed=seed, progress=progress)
+        verdict = await run_one(scenario, ground, seed=seed, progress=progress)
     except DrillFailed as error:
         verdict = could_not_run(scenario, seed, str(error))
     # What follows is the end of all processes, which cancels tasks in no order: it is no part of the history.

@@ -21,6 +21,7 @@ from cluster.process import Ports
 from cluster.routing.router import RouterBack
 from collector.contract.series import DURABILITY_GAUGES
 from fivenines.simulation.stack.pages import served
+from fivenines.simulation.store.network import Network
 from fivenines.simulation.store.networked_loop import NetworkedLoop
 from fivenines.simulation.store.stage import Stage
 from fivenines.simulation.store.world import Size, World
@@ -84,8 +85,8 @@ class Names:
 class Region(World):
     """The store, and everything that listens."""
 
-    def __init__(self, seed: int, stage: Stage, config: ClusterConfig) -> None:
-        super().__init__(seed, Size(archived=True), stage, config)
+    def __init__(self, seed: int, stage: Stage, config: ClusterConfig, between: Network | None = None) -> None:
+        super().__init__(seed, Size(archived=True), stage, config, between)
         loop = asyncio.get_running_loop()
         assert isinstance(loop, NetworkedLoop)
         self._registries: dict[str, CollectorRegistry] = {}

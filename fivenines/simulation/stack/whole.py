@@ -37,6 +37,7 @@ from fivenines.simulation.stack.customers import Customers
 from fivenines.simulation.stack.judgement import SimulatedJudgement
 from fivenines.simulation.stack.pages import new_session, served
 from fivenines.simulation.stack.region import Region
+from fivenines.simulation.store.network import Network
 from fivenines.simulation.store.stage import Stage
 
 LOOK_SECONDS = 2.0
@@ -60,9 +61,11 @@ def prepared(config: Config, folder: Path) -> tuple[Config, Topology]:
 class SimulatedStack:
     """Every process of the embedded stack. Make it inside a networked virtual loop; ``folder``: as :func:`prepared` left it."""
 
-    def __init__(self, config: Config, topology: Topology, seed: int, stage: Stage) -> None:
+    def __init__(
+        self, config: Config, topology: Topology, seed: int, stage: Stage, between: Network | None = None
+    ) -> None:
         self.config, self.topology = config, topology
-        self.region = Region(seed, stage, config.cluster)
+        self.region = Region(seed, stage, config.cluster, between)
         self.collector = SimulatedCollector(config.collector, self.region.draw("collector"), self.region.note)
         self.customers = Customers(config.traffic, self.collector.hear)
         self._faults: dict[str, dict[str, CanaryFault]] = {zone: {} for zone in config.canary.zones}
@@ -160,6 +163,7 @@ class SimulatedStack:
             first_endpoint=self.config.cluster.endpoints[0],
             customer=self._customer,
             look_seconds=LOOK_SECONDS,
+            region=self.config.cluster.region,
         )
 
     @asynccontextmanager
@@ -214,3 +218,8 @@ class _Zones:
     async def scrub(self) -> str:
         """See the port."""
         return scrub_verdict(await self._region.scrub())
+
+    async def scrub_regions(self) -> list[dict[str, Any]]:
+        """See the port."""
+        zones = list(self._region.zones.values())
+        return [one for zone in zones for one in await zone.process.admin.region_scrubs(now=True)]

@@ -1,0 +1,56 @@
+"""A simulated stack for each region, and the network between them (shell)."""
+
+import random
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import replace
+from pathlib import Path
+
+from cluster.config.topology import Topology
+from fivenines.config import Config
+from fivenines.config.regions import is_witness, regions
+from fivenines.drills.ground import Ground
+from fivenines.embedded import secrets
+from fivenines.simulation.stack.region import Region
+from fivenines.simulation.stack.whole import SimulatedStack, prepared
+from fivenines.simulation.store.network import Weather
+from fivenines.simulation.store.regions import FAR
+from fivenines.simulation.store.stage import Stage
+from fivenines.simulation.store.world import network_between
+
+
+def with_two_regions(config: Config) -> Config:
+    """The configuration if it has several regions; else two small ones."""
+    if len(config.cluster.regions) > 1:
+        return config
+    small = {"routers_per_zone": 1, "nodes_per_zone": 1, "endpoints": config.cluster.endpoints[:1]}
+    cluster = config.cluster.model_copy(update={"region": "east", "regions": ("east", "west"), **small})
+    return config.model_copy(update={"cluster": cluster})
+
+
+def prepared_regions(config: Config, folder: Path) -> list[tuple[Config, Topology]]:
+    """As :func:`prepared`, for every region."""
+    first, *others = regions(config.model_copy(update={"state_dir": folder})).values()
+    for other in others:
+        secrets.share(folder, other.state_dir)
+    return [prepared(its, its.state_dir) for its in (first, *others)]
+
+
+@asynccontextmanager
+async def running_regions(configs: list[tuple[Config, Topology]], seed: int, stage: Stage) -> AsyncIterator[Ground]:
+    """All regions run inside the block, which gets the first."""
+    between = network_between(configs[0][0].cluster, random.Random(f"{seed} between"), stage.trace)
+    between.weather = Weather(usual=FAR)
+    grounds = []
+    async with AsyncExitStack() as running:
+        for its_seed, (config, topology) in enumerate(configs, seed * len(configs)):
+            if is_witness(config):
+                witness = Region(its_seed, stage, config.cluster, between)
+                await witness.start()
+                running.callback(witness.close)
+            else:
+                stack = SimulatedStack(config, topology, its_seed, stage, between)
+                await stack.start()
+                running.push_async_callback(stack.stop)
+                grounds.append(stack.ground())
+        yield replace(grounds[0], others=tuple(grounds[1:]))

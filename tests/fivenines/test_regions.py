@@ -1,0 +1,155 @@
+"""Several regions from one configuration: what each runs, and how commands and the drill treat them."""
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+from typer.testing import CliRunner
+
+from canary.config.tables import tables
+from canary.schedule.plan import cells
+from cluster.config.topology import build
+from cluster.faults.fault import Fault
+from fivenines.cli import app
+from fivenines.config import parse
+from fivenines.config.regions import regions
+from fivenines.drills.region_loss import RegionLoss, agreement
+from fivenines.drills.start import named
+from fivenines.drills.verdict import Seen, judge
+from fivenines.embedded.fault_routing import plan
+from fivenines.embedded.parts import parts_of
+from fivenines.embedded.wiring import resolve
+from fivenines.simulation.stack.drill import live
+
+THREE = """
+cluster:
+  regions: [east, west, north]
+  witness: north
+  routers_per_zone: 1
+  nodes_per_zone: 1
+  endpoints: [standard]
+  tables: [{name: canary}, {name: orders, global: strong}, {name: sessions, global: eventual}]
+canary: {hosts_per_zone: 1, freshness_seconds: 3}
+"""
+
+
+def stacks(more: str = "", *, single: bool = False) -> list[Any]:
+    """Each region's resolved configuration and topology."""
+    given = [(its, build(its.cluster, single=single)) for its in regions(parse(THREE + more, "three")).values()]
+    return [(resolve(its, topology, its.state_dir), topology) for its, topology in given]
+
+
+@pytest.mark.parametrize("single", [False, True])
+def test_regions_share_no_address_and_no_folder(single: bool) -> None:
+    """Also where the user has chosen some. The witness runs only zones."""
+    found = stacks("state_dir: /s\ncollector: {port: 9081, data_dir: /d/ledger}\nreport: {to: [/r]}", single=single)
+    addresses = [address for stack in found for part in parts_of(*stack) for address in part.listens]
+    assert len(set(addresses)) == len(addresses)
+    assert {part.kind for part in parts_of(*found[2])} == {"zone"}
+    west = found[1][0]
+    folders = (west.cluster.data_dir, west.collector.data_dir, west.cfa.report.to[0].folder)
+    assert list(map(str, folders)) == ["/s/regions/west/cluster", "/d/regions/west/ledger", "/r/west"]
+    assert west.canary.collectors == ("http://127.0.0.1:13081",)
+    assert west.console.regions == {"east": "http://127.0.0.1:8080", "west": "http://127.0.0.1:12080"}
+
+
+def test_canaries_ask_their_own_region_and_global_tables_have_five_nines() -> None:
+    """The user's objective wins, and nobody waits for a witness's heartbeat."""
+    west = stacks("cfa: {objectives: {tables: {sessions: 0.999}}}")[1][0]
+    assert {one.host for one in west.canary.endpoints} == {"dynamodb.west.fivenines.test"}
+    assert [table.other_regions for table in tables(west.canary)] == [[], ["east"], ["east"]]
+    assert {cell.endpoint for cell in cells(west.canary) if cell.operation == "query"} == {"standard"}
+    objectives = [west.cfa.objectives.tables.get(name) for name in ("global", "orders", "sessions", "canary")]
+    assert objectives == [0.99999, 0.99999, 0.999, None]
+
+
+def test_a_service_of_aws_knows_its_own_region_among_the_replicas() -> None:
+    """Every region can use the same list."""
+    text = "services: {a: {dynamodb: 'https://dynamodb.eu-west-1.amazonaws.com', replicas: [eu-west-1, us-east-1]}}"
+    config = parse(text, "aws")
+    assert tables(config.canary)[0].other_regions == ["us-east-1"]
+    assert config.cfa.objectives.tables["a"] == 0.99999
+
+
+@pytest.mark.parametrize(
+    ("number", "fault", "killed"),
+    [
+        (1, {"kind": "power_off", "region": "west"}, "zone-az1 zone-az2 zone-az3 canary-az1 canary-az2 canary-az3"),
+        (1, {"kind": "crash", "region": "west"}, "zone-az1 zone-az2 zone-az3"),
+        (1, {"kind": "power_off", "region": "west", "zone": "az2"}, "zone-az2 canary-az2"),
+        (2, {"kind": "power_off", "region": "north"}, "zone-az1 zone-az2 zone-az3"),
+    ],
+)
+def test_a_fault_strikes_the_whole_region_unless_it_names_a_place(number: int, fault: Any, killed: str) -> None:
+    """A witness has no canaries to kill."""
+    assert " ".join(plan(Fault.model_validate(fault), *stacks()[number]).kill) == killed
+
+
+def test_commands_choose_a_region_or_name_the_known_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The choice does not outlast its command."""
+    monkeypatch.chdir(tmp_path)
+    Path("fivenines.yaml").write_text(THREE, encoding="utf-8")
+    for option, region in (("--region west", "west"), ("", "east")):
+        assert json.loads(CliRunner().invoke(app, f"endpoints --json {option}").output)["region"] == region
+    for command in ("incidents --region wset", "fault add power_off region=wset"):
+        refused = CliRunner().invoke(app, command)
+        assert refused.exit_code == 2
+        assert "east, west, north" in refused.output
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"global_probes": 0},
+        {"probes": 4},
+        {"noticed_seconds": None},
+        {"noticed_seconds": 28},
+        {"writes_failed": 1},
+        {"converged_seconds": None},
+        {"scrub": agreement([], ["west"])},
+        {
+            "scrub": agreement(
+                [
+                    {
+                        "table": "t",
+                        "partition": "p0",
+                        "destination": "west",
+                        "problem": None,
+                        "mismatches": 1,
+                        "clean": False,
+                        "compared": 5,
+                        "in_flight": 0,
+                    }
+                ],
+                ["west"],
+            )
+        },
+    ],
+)
+def test_each_broken_promise_fails_the_drill(change: dict[str, Any]) -> None:
+    """So does a survivor that probed nothing, and a scrub that compared nothing."""
+    good = RegionLoss(
+        region="west",
+        probes=9,
+        global_probes=4,
+        noticed_seconds=16,
+        writes=9,
+        writes_failed=0,
+        converged_seconds=4,
+        scrub="clean",
+    )
+    for loss in (good, replace(good, **change)):
+        seen = Seen(in_force_at=0, ended_at=60, failed_probes=0, region_loss=loss)
+        assert judge(named("region-power-off"), seen, seed=0).passed == (loss is good)
+
+
+@pytest.mark.proof
+def test_with_a_witness_the_survivor_serves_strong_tables_and_opens_a_ticket() -> None:
+    """The whole way from heartbeat to ticket, without a failed probe."""
+    scenario = named("region-power-off")
+    verdict = live(scenario, parse(THREE, "three"), seed=1, progress=lambda _line: None).verdict
+    assert verdict.passed, verdict.reason
+    assert verdict.detected_seconds is not None
+    assert 15 < verdict.detected_seconds < 30
