@@ -38,11 +38,11 @@ _MAX_POLICY_BYTES = 20 * 1024
 _MAX_KMS_KEY = 2048
 _DAY_SECONDS = 86_400
 _NOT_SERVED = {
-    "ReplicaUpdates": "global tables",
-    "MultiRegionConsistency": "global tables",
-    "GlobalTableWitnessUpdates": "global tables",
-    "GlobalTableSettingsReplicationMode": "global tables",
-    "DisassociationProtectionEnabled": "global tables",
+    "ReplicaUpdates": "API for changing global tables; configure them in cluster.tables",
+    "MultiRegionConsistency": "API for changing global tables; configure them in cluster.tables",
+    "GlobalTableWitnessUpdates": "API for changing global tables; configure them in cluster.tables",
+    "GlobalTableSettingsReplicationMode": "API for changing global tables; configure them in cluster.tables",
+    "DisassociationProtectionEnabled": "API for changing global tables; configure them in cluster.tables",
     "VectorIndexUpdates": "vector indexes",
 }
 

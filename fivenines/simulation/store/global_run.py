@@ -102,10 +102,11 @@ class GlobalRun:
         for name, striker in strikers.items():
             striker.schedule(self._strikes[name], self._stage.now())
         traffic = asyncio.create_task(self._traffic(FAULTY_SECONDS))
-        while not traffic.done():
-            await asyncio.wait([traffic], timeout=draw.uniform(2.0, 12.0))
+        # The traffic ends during a cut, so that the last writes of many items are concurrent.
+        for seconds in (draw.uniform(0.5, 6.0), FAULTY_SECONDS):
+            await asyncio.sleep(draw.uniform(6.0, 10.0))
             with regions.cut(*draw.sample(list(regions.worlds), 2)):
-                await asyncio.wait([traffic], timeout=draw.uniform(0.5, 8.0))
+                await asyncio.wait([traffic], timeout=seconds)
         async with asyncio.timeout(convergence.PATIENCE_SECONDS):
             await asyncio.gather(traffic, *(striker.over() for striker in strikers.values()))
         regions.network.weather = Weather(usual=FAR)
