@@ -13,6 +13,7 @@ from typing import Protocol
 
 import msgspec
 
+from cluster.contract.formats import NEWEST
 from cluster.contract.messages import Body, DropReplica, FetchSnapshot, Hosting, HostReplica, Refused, Row, SnapshotPart
 from cluster.contract.store import ErrorKind, Evaluate, Table
 from cluster.control import catalogue
@@ -242,7 +243,7 @@ class Replicas:
         """Keep a replica no longer. Nothing is changed when the disk refuses."""
         for fact in (_log_only(group), _born(group), _lacks_items(group)):
             self._node.items.set_fact(fact, 0)
-        self._node.items.drop(group)
+        self._node.items.drop(group, lazily=self._hub.formats.writes == NEWEST)
         logger.info("%s drops %s", self._node.name, group)
         hosted = self.groups.pop(group)
         hosted.close()

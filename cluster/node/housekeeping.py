@@ -53,6 +53,7 @@ class Housekeeping:
         while True:
             await asyncio.sleep(COMMIT_SECONDS)
             if not self._resting():
+                self._keeping.attempt(self._items.sweep)
                 self._keeping.commit()
 
     async def _keep_house(self) -> None:

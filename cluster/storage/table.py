@@ -8,6 +8,7 @@ LSN on the WAL is to be applied again.
 
 import itertools
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from typing import Any, TypeVar
 
 import apsw
@@ -32,10 +33,12 @@ __all__ = ["PAGE_BYTES", "CorruptItem", "ItemTable", "Page", "TableDamaged"]
 T = TypeVar("T")
 
 VERIFY_PAGES = 1024
+SWEPT_ROWS = 4000
 GATHERED_CHANGES = 256
 """So many keys' changes wait in memory at most: what writing them takes must not be felt."""
 _PUT = "INSERT OR REPLACE INTO items VALUES (?, ?, ?, ?, ?, ?, ?)"
 _DELETE = "DELETE FROM items WHERE grp = ? AND hash = ? AND pk = ? AND sk = ?"
+_DELETE_UP_TO = "DELETE FROM items WHERE grp = ? AND (hash, pk, sk) <= (?, ?, ?)"
 _Statement = tuple[str, Sequence[Any]]
 _Place = tuple[int, int, bytes, bytes]
 """A row's key as it is stored: group, position, partition key, sort key."""
@@ -60,6 +63,7 @@ class ItemTable:
         self._applied: dict[str, int] = {}
         self._ballots: dict[str, Ballot] = {}
         self._configs: dict[str, Config] = {}
+        self._swept = False
         self._dirty: set[str] = set()
         self._open: list[_Statement] = []
         self._gathered: dict[_Place, tuple[int, bytes | None]] = {}
@@ -100,14 +104,28 @@ class ItemTable:
         self._configs.setdefault(group, Config())
         self.indexes.define(group, self._ids[group], table)
 
-    def drop(self, group: str) -> None:
-        """Forget a group and its items."""
+    def drop(self, group: str, *, lazily: bool = False) -> None:
+        """Forget a group and its items. ``lazily`` leaves the rows to :meth:`sweep`, which versions before format 4 lack."""
         number = (self._ids[group],)
-        deletions = [("DELETE FROM items WHERE grp = ?", number), ("DELETE FROM groups WHERE id = ?", number)]
-        self._at_once([*deletions, *self.indexes.retirement(*number)])
+        deletions = [] if lazily else [("DELETE FROM items WHERE grp = ?", number)]
+        self._at_once([*deletions, ("DELETE FROM groups WHERE id = ?", number), *self.indexes.retirement(*number)])
         self.indexes.forget(*number)
         for kept in (self._ids, self._applied, self._ballots, self._configs, self._numeric):
             kept.pop(group)
+        self._swept = False
+
+    def sweep(self) -> None:
+        """Delete a slice of the rows of dropped groups: a large partition at once would block the loop."""
+        number = 0
+        while not self._swept:
+            ((number,),) = self._rows("SELECT min(grp) FROM items WHERE grp > ?", (number,))
+            self._swept = number is None
+            if not self._swept and number not in self._ids.values():
+                last = self._look(
+                    partial(reading.slice_after, number=number, after=None, most_rows=SWEPT_ROWS, most_bytes=PAGE_BYTES)
+                )[-1]
+                self._do(_DELETE_UP_TO, (number, last.hash - HALF_RING, last.partition_key, last.sort_key))
+                return
 
     def applied(self, group: str) -> int:
         """The LSN up to which the items are those of the log."""

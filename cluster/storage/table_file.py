@@ -34,8 +34,10 @@ _SCHEMA_VERSION = 3
 _UPGRADE = (
     f"ALTER TABLE groups ADD COLUMN ballot BLOB NOT NULL DEFAULT x'9200a0'; PRAGMA user_version={_SCHEMA_VERSION}"
 )
+# A new group must not get the number of a dropped one whose rows are still to be swept.
 _HOST = (
-    "INSERT INTO groups (name, definition, applied) VALUES (?, ?, 0)"
+    "INSERT INTO groups (id, name, definition, applied)"
+    " VALUES (1 + max(ifnull((SELECT max(id) FROM groups), 0), ifnull((SELECT max(grp) FROM items), 0)), ?, ?, 0)"
     " ON CONFLICT (name) DO UPDATE SET definition = excluded.definition"
 )
 _PRAGMAS = (

@@ -619,6 +619,15 @@ async def test_a_split_partition_gets_a_key_of_its_own(monkeypatch: pytest.Monke
             )
 
 
+async def test_partitions_that_were_split_before_the_start_get_keys() -> None:
+    """The name of a split's child tells a new canary that there are more partitions than were configured."""
+    names = ("1", "0a", "0ba", "0bb")
+    async with world() as (dns, store, collector):
+        store.partition_of = lambda pk: names[int(pk.rsplit("-", 1)[1]) % 4]  # type: ignore[method-assign]
+        async with running(config(dns, store, (collector.url,), free_ports(), partitions=2)):
+            await collector.until(lambda: {*names} <= {r.series.partition for r in collector.readings()})
+
+
 async def test_checks_are_asked_beside_the_store_and_without_one(tmp_path: Path) -> None:
     """A check's series is operation check, its name the endpoint, its service the table; a failure has reason and phase."""
     async with world() as (dns, store, collector):
