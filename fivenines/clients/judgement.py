@@ -33,13 +33,15 @@ class JudgementClient:
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     @classmethod
-    def of(cls, settings: CfaConfig, url: str | None = None, token: str | None = None) -> Self:
+    def of(
+        cls, settings: CfaConfig, url: str | None = None, token: str | None = None, timeout_seconds: float = 3.0
+    ) -> Self:
         """A client of the configured alarm engine. Without ``token`` it shows the weakest one that this user can read."""
         for file in (settings.read_token_file, settings.operator_token_file):
             if token is None and file is not None:
                 with contextlib.suppress(OSError, ValueError):
                     token = token_in(file)
-        return cls(url or f"http://{settings.host}:{settings.port}", token=token)
+        return cls(url or f"http://{settings.host}:{settings.port}", timeout_seconds, token)
 
     def status(self) -> dict[str, Any]:
         """``GET /v1/status``."""

@@ -15,6 +15,8 @@ from fivenines.config.durations import seconds_of
 
 EXIT_STATUS = {"promote": 0, "roll_back": 1, "hold": 3}
 POLL_SECONDS, PROGRESS_SECONDS = 1.0, 10.0
+TIMEOUT_SECONDS = 30.0
+"""A pipeline should not take a version back because the alarm engine was busy for a moment."""
 EPOCH_LEAST = 1e9
 """A smaller number is a duration without its unit."""
 
@@ -50,7 +52,7 @@ def gate(
         query["version"] = pasted(version)
     if since is not None:
         query["since"] = _since(since)
-    client = JudgementClient.of(resolved(config).cfa, cfa)
+    client = JudgementClient.of(resolved(config).cfa, cfa, timeout_seconds=TIMEOUT_SECONDS)
     try:
         answer = _decided(client, query, duration("--wait", wait) if wait else 0.0)
     except (Unreachable, NotDone) as error:
