@@ -11,7 +11,7 @@ import typer
 from cfa.report.figures import Report
 from cfa.report.period import Period
 from fivenines.clients.judgement import JudgementClient
-from fivenines.commands.options import ConfigOption, RegionOption, fail, resolved
+from fivenines.commands.options import REGION, ConfigOption, RegionOption, fail, resolved
 from fivenines.commands.progress import working
 from fivenines.config import Config
 
@@ -30,7 +30,10 @@ def report(
             "--format", help="html, pdf, xlsx, csv, json, parquet; repeated, or separated by commas. Default: html,csv."
         ),
     ] = None,
-    out: Annotated[Path, typer.Option("--out", help="The folder to write to.")] = Path("reports"),
+    out: Annotated[
+        Path | None,
+        typer.Option("--out", help="The folder to write to. Default: reports, or reports/REGION with --region."),
+    ] = None,
     history: Annotated[
         str | None,
         typer.Option(
@@ -57,7 +60,7 @@ def report(
         found = _read(settings, week, history)
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
-    _write(found, wanted, out)
+    _write(found, wanted, out or Path("reports", REGION.get() or ""))
     if send and not asyncio.run(_send(settings, found)):
         raise typer.Exit(1)
 

@@ -282,6 +282,20 @@ def _schedule(fault: object) -> object:
     return {"at": fault.get("at", 0.0), "lasts": fault.get("for"), "fault": rest}
 
 
+def for_region(scenario: Scenario, region: str) -> Scenario:
+    """The scenario with this name wherever it expects ``region: local``."""
+
+    def renamed(value: object) -> object:
+        if isinstance(value, dict):
+            return {key: region if (key, one) == ("region", "local") else renamed(one) for key, one in value.items()}
+        return tuple(map(renamed, value)) if isinstance(value, tuple) else value
+
+    expect = scenario.expect
+    scoped = expect.model_dump(include={"incident", "incidents", "must_not_fire"})
+    values = dict(expect) | {key: renamed(one) for key, one in scoped.items()}
+    return scenario.model_copy(update={"expect": Expectation.model_validate(values)})
+
+
 def not_built(scenario: Scenario) -> list[str]:
     """Kinds of fault that the scenario needs and the store cannot do yet."""
     return sorted(

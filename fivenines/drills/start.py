@@ -6,7 +6,7 @@ from collector.contract.text_file import text_in
 from fivenines.drills import power_off_run, region_loss_run
 from fivenines.drills import run as drill_run
 from fivenines.drills.ground import Ground
-from fivenines.drills.scenario import MAX_SCENARIO_BYTES, Scenario, ScenarioError, parse
+from fivenines.drills.scenario import MAX_SCENARIO_BYTES, Scenario, ScenarioError, for_region, parse
 from fivenines.drills.tables import own_tables
 from fivenines.drills.verdict import Verdict
 from fivenines.drills.watch import Progress, until_calm
@@ -44,4 +44,4 @@ async def run_one(scenario: Scenario, ground: Ground, *, seed: int, progress: Pr
     if scenario.tables:
         await until_calm(ground.zones, ground.judgement, progress)
     async with own_tables(scenario.tables, ground, progress):
-        return await run(scenario, ground, seed=seed, progress=progress)
+        return await run(for_region(scenario, ground.region), ground, seed=seed, progress=progress)

@@ -71,7 +71,7 @@ def test_every_kind_of_fault_is_planned_or_says_that_it_is_not_built() -> None:
     examples: dict[str, dict[str, object]] = {
         "delay": {"ms": 1}, "drop": {"probability": 0.1}, "slow_disk": {"factor": 2}, "skew": {"seconds": 1}, "dns": {"answer": "empty"},
         "tls": {"problem": "expired"}, "load": {"table": "t", "key": "k", "rate": 1}, "version": {"version": "2"},
-        "replica_down": {"table": "t", "partition": "0"},
+        "replica_down": {"table": "t", "partition": "0"}, "metadata_cache": {"mode": "bimodal"},
     }  # fmt: skip
     places: dict[str, dict[str, object]] = {
         "zone": {"zone": "az1"}, "node": {"node": "az1-node-1"}, "endpoint": {"endpoint": "any"}, "router": {"router": "az1-router-1"},

@@ -16,7 +16,8 @@ from fivenines.cli import app
 from fivenines.config import parse
 from fivenines.config.regions import regions
 from fivenines.drills.region_loss import RegionLoss, agreement
-from fivenines.drills.start import named
+from fivenines.drills.scenario import for_region
+from fivenines.drills.start import named, names
 from fivenines.drills.verdict import Seen, judge
 from fivenines.embedded.fault_routing import plan
 from fivenines.embedded.parts import parts_of
@@ -143,6 +144,14 @@ def test_each_broken_promise_fails_the_drill(change: dict[str, Any]) -> None:
     for loss in (good, replace(good, **change)):
         seen = Seen(in_force_at=0, ended_at=60, failed_probes=0, region_loss=loss)
         assert judge(named("region-power-off"), seen, seed=0).passed == (loss is good)
+
+
+def test_drills_expect_the_regions_real_name() -> None:
+    """Nothing else in them changes."""
+    assert for_region(named("dns-servfail"), "east").expect.expected[0].scope == {"region": "east"}
+    assert {"region": "east"} in for_region(named("two-zones-dark"), "east").expect.expected[0].scopes
+    for scenario in map(named, names()):
+        assert for_region(scenario, "local").model_dump() == scenario.model_dump()
 
 
 @pytest.mark.proof
