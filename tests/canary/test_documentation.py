@@ -44,7 +44,7 @@ def test_every_reason_it_names_exists() -> None:
     fields = set(re.findall(r"^ +-? ?([a-z_]+):", TEXT, re.MULTILINE)) | set(CanaryConfig.model_fields)
     known = set(OUTCOMES) | set(complaints(sick)) | fields | set(HttpCheck.model_fields)
     others = {"strong_read", "eventual_read", "ca_file", "server_name"}
-    assert {word for word in named if not word.startswith("canary_")} - known <= others
+    assert {word for word in named if not word.startswith(("canary_", "fivenines_"))} - known <= others
 
 
 def test_every_metric_is_named() -> None:
