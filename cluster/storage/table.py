@@ -26,7 +26,7 @@ from cluster.storage.recent import RecentItems
 from cluster.storage.records import effects_of, item_checksum
 from cluster.storage.rows import DAMAGE, HALF_RING, PAGE_BYTES, CorruptItem, Page
 from cluster.storage.snapshot_reader import SnapshotReader
-from cluster.storage.table_file import FILE, TableDamaged, hosting, open_table
+from cluster.storage.table_file import FILE, RESERVE_NUMBER, TableDamaged, hosting, open_table
 
 __all__ = ["PAGE_BYTES", "CorruptItem", "ItemTable", "Page", "TableDamaged"]
 
@@ -107,8 +107,8 @@ class ItemTable:
     def drop(self, group: str, *, lazily: bool = False) -> None:
         """Forget a group and its items. ``lazily`` leaves the rows to :meth:`sweep`, which versions before format 4 lack."""
         number = (self._ids[group],)
-        deletions = [] if lazily else [("DELETE FROM items WHERE grp = ?", number)]
-        self._at_once([*deletions, ("DELETE FROM groups WHERE id = ?", number), *self.indexes.retirement(*number)])
+        rows = RESERVE_NUMBER if lazily else "DELETE FROM items WHERE grp = ?"
+        self._at_once([(rows, number), ("DELETE FROM groups WHERE id = ?", number), *self.indexes.retirement(*number)])
         self.indexes.forget(*number)
         for kept in (self._ids, self._applied, self._ballots, self._configs, self._numeric):
             kept.pop(group)

@@ -34,10 +34,12 @@ _SCHEMA_VERSION = 3
 _UPGRADE = (
     f"ALTER TABLE groups ADD COLUMN ballot BLOB NOT NULL DEFAULT x'9200a0'; PRAGMA user_version={_SCHEMA_VERSION}"
 )
-# A new group must not get the number of a dropped one whose rows are still to be swept.
+RESERVE_NUMBER = "INSERT INTO facts VALUES ('dropped', ?) ON CONFLICT DO UPDATE SET value = max(value, excluded.value)"
+"""No new group gets the number of a dropped one, whose rows may still wait to be swept."""
 _HOST = (
     "INSERT INTO groups (id, name, definition, applied)"
-    " VALUES (1 + max(ifnull((SELECT max(id) FROM groups), 0), ifnull((SELECT max(grp) FROM items), 0)), ?, ?, 0)"
+    " VALUES (1 + max(ifnull((SELECT max(id) FROM groups), 0),"
+    " ifnull((SELECT value FROM facts WHERE name = 'dropped'), 0)), ?, ?, 0)"
     " ON CONFLICT (name) DO UPDATE SET definition = excluded.definition"
 )
 _PRAGMAS = (
