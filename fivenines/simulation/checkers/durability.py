@@ -3,6 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
+from cluster.replication.membership import names
 from cluster.replication.messages import (
     NO_BALLOT,
     Accepted,
@@ -58,6 +59,8 @@ class Durability:
         self._excused: set[str] = set()
         self._gone: dict[tuple[str, str], dict[int, Ballot]] = {}
         """What the unlucky node had stored, and said so, before it was damaged: one copy of two may be lost so."""
+        self._deleted: dict[str, dict[str, _Stored]] = {}
+        """What members held when they dropped their group. The leader of a deleted table may acknowledge it a moment later."""
         self.acknowledged = 0
 
     def excuse(self, node: str, *, forget: bool) -> None:
@@ -69,7 +72,9 @@ class Durability:
 
     def dropped(self, group: Watched) -> None:
         """Whoever is no member any more need not remember anything; the members that are left do."""
-        self._stored.get(group.name, {}).pop(group.node, None)
+        gone = self._stored.get(group.name, {}).pop(group.node, None)
+        if gone is not None and group.node in names(group.replica.members):
+            self._deleted.setdefault(group.name, {})[group.node] = gone
 
     def opened(self, group: Watched, recovered: Recovered | None) -> None:
         """Everything that the replica was told to be durable is there again; what else is there counts from now on."""
@@ -117,7 +122,7 @@ class Durability:
         self.acknowledged += 1
         holders = {
             node: True
-            for node, stored in self._stored[group.name].items()
+            for node, stored in (self._deleted.get(group.name, {}) | self._stored[group.name]).items()
             if stored.entries.get(lsn) == ballot or lsn <= stored.table
         }
         holders |= {node: True for node in self._excused if self._gone.get((group.name, node), {}).get(lsn) == ballot}
