@@ -5,7 +5,7 @@ import msgspec
 from canary.client.faults import Component
 from canary.config import CanaryConfig
 from canary.config.checks import HttpCheck
-from collector.contract.versions import Versions, header_text, version_text
+from collector.contract.versions import GATE_ONLY, Versions, header_text, version_text
 
 KNOWN_MAX = 10_000
 """Ways that are remembered: there are few, and each is gone again and again."""
@@ -98,7 +98,7 @@ class Map:
         if check in self._versions:
             header, versions = self._versions[check]
             version = versions.admit(header_text(headers.get(header, "")), at)
-            path = msgspec.structs.replace(path, software_version=version)
+            path = msgspec.structs.replace(path, software_version=version and GATE_ONLY + version)
         if path.router or not address:
             return path
         if at // DAY_SECONDS != self._day:

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from collector.contract.counts import BUCKETS
 from collector.contract.observation import BAD, Level, Outcome, Vantage
 from collector.contract.series import FeedEntry, Reading, service_of
-from collector.contract.versions import VERSIONS_MAX
+from collector.contract.versions import GATE_ONLY, VERSIONS_MAX
 
 SLOT_SECONDS = 5
 SLOTS = 360
@@ -71,7 +71,7 @@ class VersionHistory:
         series = reading.series
         source = CANARIES if series.vantage is Vantage.CANARY else NODES if series.node else SERVERS
         known = self.services.setdefault(service_of(series.table, series.operation), {})
-        witness = Witness(source, series.host, series.software_version or UNNAMED)
+        witness = Witness(source, series.host, (series.software_version or UNNAMED).removeprefix(GATE_ONLY))
         if (cells := known.get(witness)) is None:
             if len({one.version for one in (*known, witness)} - {UNNAMED}) > 2 * VERSIONS_MAX:
                 witness = witness._replace(version=UNNAMED)

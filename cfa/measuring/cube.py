@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 from cfa.config.policy import MAX_NODES
 from collector.contract.observation import Connection, Observation, OperationClass
 from collector.contract.series import Series, service_of
+from collector.contract.versions import GATE_ONLY
 
 SIDES = ("read", "write")
 """Index 0 and 1 of every array's side axis."""
@@ -56,6 +57,7 @@ def path_of(series: Series, failure: Observation | None = None) -> Path:
     """The path of a counted series, or of one whole failure in it (which may know better)."""
     s, f = series, failure
     known = f if f is not None else s
+    version = known.software_version or s.software_version
     return Path(
         s.host,
         s.zone,
@@ -68,8 +70,7 @@ def path_of(series: Series, failure: Observation | None = None) -> Path:
         known.router_zone or s.router_zone,
         known.node or s.node,
         known.node_zone or s.node_zone,
-        # The gate judges the versions of services: two may share a number, and the cube never forgets a node.
-        None if s.operation is OperationClass.CHECK else known.software_version or s.software_version,
+        None if version and version.startswith(GATE_ONLY) else version,
     )
 
 

@@ -3,6 +3,8 @@
 VERSION_TEXT_MAX = 64
 VERSIONS_MAX = 32
 PERIOD_SECONDS = 1800
+GATE_ONLY = "header:"
+"""Begins a version from a check's ``version_header``. Pages do not name it: two services may share a number."""
 
 
 def version_text(text: str) -> str:

@@ -8,7 +8,9 @@ import sys
 import pytest
 
 from canary.client.path import Map
-from collector.contract.versions import VERSIONS_MAX
+from cfa.measuring.cube import path_of
+from collector.contract.series import Series
+from collector.contract.versions import GATE_ONLY, VERSIONS_MAX
 from collector.scrape.parts import Parts
 from collector.scrape.service_server import ServiceServer
 from fivenines.config import ConfigError, parse
@@ -19,7 +21,8 @@ def test_checks_read_the_header_that_their_service_names_and_keep_few_versions()
     paths = Map(parse(text, "file").canary)
 
     def version(said: str, at: float = 0) -> str | None:
-        return paths.path_of_check("shop", None, {"x-build": said.encode().decode("latin-1")}, at).software_version
+        version = paths.path_of_check("shop", None, {"x-build": said.encode().decode("latin-1")}, at).software_version
+        return version and version.removeprefix(GATE_ONLY)
 
     assert [version(one) for one in (" 1.10-β ", "a\x1b[2J", "")] == ["1.10-β", "a?[2J", None]
     assert sum(version(str(number)) is not None for number in range(100)) == VERSIONS_MAX - 2
@@ -66,3 +69,11 @@ def test_a_build_label_cannot_break_a_header() -> None:
     command = [sys.executable, "-c", "from cluster.contract.build import build_version; print(build_version())"]
     said = subprocess.check_output(command, env=os.environ | {"FIVENINES_VERSION": " build 7\r\nx: y\n"}, text=True)
     assert said == "build 7??x: y\n"
+
+
+@pytest.mark.parametrize(("setting", "named"), [("", True), ("version_header: X-Build,", False)])
+def test_pages_can_name_the_version_of_a_check_only_by_the_standard_header(setting, named) -> None:
+    paths = Map(parse(f"services: {{shop: {{{setting} checks: ['http://127.0.0.1/']}}}}", "file").canary)
+    version = paths.path_of_check("shop", None, {"x-fivenines-version": "7", "x-build": "8"}, 0).software_version
+    series = Series(vantage="canary", host="a", zone="z", operation="check", table="shop", software_version=version)
+    assert path_of(series).version == ("7" if named else None)
