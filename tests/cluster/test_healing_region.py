@@ -10,7 +10,7 @@ import pytest
 from cluster.config import HealingConfig
 from cluster.contract.messages import Hosting, HostReplica
 from cluster.control import catalogue
-from cluster.control.fleet import UNEVEN
+from cluster.control.balancing import UNEVEN
 from cluster.node import autoadmin, hosting
 from cluster.replication.membership import Member
 from cluster.replication.roles import Kept

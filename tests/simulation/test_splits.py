@@ -15,9 +15,11 @@ from cluster.config import SplitConfig
 from cluster.config.topology import RING_END, key_hash
 from cluster.contract.formats import NEWEST, OLDEST
 from cluster.contract.store import Action, Index, IndexRange, ItemKey, KeyAttribute, WriteRequest
+from cluster.control import lineage
 from cluster.control.split_point import Cause
 from cluster.node import copying, split_planner, splitter
 from cluster.replica.gate import Stage
+from cluster.transactions import intents
 from fivenines.simulation.checkers.history import Kind, Outcome
 from fivenines.simulation.store.world import TABLE, Inline
 from tests.simulation.scenes import gap, scene
@@ -215,3 +217,25 @@ async def test_no_request_fails_while_replicas_and_leaders_move(s):
     leaders = [leader_of(s, partition.id)[0].name for partition in partitions]
     assert leaders == [partition.replicas[0] for partition in partitions]
     assert all(leaders.count(p.replicas[0]) - leaders.count(node) < 2 for p in partitions for node in p.replicas)
+
+
+@scene
+async def test_transactions_in_flight_commit_through_a_split(s):
+    """Their intents move to the children, and each transaction takes effect exactly once."""
+    router, table = s.world.router("az2"), await routes(s)
+
+    async def count(names, rounds):
+        add = {"UpdateExpression": "ADD n :one", "ExpressionAttributeValues": {":one": {"N": "1"}}}
+        keys = {ItemKey(name.encode(), b"a"): {"Key": {"pk": {"S": name}, "sk": {"S": "a"}}} for name in names}
+        actions = [Action(table, k, WriteRequest(operation="UpdateItem", parameters=add | v)) for k, v in keys.items()]
+        for number in range(rounds):
+            await router.transact_write(actions, f"{names} {number}", b"")
+        return [read.item["n"]["N"] for read in await router.transact_read([(table, key) for key in keys])]
+
+    await count("z", 1)
+    node, parent = leader_of(s, "0")
+    with patch.object(lineage, "retire", lambda table, _partition: table):
+        await plan(s)
+        assert await asyncio.gather(*(count(names, 50) for names in ("ab", "cd", "ef", "gh"))) == [["50", "50"]] * 4
+        assert node.items.system_places(parent.name, intents.KIND), "the seal met no intent"
+    await settled(s, "0a", "0b")
