@@ -1,5 +1,6 @@
 """``make pictures``: draws ``docs/pictures`` from sample data. Name some to draw only those: ``python -m tests.pictures report``."""
 
+import subprocess
 import asyncio
 import sys
 import time
@@ -42,12 +43,20 @@ PICTURES: dict[str, Callable[[Path], None]] = {
 }
 
 
+CHARTS = ("cold-cache", "hot-partition-split", "bit-rot", "bad-deployment-gated")
+"""Drills that are drawn from a simulated run."""
+
+
 def main(names: list[str]) -> None:
     """Draws each, and reduces it to 256 colours."""
-    if set(names) - set(PICTURES):
-        sys.exit(f"the pictures are: {', '.join(PICTURES)}")
+    if set(names) - {*PICTURES, *CHARTS}:
+        sys.exit(f"the pictures are: {', '.join([*PICTURES, *CHARTS])}")
     FOLDER.mkdir(exist_ok=True)
-    for name in names or PICTURES:
+    for name in names or [*PICTURES, *CHARTS]:
+        if name in CHARTS:
+            drill = ["drill", "run", name, "--simulated", "--seed", "1", "--chart", FOLDER / f"{name}.svg"]
+            subprocess.run([sys.executable, "-m", "fivenines", *drill], check=True)
+            continue
         file = FOLDER / f"{name}.png"
         PICTURES[name](file)
         with Image.open(file) as image:

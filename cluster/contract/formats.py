@@ -11,7 +11,7 @@ from cluster.contract.store import ErrorKind, StoreError
 OLDEST = 2
 """Every supported version reads this format. Format 3 adds only a local SQLite index, which older versions keep up to date too."""
 NEWEST = 4
-"""Log entries with several changes, system rows, and tables with indexes or changed definitions."""
+"""Log entries with several changes, system rows, split partitions, and tables with indexes, regions or changed definitions."""
 _OLDEST_MESSAGES = frozenset((
     "Replicate", "RoutesChanged", "WantTable", "TableNow", "ReadItem", "ReadRange", "ReadPage", "WriteItem", "Overwrite",
     "FetchSnapshot", "HostReplica", "WhatDigest", "WhatPrints", "WhatRow", "DigestIs", "PrintsAre", "RowIs", "Damaged", "Hosting",
