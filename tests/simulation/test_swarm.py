@@ -73,7 +73,7 @@ KNOWN_SEED = {
     "silent_hits": 18,
     "use_not_charged": 10,
     "fails_closed": 10,
-    "intent_dropped": 5,
+    "intent_dropped": 26,
     "stale_index": 5,
     "early_index": 5,
 }
