@@ -18,8 +18,8 @@ class Pipeline:
         self._judgement, self._progress = judgement, progress
         self.decisions: dict[str, str] = {}
 
-    async def until_decided(self, version: str, since: float, finished: asyncio.Event) -> None:
-        """Returns when the answer is promote or roll back, or when the drill is finished."""
+    async def until_rolled_back(self, version: str, since: float, finished: asyncio.Event) -> None:
+        """Returns when the answer is roll back. Any other version stays until the drill is finished."""
         query = {"service": "store", "version": version, "since": since, "bake": BAKE_SECONDS}
         while not finished.is_set():
             with contextlib.suppress(Unreachable):
@@ -27,5 +27,7 @@ class Pipeline:
                 decision = self.decisions[version] = answer["decision"]
                 if decision != "hold":
                     self._progress(f"gate after {answer['at'] - since:.0f} s: {decision} {version}: {answer['reason']}")
+                    if decision == "promote":
+                        await finished.wait()
                     return
             await asyncio.sleep(POLL_SECONDS)

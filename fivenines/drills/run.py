@@ -148,7 +148,7 @@ class _Faults:
         self._progress(f"in force: {scheduled.fault.model_dump(mode='json', by_alias=True, exclude_defaults=True)}")
         with contextlib.suppress(TimeoutError):
             if (version := scheduled.fault.version) and version in self._scenario.expect.gate:
-                await asyncio.wait_for(self._pipeline.until_decided(version, at, self._finished), scheduled.lasts)
+                await asyncio.wait_for(self._pipeline.until_rolled_back(version, at, self._finished), scheduled.lasts)
             else:
                 await asyncio.wait_for(self._finished.wait(), scheduled.lasts)
         await self._remove(added["id"])
