@@ -1,7 +1,7 @@
 """``make pictures``: draws ``docs/pictures`` from sample data. Name some to draw only those: ``python -m tests.pictures report``."""
 
-import subprocess
 import asyncio
+import subprocess
 import sys
 import time
 from collections.abc import Callable

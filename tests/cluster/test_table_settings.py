@@ -65,7 +65,7 @@ def test_capacity_changes_and_remembers_its_history(client):
         ({"WarmThroughput": {"ReadUnitsPerSecond": 5}}, "Decreasing"),
         ({"OnDemandThroughput": {"MaxReadRequestUnits": 0}}, "greater than or equal to 1"),
         ({"StreamSpecification": {"StreamEnabled": True}}, "no streams"),
-        ({"ReplicaUpdates": [{"Create": {"RegionName": "x"}}]}, "no global tables"),
+        ({"ReplicaUpdates": [{"Create": {"RegionName": "x"}}]}, "configure them in cluster.tables"),
     ],
 )
 def test_a_wrong_update_changes_nothing(client, change, complaint):

@@ -67,7 +67,7 @@ def test_without_ask_nobody_is_asked(tmp_path: Path) -> None:
 OF_THE_STORE = (
     "http_", "unexpected_4xx", "throttled", "crc_", "malformed_answer", "stale_read", "lost_write", "wrong_value", "resurrected_delete",
     "duplicate", "wrong_order", "torn_transaction", "table_not_active", "unprocessed_keys", "key_", "clock_refused",
-    "permission_missing", "table_missing",
+    "permission_missing", "table_missing", "replica_stale",
 )  # fmt: skip
 
 

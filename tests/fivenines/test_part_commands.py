@@ -18,7 +18,7 @@ def test_a_part_runs_by_the_named_file_whatever_a_stack_has_left_there(
     """The configuration that an embedded stack resolved in the same folder is used without a file, and not instead of one."""
     served: list[int] = []
     monkeypatch.setattr(
-        "fivenines.commands.parts.serve", lambda _kind, reloader, _zone: served.append(reloader.config.collector.port)
+        "fivenines.commands.parts.serve", lambda _kind, reloader, *_place: served.append(reloader.config.collector.port)
     )
     monkeypatch.chdir(tmp_path)
     (tmp_path / ".fivenines").mkdir()

@@ -32,21 +32,9 @@ def test_no_seed_breaks_a_promise(share):
     assert tally.operations["ok"] > 50 * tally.worlds
 
 
-SLOWLY_FOUND = (
-    "last_arrival_wins",
-    "one_region_decides",
-    "silent_hits",
-    "use_not_charged",
-    "stale_index",
-    "early_index",
-    "lease_ignored",
-    "torn_tail",
-)
-
-
 @pytest.mark.parametrize(
     "mutation",
-    [pytest.param(m, marks=pytest.mark.proof) if m in SLOWLY_FOUND else m for m in sorted(MUTATIONS)],
+    [pytest.param(m, marks=pytest.mark.proof) if m != "one_fsync" else m for m in sorted(MUTATIONS)],
 )
 def test_planted_bugs_are_found(mutation):
     """A store with a known bug does not survive two hundred seeds; what is found names the bug."""
@@ -54,6 +42,7 @@ def test_planted_bugs_are_found(mutation):
         for seed in sorted(range(1, FOUND_WITHIN_SEEDS + 1), key=lambda seed: -promising(seed, mutation)):
             if broken := run(seed).broken:
                 assert broken[0].promise in FOUND_BY[mutation], told(seed, broken, mutation)
+                print(f"{mutation}: found by seed {seed}")
                 return
     pytest.fail(f"{mutation} is not found within {FOUND_WITHIN_SEEDS} seeds")
 
