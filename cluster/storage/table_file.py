@@ -127,6 +127,8 @@ def _prepare(db: Any) -> None:
     for table in ("groups", "facts"):
         db.execute(f"SELECT * FROM {table}").fetchall()  # noqa: S608 (constants)
         db.execute(f"SELECT name FROM {table} ORDER BY name").fetchall()  # noqa: S608 (constants)
+    if db.table_exists("main", "index_builds"):
+        db.execute("SELECT * FROM index_builds").fetchall()
 
 
 def _readable_groups(disk: Disk, file: str) -> list[tuple[str, bytes]]:

@@ -179,3 +179,19 @@ async def test_a_page_fails_when_one_partition_does():
 
     with pytest.raises(StoreError, match="throttled"):
         await index_reads.read_index(ask, partitioned(2), INDEX, EVERYTHING)
+
+
+def test_a_node_opens_whichever_page_is_damaged(items, tmp_path):
+    """Damage that the opening meets sets the table aside; it never ends the zone."""
+    finish(items)
+    items.commit()
+    items.checkpoint()
+    whole, set_aside = (tmp_path / "items.db").read_bytes(), 0
+    for at in range(2000, len(whole), 4096):
+        folder = tmp_path / str(at)
+        folder.mkdir()
+        (folder / "items.db").write_bytes(whole[:at] + bytes([whole[at] ^ 1]) + whole[at + 1 :])
+        opened = ItemTable(RealDisk(folder, "n"))
+        set_aside += opened.set_aside is not None
+        opened.close(crash=True)
+    assert 0 < set_aside < len(whole) // 4096
