@@ -37,7 +37,7 @@ prove-simulated: .venv/dev.ok
 	@$(BIN)/python -m pytest -q -n 2 --dist worksteal -m proof tests/simulation $(ARGS)
 
 prove-live: .venv/dev.ok
-	@$(BIN)/python -m pytest -q -n 3 --dist worksteal -m "proof and not end_to_end" --ignore tests/simulation $(ARGS)
+	@$(BIN)/python -m pytest -q -n 4 --dist worksteal -m "proof and not end_to_end" --ignore tests/simulation $(ARGS)
 	@$(BIN)/python -m pytest -q -m "proof and end_to_end" $(ARGS)
 
 simulate: .venv/dev.ok  ## SEEDS=100 worlds in virtual time, each twice, every promise checked
@@ -82,5 +82,5 @@ check-python:
 
 .venv/dev.ok: requirements/dev.txt .venv/run.ok
 	@echo "installing test dependencies into .venv (once)" >&2
-	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements/dev.txt
+	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile --require-hashes -r requirements/dev.txt
 	@touch $@

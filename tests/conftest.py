@@ -1,5 +1,7 @@
 """For all tests."""
 
+import gc
+
 from hypothesis import HealthCheck, settings
 
 # A machine may stand still for longer than Hypothesis allows an example, or its making, to last: that is no fault of the code.
@@ -10,3 +12,9 @@ settings.register_profile(
     suppress_health_check=[HealthCheck.too_slow],
 )
 settings.load_profile("patient")
+
+
+def pytest_collection_finish():
+    """Modules and collected tests stay to the end, so the garbage collector need not walk through them again and again."""
+    gc.collect()
+    gc.freeze()

@@ -16,7 +16,7 @@ import yaml
 
 from tests.end_to_end.test_watch import FIVENINES, watching
 
-pytestmark = pytest.mark.end_to_end
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
 PAGE = Path(__file__).parents[2] / "docs" / "gate.md"
 
 

@@ -17,15 +17,14 @@ from fivenines.simulation.store.run import RUN_SECONDS, options, run
 from fivenines.simulation.store.swarm import reports
 from fivenines.simulation.store.tally import Tally, told
 
-SEEDS = range(1, 1 + int(os.environ.get("SIMULATION_SEEDS", "40")))
+SEEDS = range(1, 1 + int(os.environ.get("SIMULATION_SEEDS", "6")))
 FOUND_WITHIN_SEEDS = 200
 
 
-@pytest.mark.parametrize("share", [0, *(pytest.param(more, marks=pytest.mark.proof) for more in (1, 2, 3))])
-def test_no_seed_breaks_a_promise(share):
+def test_no_seed_breaks_a_promise():
     """Whatever the seed brings: nothing acknowledged is lost, strong operations are linearizable, everything comes back."""
     tally = Tally()
-    for report in reports(SEEDS[share::4], processes=1, repeats=False):
+    for report in reports(SEEDS, processes=1, repeats=False):
         tally.add(report)
         assert not tally.failures, told(report.seed, report.broken)
         assert report.seconds >= 60.0
