@@ -30,6 +30,8 @@ ASK_SECONDS = 1.5
 RETRY_SECONDS = 0.25
 SLICE_SECONDS = 0.05
 """The pause after a slice, which leaves the loop and the disk to customers."""
+COPY_BYTES_PER_SECOND = 512 * 1024
+"""Of one child. Logs, tables and the archive write each byte many times; a faster copy can fill the disk's queue until requests time out."""
 SIBLING_SECONDS = 0.2
 """A child that has caught up waits so long at the parent for its sibling. The parent is sealed only while both wait."""
 
@@ -112,12 +114,14 @@ class Splitter:
             return False
         child.requests.forget(split=True)
         changed = step.final or step.progress != progress
-        if changed and not await copying.log_rows(node, child, copying.to_log(node.items, child, step), ballot):
+        rows = copying.to_log(node.items, child, step) if changed else {}
+        if changed and not await copying.log_rows(node, child, rows, ballot):
             return False
         if step.final:
             logger.info("%s: %s has its parent's rows and serves", node.name, child.name)
         elif step.sliced_after is not None or not changed:
-            await asyncio.sleep(SLICE_SECONDS)
+            size = min(copying.SLICE_BYTES, sum(len(body or b"") for body in rows.values()))
+            await asyncio.sleep(max(SLICE_SECONDS, size / COPY_BYTES_PER_SECOND))
         return True
 
     # --- the parent -----------------------------------------------------------------------------------------------------
