@@ -31,6 +31,8 @@ from cluster.contract.transactions import THROTTLED, TransactionCancelled
 from cluster.replica.buckets import write_units
 from cluster.routing.router import RouterBack
 
+_Read = ReadAnswer | StoreError | None
+_Put = Via | StoreError | None
 DEPOSIT = 0.5
 """Held while a request is under way, since its cost is known only afterwards. No request costs less."""
 TRANSACTION = 2
@@ -67,16 +69,14 @@ class AdmittingRouter(RouterBack):
             for meter in meters:
                 meter.take(-DEPOSIT)
 
-    def begin_read(
-        self, table: Table, key: ItemKey, *, strong: bool, then: Callable[[ReadAnswer | StoreError | None], None]
-    ) -> None:
+    def begin_read(self, table: Table, key: ItemKey, *, strong: bool, then: Callable[[_Read], None]) -> None:
         """One item, without a task."""
         meter = self._gate.meter(table, "Read")
         if not meter.allowances:
             RouterBack.begin_read(self, table, key, strong=strong, then=then)
         elif self._begins(meter, then):
 
-            def charged(answer: ReadAnswer | StoreError | None) -> None:
+            def charged(answer: _Read) -> None:
                 meter.take(-DEPOSIT)
                 if isinstance(answer, ReadAnswer):
                     meter.read([answer.item or {}], strong=strong)
@@ -84,9 +84,7 @@ class AdmittingRouter(RouterBack):
 
             RouterBack.begin_read(self, table, key, strong=strong, then=charged)
 
-    def begin_put(
-        self, table: Table, key: ItemKey, item: Item, *, then: Callable[[Via | StoreError | None], None]
-    ) -> None:
+    def begin_put(self, table: Table, key: ItemKey, item: Item, *, then: Callable[[_Put], None]) -> None:
         """One put, without a task. It does not see the item that it replaces, which the cost of index entries depends on."""
         meter = self._gate.meter(table, "Write")
         if not meter.allowances:
@@ -95,7 +93,7 @@ class AdmittingRouter(RouterBack):
             then(None)
         elif self._begins(meter, then):
 
-            def charged(answer: Via | StoreError | None) -> None:
+            def charged(answer: _Put) -> None:
                 meter.take(-DEPOSIT)
                 if isinstance(answer, Via):
                     meter.wrote(None, item)

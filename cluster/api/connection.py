@@ -14,6 +14,7 @@ from http import HTTPStatus
 from typing import Protocol, cast
 
 import httptools
+import msgspec
 
 from cluster.api.head_cache import KnownHead, KnownHeads
 
@@ -48,8 +49,7 @@ class Limits:
     serve_seconds: float = 40.0
 
 
-@dataclass(slots=True)
-class Request:
+class Request(msgspec.Struct, gc=False):
     """A whole request; header names in lower case. ``endpoint``: what the port or SNI says."""
 
     method: str
@@ -216,10 +216,10 @@ class Connection(asyncio.Protocol):
         if self._ending:
             return
         begins = not self._reading
-        if begins and self._known is not None and not self.busy and not self._slow:
+        if begins and self._known is not None and self._task is None and self._begun is None and not self._slow:
             read = self._known.read(data)
             if read is not None:
-                self._begin(Request("POST", "/", *read, self._endpoint))
+                self._begin(Request("POST", "/", read[0], read[1], self._endpoint))
                 return
         self._reading = True
         self._received += len(data)
@@ -315,11 +315,23 @@ class Connection(asyncio.Protocol):
     # --- serving --------------------------------------------------------------------------------------------------------
 
     def _begin(self, request: Request) -> None:
-        """Have a request answered without a task, if that can be."""
-        self._begun = request
-        self._owner.site.begin(request, self._told)
-        if self._begun is not None:
-            self._wait(self._limits.serve_seconds)
+        """Have a request answered without a task, if that can be.
+
+        Reading, serving and writing each take a turn of the loop, for all ready connections together. That keeps the processor's caches warm.
+        """
+        self._begun, loop = request, self._owner.loop
+        self.deadline = loop.time() + self._limits.serve_seconds
+        loop.call_soon(self._hand_on, request)
+
+    def _hand_on(self, request: Request) -> None:
+        try:
+            self._owner.site.begin(request, self._hand_back)
+        except Exception:
+            self.abort()
+            raise
+
+    def _hand_back(self, answer: bytes | None) -> None:
+        self._owner.loop.call_soon(self._told, answer)
 
     def _told(self, answer: bytes | None) -> None:
         """What came of the request that was begun without a task."""

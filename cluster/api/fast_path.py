@@ -25,6 +25,7 @@ from cluster.contract.store import Item, ItemKey, ReadAnswer, Store, StoreError,
 
 Then = Callable[[bytes | None], None]
 _JSON = "application/x-amz-json-1.0"
+_ID_BITS = 208
 _Texts = dict[str, dict[str, str]]
 
 
@@ -106,7 +107,8 @@ class FastPath:
             then(None)
             return
         strong = asked.consistent_read
-        under_way = _UnderWay(self, request, table.name, "strong_read" if strong else "eventual_read", then)
+        kind = "strong_read" if strong else "eventual_read"
+        under_way = _UnderWay(self, request, table.name, kind, then, random.getrandbits(_ID_BITS), time.perf_counter())
         self._seen.arrived(under_way.id, request.headers.get("amz-sdk-invocation-id", ""), now)
         self._store.begin_read(table, key, strong=strong, then=under_way.read)
 
@@ -121,7 +123,9 @@ class FastPath:
         if (key := _key(table, item)) is None:
             then(None)
             return
-        under_way = _UnderWay(self, request, table.name, "write", then)
+        under_way = _UnderWay(
+            self, request, table.name, "write", then, random.getrandbits(_ID_BITS), time.perf_counter()
+        )
         self._seen.arrived(under_way.id, request.headers.get("amz-sdk-invocation-id", ""), now)
         self._store.begin_put(table, key, item, then=under_way.written)
 
@@ -168,14 +172,16 @@ class FastPath:
         return self._head[1]
 
 
-class _UnderWay:
+class _UnderWay(msgspec.Struct):
     """A request that waits for the store."""
 
-    __slots__ = ("_fast_path", "_then", "id", "kind", "request", "started", "table")
-
-    def __init__(self, path: FastPath, request: Request, table: str, kind: str, then: Then) -> None:
-        self._fast_path, self.request, self.table, self.kind, self._then = path, request, table, kind, then
-        self.id, self.started = random.getrandbits(208), time.perf_counter()
+    _fast_path: FastPath
+    request: Request
+    table: str
+    kind: str
+    _then: Then
+    id: int
+    started: float
 
     def read(self, came: ReadAnswer | StoreError | None) -> None:
         """What came of a read."""

@@ -35,7 +35,8 @@ class KnownHead:
         if found is None:
             return None
         headers = self.headers.copy()
-        headers.update(zip(self.varies, found.groups(), strict=True))
+        for number, name in enumerate(self.varies, 1):
+            headers[name] = found[number]
         body = data[found.end() :]
         return (headers, body) if headers["content-length"] == str(len(body)) else None
 
@@ -44,29 +45,30 @@ class KnownHeads:
     """The heads of all connections' clients: those that are alike are one, which is then always at hand."""
 
     def __init__(self) -> None:
-        self._heads: dict[bytes, KnownHead] = {}
+        self._heads: dict[tuple[bytes, ...], KnownHead] = {}
 
     def learn(self, data: bytes, headers: dict[str, str]) -> KnownHead | None:
         """The head of ``data``, one whole request that the parser has read as ``headers``; None: it is not of the usual kind."""
-        read = _pattern_of(data, headers)
+        read = _constant_parts(data, headers)
         if read is None:
             return None
-        pattern, varies = read
-        known = self._heads.get(pattern)
+        parts, varies = read
+        known = self._heads.get(parts)
         if known is None:
             if len(self._heads) >= MAX_HEADS:
                 self._heads.clear()
-            known = self._heads[pattern] = KnownHead(re.compile(pattern.decode("latin-1")), varies, headers)
+            pattern = _VALUE.join(map(re.escape, parts))
+            known = self._heads[parts] = KnownHead(re.compile(pattern.decode("latin-1")), varies, headers)
         return known
 
 
-def _pattern_of(data: bytes, headers: dict[str, str]) -> tuple[bytes, tuple[str, ...]] | None:
-    """What a head must look like to differ from this one in nothing that matters, and the names of what may vary."""
+def _constant_parts(data: bytes, headers: dict[str, str]) -> tuple[tuple[bytes, ...], tuple[str, ...]] | None:
+    """The pieces of the head around the values that may vary, and the names of those."""
     end = data.find(_END, 0, MAX_HEAD_BYTES)
     lines = data[:end].split(b"\r\n")
     if end < 0 or lines[0] != b"POST / HTTP/1.1" or len(lines) != len(headers) + 1:
         return None
-    patterns, varies = [re.escape(lines[0])], []
+    parts, varies = [lines[0]], []
     for line in lines[1:]:
         name, _, value = line.partition(b": ")
         key = name.decode("latin-1").lower()
@@ -74,7 +76,11 @@ def _pattern_of(data: bytes, headers: dict[str, str]) -> tuple[bytes, tuple[str,
             return None
         if key in _VARIES:
             varies.append(key)
-        patterns.append(re.escape(name + b": ") + _VALUE if key in _VARIES else re.escape(line))
+            parts[-1] += b"\r\n" + name + b": "
+            parts.append(b"")
+        else:
+            parts[-1] += b"\r\n" + line
+    parts[-1] += _END
     body = data[end + len(_END) :]
     usual = headers.get("content-length") == str(len(body)) and len(body) <= MAX_BODY_BYTES
-    return (b"\r\n".join(patterns) + _END, tuple(varies)) if usual else None
+    return (tuple(parts), tuple(varies)) if usual else None

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from hashlib import sha256
+from typing import Any
 
 from cluster.api.model.errors import ApiError
 
@@ -18,11 +19,13 @@ ALGORITHM = "AWS4-HMAC-SHA256"
 WINDOW_SECONDS = 15 * 60
 _REMEMBERED_KEYS = 256
 _REMEMBERED_FORMS = 64
-_DATE_HERE, _NO_BODY = "19700101T000000Z", sha256(b"").hexdigest()
+_NO_BODY = sha256(b"").hexdigest()
 _SIGNATURE_MARK, _SIGNATURE_LENGTH = "Signature=", 64
 _PART = re.compile(r"\s*([A-Za-z]+)=([^,\s]*)\s*(?:,|\Z)")
 _TIMESTAMP = re.compile(r"[0-9]{8}T[0-9]{6}Z\Z")
 MUST_BE_SIGNED = ("host", "x-amz-date", "x-amz-target")
+_Form = tuple[float, Any, Any]
+"""Of requests with equal headers: when they were signed, and the unfinished hashes of the canonical request and the string to sign."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,10 +71,7 @@ def read_claim(headers: Mapping[str, str]) -> Claim:
 
 def check_time(claim: Claim, stamp: str, at: float) -> None:
     """Raise InvalidSignature unless the request was signed within 15 minutes of ``at`` (UTC epoch seconds)."""
-    _check_moment(claim, stamp, epoch_of(stamp), at)
-
-
-def _check_moment(claim: Claim, stamp: str, signed: float, at: float) -> None:
+    signed = epoch_of(stamp)
     if stamp[:8] != claim.date:
         raise ApiError(
             "InvalidSignatureException",
@@ -115,50 +115,39 @@ def _trimmed(value: str) -> str:
     return " ".join(value.split()) if "  " in value or "\t" in value else value.strip()
 
 
-class _Mac:
-    """HMAC-SHA256 with one key, many times: the key's two blocks are hashed once (RFC 2104)."""
-
-    __slots__ = ("_inner", "_outer")
-
-    def __init__(self, key: bytes) -> None:
-        padded = key.ljust(64, b"\0")  # a signing key is a digest, so never longer than a block
-        self._inner = sha256(bytes(byte ^ 0x36 for byte in padded))
-        self._outer = sha256(bytes(byte ^ 0x5C for byte in padded))
-
-    def hex(self, text: bytes) -> str:
-        """The code of ``text``."""
-        inner, outer = self._inner.copy(), self._outer.copy()
-        inner.update(text)
-        outer.update(inner.digest())
-        return outer.hexdigest()
-
-
-@dataclass(frozen=True, slots=True)
 class _Known:
-    """What all requests of one client on one day have in common, once one of them was found true.
+    """Checks one client's requests of one day, and hashes only once what they have in common."""
 
-    ``forms``: by the values of the signed headers but the date, the canonical request before the date and from there to the body's hash.
-    """
+    def __init__(self, claim: Claim, key: bytes) -> None:
+        self.claim = claim
+        self._names = tuple(dict.fromkeys((*claim.signed_headers, *MUST_BE_SIGNED)))
+        # HMAC's two key blocks (RFC 2104). A signing key is a digest, so never longer than a block.
+        self._inner, self._outer = (sha256(bytes(byte ^ pad for byte in key.ljust(64, b"\0"))) for pad in (0x36, 0x5C))
+        self._forms: dict[tuple[str | None, ...], _Form] = {}
 
-    claim: Claim
-    scope: str
-    unsigned: tuple[str, ...]
-    mac: _Mac
-    others: tuple[str, ...]
-    forms: dict[tuple[str | None, ...], tuple[str, str]] = field(default_factory=dict)
+    def check(self, headers: Mapping[str, str], body: bytes, at: float, signature: str) -> None:
+        """Raise ApiError unless this is what was signed, and recently."""
+        values = tuple(map(headers.get, self._names))
+        form = self._forms.get(values)
+        if form is None or abs(at - form[0]) > WINDOW_SECONDS:
+            if len(self._forms) >= _REMEMBERED_FORMS:
+                self._forms.clear()
+            form = self._forms[values] = self._form(headers, at)
+        canonical, inner, outer = form[1].copy(), form[2].copy(), self._outer.copy()
+        canonical.update(sha256(body).hexdigest().encode())
+        inner.update(canonical.hexdigest().encode())
+        outer.update(inner.digest())
+        if not signature.isascii() or not hmac.compare_digest(outer.hexdigest(), signature):
+            raise ApiError("InvalidSignatureException")
 
-    def canonical(self, headers: Mapping[str, str], stamp: str, body: bytes) -> str:
-        """:func:`canonical_request`, of which little changes from one request to the next."""
-        values = tuple(map(headers.get, self.others))
-        form = self.forms.get(values)
-        if form is None:
-            whole = canonical_request({**headers, "x-amz-date": _DATE_HERE}, self.claim.signed_headers, b"")
-            before, line, after = whole.partition(f"\nx-amz-date:{_DATE_HERE}\n")
-            form = before + line[: -len(_DATE_HERE) - 1], "\n" + after[: -len(_NO_BODY)]
-            if len(self.forms) >= _REMEMBERED_FORMS:
-                self.forms.clear()
-            self.forms[values] = form
-        return f"{form[0]}{stamp}{form[1]}{sha256(body).hexdigest()}"
+    def _form(self, headers: Mapping[str, str], at: float) -> _Form:
+        claim, stamp = self.claim, headers["x-amz-date"]
+        check_time(claim, stamp, at)
+        _refuse_unsigned(headers, claim)
+        canonical = canonical_request(headers, claim.signed_headers, b"").removesuffix(_NO_BODY)
+        inner = self._inner.copy()
+        inner.update(f"{ALGORITHM}\n{stamp}\n{claim.date}/{claim.region}/{SERVICE}/aws4_request\n".encode())
+        return epoch_of(stamp), sha256(canonical.encode()), inner
 
 
 @dataclass(slots=True)
@@ -168,7 +157,6 @@ class Keyring:
     secrets: Mapping[str, str]
     _derived: dict[tuple[str, str, str], bytes] = field(default_factory=dict)
     _known: dict[str, _Known] = field(default_factory=dict)
-    _last_stamp: tuple[str, float] = ("", 0.0)
 
     def signing_key(self, claim: Claim) -> bytes:
         """The key of the claim's scope; raises UnrecognizedClient for an unknown access key."""
@@ -192,22 +180,19 @@ class Keyring:
         The claim may be that of an earlier request of the same client, day and signed headers.
         """
         head, _, signature = headers.get("authorization", "").rpartition(_SIGNATURE_MARK)
-        known = self._known.get(head) if len(signature) == _SIGNATURE_LENGTH and signature.isalnum() else None
+        known = self._known.get(head) if len(signature) == _SIGNATURE_LENGTH and signature.encode().isalnum() else None
         if known is None or "x-amz-date" not in headers:
             return self._verify_new(headers, body, at, head, signature)
-        self._check(known, headers, body, at, signature)
+        known.check(headers, body, at, signature)
         return known.claim
 
     def _verify_new(self, headers: Mapping[str, str], body: bytes, at: float, head: str, signature: str) -> Claim:
         """The long way, for an Authorization whose first part has not been seen yet."""
         claim = read_claim(headers)
         check_time(claim, headers["x-amz-date"], at)
-        unsigned = tuple(name for name in MUST_BE_SIGNED if name not in claim.signed_headers)
-        _refuse_unsigned(headers, unsigned)
-        scope = f"{claim.date}/{claim.region}/{SERVICE}/aws4_request"
-        others = tuple(name for name in claim.signed_headers if name != "x-amz-date")
-        known = _Known(claim, scope, unsigned, _Mac(self.signing_key(claim)), others)
-        self._check(known, headers, body, at, claim.signature)
+        _refuse_unsigned(headers, claim)
+        known = _Known(claim, self.signing_key(claim))
+        known.check(headers, body, at, claim.signature)
         if claim.signature == signature:
             # Only what is true is remembered, so that nobody without a secret can fill the memory.
             if len(self._known) >= _REMEMBERED_KEYS:
@@ -215,21 +200,8 @@ class Keyring:
             self._known[head] = known
         return claim
 
-    def _check(self, known: _Known, headers: Mapping[str, str], body: bytes, at: float, signature: str) -> None:
-        stamp = headers["x-amz-date"]
-        claim = known.claim
-        if stamp != self._last_stamp[0]:
-            self._last_stamp = stamp, epoch_of(stamp)
-        _check_moment(claim, stamp, self._last_stamp[1], at)
-        if known.unsigned:
-            _refuse_unsigned(headers, known.unsigned)
-        canonical = known.canonical(headers, stamp, body)
-        text = f"{ALGORITHM}\n{stamp}\n{known.scope}\n{sha256(canonical.encode()).hexdigest()}"
-        if not hmac.compare_digest(known.mac.hex(text.encode()).encode(), signature.encode()):
-            raise ApiError("InvalidSignatureException")
 
-
-def _refuse_unsigned(headers: Mapping[str, str], unsigned: tuple[str, ...]) -> None:
-    for name in unsigned:
-        if name in headers:
+def _refuse_unsigned(headers: Mapping[str, str], claim: Claim) -> None:
+    for name in MUST_BE_SIGNED:
+        if name in headers and name not in claim.signed_headers:
             raise ApiError("InvalidSignatureException", f"'{name}' must be a signed header in the AWS request.")

@@ -22,7 +22,7 @@ def seal(header: bytes, records: Iterable[bytes]) -> bytes:
     """The object that holds ``header`` and ``records`` (none of which is empty)."""
     framed = [header, *records]
     assert all(framed), "an empty record would look like the end"
-    marks = [_RECORD.pack(len(record), zlib.crc32(record)) for record in framed]
+    marks = map(_RECORD.pack, map(len, framed), map(zlib.crc32, framed))
     marked = itertools.chain.from_iterable(zip(marks, framed, strict=True))
     content = b"".join((MAGIC, *marked, _RECORD.pack(0, len(framed) - 1)))
     return content + hashlib.sha256(content).digest()

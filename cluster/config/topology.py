@@ -167,6 +167,7 @@ def gateways(config: ClusterConfig, *, single: bool) -> Topology:
     return replace(build(config, single=single), zones=tuple(zones))
 
 
+_EMPTY_HASH = hashlib.blake2b(digest_size=8)
 RING_END = 2**64 - 1
 """The last position of the ring (and the ``end`` of the last partition, which holds it: 2^64 has no place in 64 bits)."""
 
@@ -178,4 +179,6 @@ def zone_of(component: str) -> str:
 
 def key_hash(partition_key: bytes) -> int:
     """The 64-bit position of a partition key on the ring; the ring is cut into a table's partitions evenly at first."""
-    return int.from_bytes(hashlib.blake2b(partition_key, digest_size=8).digest(), "big")
+    state = _EMPTY_HASH.copy()
+    state.update(partition_key)
+    return int.from_bytes(state.digest())

@@ -238,7 +238,7 @@ class StorageNode:
 
     def sheds_writes(self) -> bool:
         """Whether the log's budget is nearly spent, because the archive does not take it."""
-        return self.archive is not None and self.archive.sheds
+        return self.archive is not None and self.archive.sheds()
 
     def wall_clock(self) -> float:
         """UTC epoch seconds as this node believes."""
@@ -407,7 +407,7 @@ class StorageNode:
             await asyncio.sleep(REPORT_SECONDS)
 
     def _fsync_took(self, seconds: float) -> None:
-        self.metrics.fsync.observe(seconds)
+        self.metrics.fsync.note(seconds)
         self._fsyncs.append(seconds)
 
     def _evaluate_catalogue(self, request: WriteRequest, table: Table, old: Item | None) -> WriteResult:

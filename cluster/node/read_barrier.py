@@ -21,7 +21,7 @@ from cluster.contract.messages import (
 )
 from cluster.replica.group import HostedGroup
 from cluster.replication.messages import Ballot, Committed
-from cluster.transport.hub import Hub, NoAnswer, Unreachable
+from cluster.transport.hub import Hub, NoAnswer, Outcome
 
 WAIT_SECONDS = 0.1
 """The longest wait. Routers are more patient, so the read stays in its zone."""
@@ -61,7 +61,7 @@ class ReadBarrier:
         leader, ballot, last = replica.leader_hint, replica.ballot, replica.last_lsn
         assert leader is not None
 
-        def heard(came: Body | Unreachable | NoAnswer) -> None:
+        def heard(came: Outcome) -> None:
             if passed not in self._waiting or isinstance(came, NoAnswer):
                 return
             if isinstance(came, CommittedIs):

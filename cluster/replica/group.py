@@ -19,6 +19,7 @@ from cluster.replication.messages import (
     Apply,
     ChangeMembers,
     Committed,
+    Decision,
     Effect,
     Entry,
     Heartbeat,
@@ -69,7 +70,7 @@ class HostedGroup:
         self.stopped = False
         self._heard_committed: int | None = None
         self._numbers: Iterator[int] = itertools.count(1)
-        self._proposals: dict[int, Callable[[Accepted | Rejected], None]] = {}
+        self._proposals: dict[int, Callable[[Decision], None]] = {}
         self._gathered: list[Propose] = []
         """Proposals that wait for others."""
         self.requests = Requests(self, evaluate=evaluate, node=node, clock=clock)
@@ -150,7 +151,7 @@ class HostedGroup:
         """How long it has heard no leader of its group."""
         return self._clock() - self._heard_at
 
-    def _decided(self, effect: Accepted | Rejected) -> None:
+    def _decided(self, effect: Decision) -> None:
         then = self._proposals.pop(effect.proposal, None)
         if then is not None:
             then(effect)
@@ -218,7 +219,7 @@ class HostedGroup:
         """Answer a router, and count it. ``deadline``: on the loop's clock; after it nobody listens any more."""
         return await self.requests.answer(body, deadline)
 
-    def propose_then(self, payload: bytes, then: Callable[[Accepted | Rejected], None], *, gated: bool = True) -> None:
+    def propose_then(self, payload: bytes, then: Callable[[Decision], None], *, gated: bool = True) -> None:
         """As :meth:`propose`; ``then`` hears the decision.
 
         What is proposed during one turn of the loop, or while the log waits for company, is one input of the replica.
@@ -240,13 +241,13 @@ class HostedGroup:
         gathered, self._gathered = self._gathered, []
         self.step(ProposeAll(tuple(gathered)))
 
-    async def propose(self, payload: bytes, *, gated: bool = True) -> Accepted | Rejected:
+    async def propose(self, payload: bytes, *, gated: bool = True) -> Decision:
         """Put ``payload`` in the log, if this replica :meth:`serves`. Splits and scrubs are not ``gated``: it need only lead."""
         future, then = _future()
         self.propose_then(payload, then, gated=gated)
         return await future
 
-    async def change_members(self, members: Members) -> Accepted | Rejected:
+    async def change_members(self, members: Members) -> Decision:
         """Let the group choose ``members``."""
         future, then = _future()
         number = next(self._numbers)
@@ -255,7 +256,7 @@ class HostedGroup:
         return await future
 
 
-def _future() -> "tuple[asyncio.Future[Accepted | Rejected], Callable[[Accepted | Rejected], None]]":
+def _future() -> "tuple[asyncio.Future[Decision], Callable[[Decision], None]]":
     """A decision to wait for, and what is to hear it."""
-    future: asyncio.Future[Accepted | Rejected] = asyncio.get_running_loop().create_future()
+    future: asyncio.Future[Decision] = asyncio.get_running_loop().create_future()
     return future, lambda decision: None if future.done() else future.set_result(decision)

@@ -7,13 +7,13 @@ from collections import Counter as Tally
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
-from prometheus_client import CollectorRegistry, Counter, Histogram, ProcessCollector
+from prometheus_client import CollectorRegistry, Counter, ProcessCollector
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from cluster.archive.agent import ArchiveView
 from cluster.contract.build import build_version
-from cluster.contract.counters import Counts
+from cluster.contract.counters import Counts, Durations
 
 _FSYNC_BUCKETS = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5)
 
@@ -137,9 +137,9 @@ class NodeMetrics:
         self.elections = Counter("store_elections", "elections won by this node", registry=self.registry)
         self.snapshots = Counter("store_snapshots", "snapshots fetched by this node", registry=self.registry)
         self.corrupt = Counter("store_corrupt_items", "items found damaged when read", registry=self.registry)
-        self.fsync = Histogram(
-            "store_wal_fsync_seconds", "time of one WAL fsync", buckets=_FSYNC_BUCKETS, registry=self.registry
-        )
+        fsyncs = Durations("store_wal_fsync_seconds", "time of one WAL fsync", (), _FSYNC_BUCKETS)
+        self.registry.register(fsyncs)
+        self.fsync = fsyncs.of()
         self.splits = Counter("store_splits", "partitions sealed for a split", ["table"], registry=self.registry)
         self.split_decisions = Counter(
             "store_split_decisions",

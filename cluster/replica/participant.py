@@ -32,7 +32,7 @@ from cluster.replica.host import Group, Host
 from cluster.replica.key_locks import KeyLocks
 from cluster.replica.node_capacity import PartitionBuckets
 from cluster.replica.transaction_rows import TransactionRows
-from cluster.replication.messages import Accepted, Rejected
+from cluster.replication.messages import Accepted, Decision, Rejected
 from cluster.storage.records import Change, changes_of, encode_changes
 from cluster.storage.system_rows import beside, item_beside
 from cluster.transactions import intents, records
@@ -219,9 +219,9 @@ class Participant:
         """Commit the changes as one entry, or raise."""
         if self._node.log.full:
             raise StoreError(ErrorKind.DISK_FULL, "no space left on the leader's disk")
-        future: asyncio.Future[Accepted | Rejected] = asyncio.get_running_loop().create_future()
+        future: asyncio.Future[Decision] = asyncio.get_running_loop().create_future()
 
-        def decided(decision: Accepted | Rejected) -> None:
+        def decided(decision: Decision) -> None:
             if isinstance(decision, Accepted):
                 self.rows.applied(changes)  # before any other request can look
             if not future.done():

@@ -45,7 +45,7 @@ from cluster.replica.index_requests import read_index
 from cluster.replica.key_locks import KeyLocks
 from cluster.replica.participant import NotLogged, Participant
 from cluster.replica.request_classes import UNCOUNTED, WRITING, operation_of, outcome_of, positions_of
-from cluster.replication.messages import Accepted, Rejected
+from cluster.replication.messages import Accepted, Decision, Rejected
 from cluster.replication.roles import ITEMS
 from cluster.storage.records import encode_changes
 from cluster.storage.table import CorruptItem, Page, TableDamaged
@@ -242,7 +242,7 @@ class Requests:
             self.locks.release(body.key)
             return False
 
-        def decided(decision: Accepted | Rejected) -> None:
+        def decided(decision: Decision) -> None:
             self.locks.release(body.key)
             if type(decision) is Accepted:
                 self._count("write", "success")

@@ -131,10 +131,12 @@ def on_heartbeat_reply(s: State, sender: str, m: HeartbeatReply, at: float) -> N
 def propose_all(s: State, m: ProposeAll, at: float) -> None:
     """Take them in order, then hand them on together."""
     lead = s.lead
-    fit = s.log.last - s.committed + len(m.proposals) <= UNCOMMITTED_ENTRIES
+    fit = m.proposals and s.log.last - s.committed + len(m.proposals) <= UNCOMMITTED_ENTRIES
     if fit and lead is not None and lead.change_lsn <= s.committed and not refusal(s, lead, at):
-        for proposal in m.proposals:
-            add(s, lead, proposal.proposal, Entry(s.log.last + 1, s.ballot, proposal.payload))
+        first = s.log.last + 1
+        s.log.replace([Entry(lsn, s.ballot, each.payload) for lsn, each in enumerate(m.proposals, first)])
+        lead.pending.extend(enumerate([each.proposal for each in m.proposals], first))
+        s.received = s.log.last
     else:
         for proposal in m.proposals:
             _take(s, proposal, at)

@@ -8,6 +8,8 @@ promises nothing to anybody else meanwhile; the next leader has a quorum of prom
 
 from dataclasses import dataclass, field
 
+import msgspec
+
 from cluster.replication.messages import Ballot
 from cluster.replication.quorum import reached
 from cluster.replication.timing import Timing
@@ -16,8 +18,7 @@ NEVER = float("-inf")
 FOREVER = float("inf")
 
 
-@dataclass(frozen=True, slots=True)
-class Grant:
+class Grant(msgspec.Struct, frozen=True, gc=False):
     """A follower's word: no promise to a ballot other than ``ballot`` before ``until``, unless that lease was released."""
 
     ballot: Ballot

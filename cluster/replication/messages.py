@@ -381,4 +381,5 @@ class NeedSnapshot(msgspec.Struct, frozen=True, gc=False):
     members: Members | None = None
 
 
+Decision = Accepted | Rejected
 Effect = Append | Send | Apply | Accepted | Rejected | RoleChanged | NeedSnapshot

@@ -8,11 +8,11 @@ from collections.abc import Callable, Mapping
 import msgspec
 
 from cluster.config.topology import key_hash
-from cluster.contract.messages import Body, ItemIs, NotLeader, Overwrite, ReadItem, Refused, Written
+from cluster.contract.messages import ItemIs, NotLeader, Overwrite, ReadItem, Refused, Written
 from cluster.contract.store import ErrorKind, Item, ItemKey, Partition, ReadAnswer, StoreError, Table, Via
 from cluster.control import catalogue
 from cluster.routing.leader_search import Suspects
-from cluster.transport.hub import Hub, NoAnswer, Unreachable
+from cluster.transport.hub import Hub, NoAnswer, Outcome, Unreachable
 
 EVENTUAL_SECONDS = 0.25
 """Patience with one replica in an eventual read, as long as there is another to ask."""
@@ -49,7 +49,7 @@ class FastPath:
             then(None)
             return
 
-        def heard(came: Body | Unreachable | NoAnswer) -> None:
+        def heard(came: Outcome) -> None:
             if type(came) is ItemIs:
                 self._suspects.clear(node)
                 item = None if came.body is None else _decode(came.body)
@@ -74,7 +74,7 @@ class FastPath:
             then(None)
             return
 
-        def heard(came: Body | Unreachable | NoAnswer) -> None:
+        def heard(came: Outcome) -> None:
             if type(came) is Written:
                 self._suspects.clear(node)
                 then(self._via(node, partition))
@@ -100,7 +100,7 @@ class FastPath:
             via = self._vias[node, partition.id] = Via(node=node, partition=partition.id)
         return via
 
-    def _trouble(self, node: str, partition: Partition, came: Body | Unreachable | NoAnswer) -> StoreError | None:
+    def _trouble(self, node: str, partition: Partition, came: Outcome) -> StoreError | None:
         """What the customer is told; None: the node did nothing, and another may."""
         via = self._via(node, partition)
         if isinstance(came, Refused):

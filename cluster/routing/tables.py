@@ -5,7 +5,6 @@ waits for the answer. So MemDS has the same load whether caches are warm or cold
 """
 
 import asyncio
-import contextlib
 import math
 
 from cluster.contract.messages import (
@@ -23,7 +22,7 @@ from cluster.contract.store import ErrorKind, StoreError, Table
 from cluster.faults.fault import FaultKind
 from cluster.faults.injection import FaultSet
 from cluster.transport.failover import ask_in_turn
-from cluster.transport.hub import Hub, NoAnswer, Unreachable
+from cluster.transport.hub import Hub
 
 ASK_SECONDS = 0.3
 GATHER_SECONDS = 0.02
@@ -133,9 +132,6 @@ class TableCache:
         return answer.tables or ()
 
     async def _ask(self, question: WhatTable | WhatRoutes) -> Body | None:
-        for memds in self._memds:
-            with contextlib.suppress(Unreachable, NoAnswer):
-                answer = await self._hub.ask(self._router, memds, question, timeout_seconds=ASK_SECONDS)
-                if not isinstance(answer, Refused):
-                    return answer
-        return None
+        answers: asyncio.Queue[Body | None] = asyncio.Queue()
+        ask_in_turn(self._hub, self._router, self._memds, question, answers.put_nowait, timeout_seconds=ASK_SECONDS)
+        return await answers.get()

@@ -26,8 +26,8 @@ batch of late, on one of so many seconds. One client that waits for each answer 
 
 The grid is that of the loop's clock, the same for all nodes of a machine: what they have to say then leaves together, too.
 """
-AHEAD_SECONDS = 0.002
-"""What a leader proposes is to be with its followers before their fsyncs begin: so much earlier it leaves."""
+AHEAD_SHARE = 0.25
+"""A leader proposes this share of the grid before a line, so that its followers have the entries when their fsyncs begin."""
 ALONE_BATCHES = 4
 """After so many batches of one entry in a row, the log stops waiting for company."""
 _NEWEST_SHARE = 0.1
@@ -73,7 +73,7 @@ class GroupCommit:
     def proposing_in(self, at: float) -> float:
         """So many seconds after ``at`` (the loop's clock) a leader best hands on what is proposed until then; 0: at once."""
         width = self._grid_seconds
-        return width - (at + AHEAD_SECONDS) % width if width else 0.0
+        return width - (at + AHEAD_SHARE * width) % width if width else 0.0
 
     def add(self, record: WalRecord, then: Callable[[], None]) -> None:
         """Write ``record``; ``then`` is called in the event loop once it is durable."""

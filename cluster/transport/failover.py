@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 
 from cluster.contract.messages import Body, Refused
-from cluster.transport.hub import Hub, NoAnswer, Unreachable
+from cluster.transport.hub import Hub, NoAnswer, Outcome, Unreachable
 
 
 def ask_in_turn(
@@ -17,7 +17,7 @@ def ask_in_turn(
 ) -> None:
     """Call ``then`` with the first answer that is no refusal, or with None; perhaps before this returns."""
 
-    def answered(answer: Body | Unreachable | NoAnswer) -> None:
+    def answered(answer: Outcome) -> None:
         if isinstance(answer, Refused | Unreachable | NoAnswer):
             ask_in_turn(hub, sender, servers[1:], body, then, timeout_seconds=timeout_seconds)
         else:

@@ -102,7 +102,7 @@ def split(buffer: bytearray, *, limit: int = MAX_FRAME_BYTES, at_most: int | Non
         end = at + _HEADER.size + length
         if len(buffer) < end:
             break
-        payload = bytes(buffer[at + _HEADER.size : end])
+        payload = bytes(memoryview(buffer)[at + _HEADER.size : end])
         if zlib.crc32(payload) != checksum:
             raise BadFrame("checksum")
         payloads.append(payload)

@@ -10,6 +10,7 @@ import itertools
 import logging
 from collections import defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping
+from functools import cached_property
 from typing import NamedTuple, Protocol
 
 import msgspec
@@ -124,7 +125,9 @@ class _Pending(msgspec.Struct):
     until: float
 
 
-Then = Callable[[Body | Unreachable | NoAnswer], None]
+Outcome = Body | Unreachable | NoAnswer
+"""What came of an ask. Inner functions use this name: a union in their signature is built anew each time they are defined."""
+Then = Callable[[Outcome], None]
 """Hears what came of an ask, once."""
 
 
@@ -162,15 +165,12 @@ class Hub:
         self._leaving: dict[str, float] = {}
         """Zones that are about to stop, and until when they are not asked."""
         self._looks = False
-        self._running_loop: asyncio.AbstractEventLoop | None = None
         self.refusals: dict[str, int] = defaultdict(int)
 
-    @property
+    @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
         """The running loop, which is always the same; asking asyncio costs a system call (Python 3.11)."""
-        if self._running_loop is None:
-            self._running_loop = asyncio.get_running_loop()
-        return self._running_loop
+        return asyncio.get_running_loop()
 
     def time(self) -> float:
         """The loop's clock, which deadlines are told by."""
@@ -239,10 +239,10 @@ class Hub:
         """The answer; raises :class:`Unreachable` or :class:`NoAnswer`."""
         future: asyncio.Future[Body] = self.loop.create_future()
 
-        def then(came: Body | Unreachable | NoAnswer) -> None:
+        def then(came: Outcome) -> None:
             if future.done():
                 return
-            if isinstance(came, Unreachable | NoAnswer):
+            if isinstance(came, Exception):
                 future.set_exception(came)
             else:
                 future.set_result(came)
@@ -279,23 +279,14 @@ class Hub:
         if self._looks:
             loop.call_later(LOOK_SECONDS, self._look, loop)
 
-    def _send(self, frame: Frame) -> None:
-        if self._paths.quiet and not self._held:
-            self._forward(frame)
-        else:
-            self._send_despite(frame)
-
-    def _send_despite(self, frame: Frame) -> None:
-        """While components are paused or faults installed."""
+    def _hindered(self, frame: Frame) -> bool:
+        """Whether a pause holds the frame, or a fault loses or delays it."""
         if self._held and self._hold(frame.sender, self._send, frame):
-            return
+            return True
         fate = self._paths.fate(frame.sender, frame.receiver)
-        if fate.lost:
-            return
-        if fate.delay_seconds:
-            self.loop.call_later(fate.delay_seconds, self._forward, frame)
-        else:
-            self._forward(frame)
+        if fate.delay_seconds and not fate.lost:
+            self.loop.call_later(fate.delay_seconds, self._send, frame, True)
+        return fate.lost or bool(fate.delay_seconds)
 
     def _hold(self, component: str, then: Callable[[Frame], None], frame: Frame) -> bool:
         held = self._held.get(component)
@@ -303,7 +294,9 @@ class Hub:
             held.append((then, frame))
         return held is not None
 
-    def _forward(self, frame: Frame) -> None:
+    def _send(self, frame: Frame, delayed: bool = False) -> None:
+        if (self._held or not self._paths.quiet) and not delayed and self._hindered(frame):
+            return
         zone = self._zone_of.get(frame.receiver, "")
         if zone == self.zone:
             # An answer only wakes who waits for it, and what is answered at once sends nothing else: no need of another turn of the loop.
@@ -390,10 +383,10 @@ class Hub:
     def _is_begun(self, begin: Begin, frame: Frame, reply: Reply) -> bool:
         assert frame.body is not None
         try:
-            return begin(frame.body, reply)
+            return begin(frame.body, reply.answer)
         except Exception:
             logger.exception("%s failed to begin %s", frame.receiver, type(frame.body).__name__)
-            reply(Refused(ErrorKind.INTERNAL, "the node failed to answer"))
+            reply.answer(Refused(ErrorKind.INTERNAL, "the node failed to answer"))
             return True
 
     async def _answer(self, frame: Frame, handler: Handler) -> None:

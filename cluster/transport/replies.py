@@ -20,7 +20,7 @@ class Reply:
         self._send, self._frame, self._begun = send, frame, begun
         begun[self] = None
 
-    def __call__(self, body: Body) -> None:
+    def answer(self, body: Body) -> None:
         """Answer, unless the component has fallen meanwhile."""
         if self in self._begun:
             del self._begun[self]

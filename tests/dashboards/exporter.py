@@ -41,7 +41,7 @@ def node() -> Page:
     metrics = NodeMetrics("az1-node-1", "az1", lambda: [view])
 
     def page() -> bytes:
-        metrics.fsync.observe(0.003)
+        metrics.fsync.note(0.003)
         metrics.elections.inc()
         return generate_latest(metrics.registry)
 
