@@ -9,6 +9,7 @@ import asyncio
 import logging
 from collections.abc import Callable
 from functools import partial as bind
+from itertools import chain
 from typing import Protocol
 
 import msgspec
@@ -27,7 +28,8 @@ from cluster.replication.timing import Timing
 from cluster.replication.watch import Watch
 from cluster.storage.group_commit import GroupCommit
 from cluster.storage.records import GroupLog, WalRecord
-from cluster.storage.snapshot import Snapshot, fetch_snapshot
+from cluster.storage.rows import place_of
+from cluster.storage.snapshot import SLICE_SECONDS, Snapshot, fetch_snapshot
 from cluster.storage.table import ItemTable
 from cluster.storage.table_keeping import TableKeeping
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
@@ -283,13 +285,7 @@ class Replicas:
             logger.warning("%s could not fetch %s from %s: %s", node.name, group, need.source, error)
             return
         lsn = snapshot.lsn if with_items else need.lsn
-        # Items that are not there yet may come as of an LSN that the log has passed: they are brought up to it.
-        older = lsn <= node.items.applied(group) and group not in self.rebuilding
-        wanted = with_items or group not in self.rebuilding
-        if self.groups.get(group) is not hosted or older or not wanted or lsn < hosted.replica.first_lsn - 1:
-            return
-        install = bind(self._install, group, lsn, snapshot, with_items=with_items)
-        if not node.keeping.attempt(install) or not await node.keeping.make_durable():
+        if not await self._store(hosted, lsn, snapshot, with_items=with_items) or not await node.keeping.make_durable():
             return
         node.metrics.snapshots.inc()
         logger.info("%s has %s from %s: %d items at LSN %d", node.name, group, need.source, len(snapshot.rows), lsn)
@@ -297,12 +293,35 @@ class Replicas:
         installed = bind(self._installed, hosted, lsn, snapshot.config, with_items=with_items)
         node.log.add(WalRecord(group, NO_BALLOT, lsn, (), lsn), installed)
 
-    def _install(self, group: str, lsn: int, snapshot: Snapshot, *, with_items: bool) -> None:
-        # In one transaction: of the log up to here, nobody knows after a restart what was chosen and what was replaced.
-        self._node.items.set_fact(snapshot_fact(group), lsn)
-        self._node.items.install(group, snapshot.rows, lsn, snapshot.config)
-        if with_items:
-            self._node.items.set_fact(_lacks_items(group), 0)
+    async def _store(self, hosted: HostedGroup, lsn: int, snapshot: Snapshot, *, with_items: bool) -> bool:
+        """Write a snapshot, as long as it is of use. Only a replica that may answer reads needs it in one transaction."""
+        items, attempt, group = self._node.items, self._node.keeping.attempt, hosted.name
+        if not self._needs(hosted, lsn, with_items=with_items):
+            return False
+        slices, applied, after = snapshot.slices(), items.applied(group), None
+        while len(slices) > 1 and (group in self.rebuilding or not hosted.replica.votes):
+            if not attempt(bind(items.preload, group, slices[0], after)):
+                return False
+            after = place_of(slices.pop(0)[-1])
+            await asyncio.sleep(SLICE_SECONDS)
+            # An entry that was applied meanwhile may have overwritten a newer row.
+            if not self._needs(hosted, lsn, with_items=with_items) or items.applied(group) != applied:
+                return False
+
+        def install() -> None:
+            # In one transaction: of the log up to here, nobody knows after a restart what was chosen and what was replaced.
+            items.set_fact(snapshot_fact(group), lsn)
+            items.install(group, chain(*slices), lsn, snapshot.config, after)
+            if with_items:
+                items.set_fact(_lacks_items(group), 0)
+
+        return attempt(install)
+
+    def _needs(self, hosted: HostedGroup, lsn: int, *, with_items: bool) -> bool:
+        if self.groups.get(hosted.name) is not hosted or lsn < hosted.replica.first_lsn - 1:
+            return False
+        # Items that are not there yet may come as of an LSN that the log has passed: they are brought up to it.
+        return with_items if hosted.name in self.rebuilding else lsn > self._node.items.applied(hosted.name)
 
     def _installed(self, hosted: HostedGroup, lsn: int, config: Config, *, with_items: bool) -> None:
         if self.groups.get(hosted.name) is not hosted:

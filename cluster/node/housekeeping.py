@@ -18,6 +18,8 @@ COMMIT_SECONDS = 1.0
 HOUSEKEEPING_SECONDS = 5.0
 COMPACT_BYTES = 8 * 1024 * 1024
 """The WAL is tidied when it has grown so large (or twice as large as after the last time)."""
+TEACHING_ENTRIES = 100_000
+"""A leader keeps so many more entries for a new replica, which needs all that follow its snapshot."""
 CHECKPOINT_PAGES = 2048
 """SQLite's own log is folded into the items when it has so many pages (8 MB): each change writes whole pages there, and whoever starts
 again, or scrubs, reads all of it."""
@@ -77,6 +79,8 @@ class Housekeeping:
     def _may_forget(self, group: str) -> int:
         """The LSN up to which a group's log is needed by nobody: durable in the table, archived, and old."""
         durable = self._durable.get(group, 0)
+        if self._groups[group].replica.teaches and not (self._archive and self._archive.is_tight):
+            durable -= TEACHING_ENTRIES
         if self._archive is not None:
             return self._archive.may_forget(group, durable)
         return max(0, durable - backlog.KEEP_ENTRIES)

@@ -217,6 +217,11 @@ class Replica:
         return Health(s.membership, peers, learners, lead.change_lsn > s.committed)
 
     @property
+    def teaches(self) -> bool:
+        """Whether it leads, and sends its log to a node that is no member yet."""
+        return self._s.lead is not None and bool(self._s.lead.learners)
+
+    @property
     def members(self) -> Members:
         """The members as of what is committed here."""
         return self._s.membership

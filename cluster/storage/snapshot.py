@@ -7,6 +7,8 @@ from cluster.replication.membership import Config
 from cluster.transport.hub import Hub
 
 PART_TIMEOUT_SECONDS = 5.0
+SLICE_ROWS, SLICE_BYTES, SLICE_SECONDS = 1000, 256 * 1024, 0.05
+"""A snapshot is written in slices of this size, with this pause between them, so that the node goes on serving."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,6 +18,18 @@ class Snapshot:
     lsn: int
     rows: list[Row]
     config: Config
+
+    def slices(self) -> list[list[Row]]:
+        """The rows in order; at least one slice, and only the last may be empty."""
+        found: list[list[Row]] = [[]]
+        size = 0
+        for row in self.rows:
+            found[-1].append(row)
+            size += len(row.body)
+            if size >= SLICE_BYTES or len(found[-1]) >= SLICE_ROWS:
+                found.append([])
+                size = 0
+        return found
 
 
 async def fetch_snapshot(hub: Hub, node: str, source: str, group: str, *, items: bool = True) -> Snapshot:

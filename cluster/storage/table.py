@@ -383,16 +383,23 @@ class ItemTable:
         self.commit()
         return SnapshotReader(self._disk, self._file)
 
-    def install(self, group: str, rows: Iterable[Row], lsn: int, config: Config | None = None) -> None:
-        """Replace a group's items by a snapshot that counts for ``lsn``: all or nothing.
+    def preload(self, group: str, rows: Sequence[Row], after: Position | None) -> None:
+        """Replace the items after a position, up to the last of ``rows``, by this slice of a snapshot. :meth:`install` does the last.
+
+        If that never comes, the rows are merely ahead of :meth:`applied`, and the log or another snapshot overwrites them.
+        """
+        self._at_once(_replacement(self._ids[group], rows, after, reading.place_of(rows[-1])))
+
+    def install(
+        self, group: str, rows: Iterable[Row], lsn: int, config: Config | None = None, after: Position | None = None
+    ) -> None:
+        """Replace a group's items (``after`` the preloaded ones) by a snapshot that counts for ``lsn``: all or nothing.
 
         Raises :class:`CorruptItem`, and apsw.Error when the disk refuses. ``config`` None: as before.
         """
         number = self._ids[group]
         kept = self._configs[group] if config is None else config
-        found = [reading.verified(row) for row in rows]
-        statements: list[_Statement] = [("DELETE FROM items WHERE grp = ?", (number,))]
-        statements += [(_PUT, (number, row.hash - HALF_RING, *msgspec.structs.astuple(row)[1:])) for row in found]
+        statements = _replacement(number, rows, after, None)
         update = "UPDATE groups SET applied = ?, ballot = ?, members = ? WHERE id = ?"
         encoded = msgspec.msgpack.encode(NO_BALLOT), msgspec.msgpack.encode(kept)
         self._at_once([*statements, *self.indexes.retirement(number), (update, (lsn, *encoded, number))])
@@ -429,6 +436,21 @@ class ItemTable:
                 )
                 count += 1
         return count
+
+
+def _replacement(number: int, rows: Iterable[Row], after: Position | None, last: Position | None) -> list[_Statement]:
+    """What makes ``rows`` the only ones of a group in a range; raises :class:`CorruptItem`."""
+    delete = "DELETE FROM items WHERE grp = ?"
+    values: list[Any] = [number]
+    for comparison, bound in ((">", after), ("<=", last)):
+        if bound is not None:
+            delete += f" AND (hash, pk, sk) {comparison} (?, ?, ?)"
+            values += (bound[0] - HALF_RING, *bound[1:])
+    sound = map(reading.verified, rows)
+    return [
+        (delete, values),
+        *((_PUT, (number, row.hash - HALF_RING, *msgspec.structs.astuple(row)[1:])) for row in sound),
+    ]
 
 
 def _statement(place: _Place, lsn: int, body: bytes | None) -> _Statement:

@@ -32,7 +32,7 @@ LEAVING_SECONDS = 5.0
 """A zone that says it stops is not asked until its connection ends, or for this long."""
 LAST_ASKS_SECONDS = 0.05
 """Time for that notice to arrive, and for the asks that crossed it."""
-REDIRECT_SECONDS = 1.0
+REDIRECT_SECONDS = 2.0
 """An older zone reads no such notice. Its routers get this long to learn the new leaders by asking."""
 MAX_HELD = 10_000
 """Frames kept for a paused component; older ones are lost."""

@@ -38,7 +38,6 @@ class Deployment:
         self.folder, self.http, self.client = folder, http, WitnessClient(http, "key", "secret", "local")
         self.zones = {zone.name: zone for zone in load_topology(CONFIG).zones}
         self.processes, self.serving, self.open = {}, [], {}
-        self.old_stops = []
         self.written, self.failed, self.sent = [], [], 0
 
     async def launch(self, zone, tree):
@@ -53,10 +52,10 @@ class Deployment:
                 cwd=home, env=os.environ | {"PYTHONPATH": str(tree)}, stdout=log, stderr=log,
             )  # fmt: skip
 
-    async def admin(self, zone, method, path):
+    async def admin(self, zone, method, path, **body):
         """What the zone's admin API answers."""
         url = f"http://{self.zones[zone].admin}{path}"
-        async with self.http.request(method, url, json={}, timeout=aiohttp.ClientTimeout(total=60)) as reply:
+        async with self.http.request(method, url, json=body, timeout=aiohttp.ClientTimeout(total=60)) as reply:
             return await reply.json()
 
     async def start(self, zone, tree):
@@ -77,6 +76,12 @@ class Deployment:
         """Drain the zone and end it; returns when the signal was sent."""
         self.serving.remove(zone)
         await asyncio.gather(*(task for task, through in self.open.items() if through == zone))
+        state = await self.admin(zone, "GET", "/state")
+        if "format" not in state:  # the extra step of docs/upgrade.md
+            for node in state["nodes"]:
+                fault = {"kind": "restart", "node": node}
+                assert "in_force_at" in await self.admin(zone, "POST", "/faults", id="hand-over", fault=fault)
+            await asyncio.sleep(2)
         at = time.monotonic()
         self.processes[zone].send_signal(how)
         await self.processes[zone].wait()
@@ -84,9 +89,7 @@ class Deployment:
 
     async def replace(self, zone, tree):
         """One step of a rolling deployment."""
-        signalled_at = await self.stop(zone)
-        if tree == NEW:
-            self.old_stops.append((signalled_at, time.monotonic() + 0.5))
+        await self.stop(zone)
         await self.start(zone, tree)
         await asyncio.sleep(2)
 
@@ -143,16 +146,14 @@ async def store(tmp_path):
 
 
 async def test_up_and_back_down_under_traffic(store, old):
-    """This version hands over without a failed request, none fails later than one lease after a leader dies, and no write is lost."""
+    """Both versions hand over without a failed request, none fails later than one lease after a leader dies, and no write is lost."""
     await asyncio.gather(*(store.start(zone, old) for zone in store.zones))
     await asyncio.sleep(CONFIG.timing.lease_seconds)
     async with asyncio.TaskGroup() as tasks:
         traffic = tasks.create_task(store.traffic())
         for zone, tree in [("az1", NEW), ("az2", NEW), ("az3", NEW), ("az3", old), ("az2", old)]:
             await store.replace(zone, tree)
-        # The first release closes its connections right after its hand-over, and drops what is on them at that instant.
-        assert [one for one in store.failed if not any(a <= one[1] <= b for a, b in store.old_stops)] == []
-        print(f"{store.sent} requests; the first release dropped {len(store.failed)} as it stopped")
+        assert store.failed == []
         refused = await store.ask("az1", "TransactWriteItems", TRANSACTION)
         assert "start or upgrade az2, az3" in refused.reason
 

@@ -8,7 +8,7 @@ from unittest.mock import patch
 import pytest
 from msgspec.structs import replace
 
-from cluster.archive import audit
+from cluster.archive import audit, backlog
 from cluster.archive.memory import MemoryStore
 from cluster.archive.restore import read_table
 from cluster.config import SplitConfig
@@ -16,9 +16,11 @@ from cluster.config.topology import RING_END, key_hash
 from cluster.contract.formats import NEWEST, OLDEST
 from cluster.contract.store import Action, Index, IndexRange, ItemKey, KeyAttribute, WriteRequest
 from cluster.control import lineage
+from cluster.control.healing import Move
 from cluster.control.split_point import Cause
-from cluster.node import copying, split_planner, splitter
+from cluster.node import autoadmin, copying, hosting, housekeeping, split_planner, splitter
 from cluster.replica.gate import Stage
+from cluster.storage import snapshot
 from cluster.transactions import intents
 from fivenines.simulation.checkers.history import Kind, Outcome
 from fivenines.simulation.store.world import TABLE, Inline
@@ -217,6 +219,28 @@ async def test_no_request_fails_while_replicas_and_leaders_move(s):
     leaders = [leader_of(s, partition.id)[0].name for partition in partitions]
     assert leaders == [partition.replicas[0] for partition in partitions]
     assert all(leaders.count(p.replicas[0]) - leaders.count(node) < 2 for p in partitions for node in p.replicas)
+
+
+@scene
+async def test_a_slow_move_needs_one_snapshot_while_the_log_is_compacted(s):
+    """The copy takes several rounds of housekeeping, and the leader keeps what is written meanwhile."""
+    await fill(s, 12)
+    writes, moves = s.keep(Kind.PUT), []
+    with (
+        patch.object(autoadmin, "next_moves", lambda *_args: moves),
+        patch.object(housekeeping.Housekeeping, "_worth_compacting", lambda *_args: True),
+        patch.object(backlog, "KEEP_ENTRIES", 2),
+        patch.object(snapshot, "SLICE_ROWS", 1),
+        patch.object(hosting, "SLICE_SECONDS", 1.0),
+    ):
+        await s.seconds(11)
+        replicas = (await routes(s)).partitions[0].replicas
+        source, target = sorted(("az3-node-1", "az3-node-2"), key=lambda node: node not in replicas)
+        moves.append(Move(s.group(), source, target))
+        await s.seconds(25)
+    assert target in (await routes(s)).partitions[0].replicas
+    assert s.world.node(target).metrics.registry.get_sample_value("store_snapshots_total") == 1
+    assert {operation.outcome for operation in writes} == {Outcome.OK}
 
 
 @scene

@@ -54,6 +54,10 @@ def promising(seed, mutation):
 
 
 KNOWN_SEED = {
+    "move_loses_rows": 15,
+    "gate_ignores_failures": 69,
+    "gate_without_baseline": 3,
+    "no_hand_over": 27,
     "torn_tail": 168,
     "last_arrival_wins": 19,
     "one_region_decides": 39,
@@ -67,6 +71,9 @@ KNOWN_SEED = {
 }
 SHOWN_BY = {"lease_ignored": {Trouble.PAUSE, Trouble.CUT}, "torn_tail": {Trouble.CRASH_IN_FSYNC, Trouble.CRASH}}
 FOUND_BY = {
+    "move_loses_rows": {"replicas_equal", "linearizable", "no_errors_in_the_log"},
+    "gate_ignores_failures": {"gate_is_right"},
+    "gate_without_baseline": {"gate_is_right"},
     "last_arrival_wins": {"last_writer_wins", "delete_stays", "regions_equal", "no_errors_in_the_log"},
     "one_region_decides": {"linearizable", "regions_equal"},
     "split_skips_log": {"split_keeps_rows"},

@@ -20,6 +20,7 @@ from cluster.node.node import StorageNode
 from cluster.process import Ports
 from cluster.routing.router import RouterBack
 from collector.contract.series import DURABILITY_GAUGES
+from collector.scrape.exposition import NODE_FAMILY
 from fivenines.simulation.stack.pages import served
 from fivenines.simulation.store.network import Network
 from fivenines.simulation.store.networked_loop import NetworkedLoop
@@ -31,7 +32,7 @@ _DOWN = frozenset({FaultKind.CRASH, FaultKind.POWER_OFF, FaultKind.RESTART})
 
 
 STARTED = "process_start_time_seconds"
-READ = ("store_requests", "store_replica_requests", "store_build_info", STARTED, *DURABILITY_GAUGES)
+READ = ("store_requests", NODE_FAMILY, "store_build_info", STARTED, *DURABILITY_GAUGES)
 """Families of the servers' metrics that the collector reads; writing the others out would cost more than all probes."""
 
 

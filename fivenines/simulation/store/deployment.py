@@ -8,6 +8,7 @@ import itertools
 
 from cluster.contract.formats import NEWEST
 from fivenines.simulation.checkers.history import Kind, Outcome
+from fivenines.simulation.store import gating
 from fivenines.simulation.store.clients import SLOTS, Client
 from fivenines.simulation.store.world import World
 
@@ -20,9 +21,10 @@ BAKE_SECONDS = 1.0
 
 
 async def roll(world: World, client: Client) -> None:
-    """Deploy under open-loop traffic, if the seed says so."""
+    """Put a version on trial, then deploy under open-loop traffic, if the seed says so."""
     if world.verdict.broken or world.draw("has deployment").random() >= SHARE:
         return
+    await gating.trial(world, client)
     serving = list(world.config.zones)
     async with asyncio.TaskGroup() as tasks:
         traffic = tasks.create_task(_traffic(world, client, serving, tasks))
@@ -57,9 +59,7 @@ async def _traffic(world: World, client: Client, serving: list[str], tasks: asyn
         kind, key = draw.choice((Kind.PUT, Kind.READ)), f"deployed {draw.randrange(8)}"
         zone = draw.choice(serving)
         operation = await client.ask(kind, key, SLOTS[0], zone)
-        # An older zone gets no notice of a stop, so its request can meet the closing connection.
-        unwarned = world.reads[zone] < NEWEST and operation.reason.startswith("unreachable")
-        if operation.outcome is not Outcome.OK and not unwarned:
+        if operation.outcome is not Outcome.OK:
             world.verdict.breaks("deployment_serves", operation.returned_at, f"a planned stop failed {operation}")
 
     while True:

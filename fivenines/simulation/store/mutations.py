@@ -8,6 +8,7 @@ import math
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from cfa.gate import comparison, history
 from cluster.admission.allowance import Allowance
 from cluster.admission.budget import Budget
 from cluster.global_tables import proposer, state
@@ -93,7 +94,25 @@ def _one_region_decides() -> list[Place]:
     return [(proposer, "MAJORITY", 1)]
 
 
+def _move_loses_rows() -> list[Place]:
+    """A new replica keeps only the last slice of its snapshot."""
+    return [(ItemTable, "preload", lambda *_args: None)]
+
+
+def _gate_ignores_failures() -> list[Place]:
+    """The deployment gate counts only good answers."""
+    return [(history, "BAD", ())]
+
+
+def _gate_without_baseline() -> list[Place]:
+    """The deployment gate blames a version for an outage of all."""
+    return [(comparison, "WORSE", -math.inf), (comparison, "TIMES_WORSE", 0)]
+
+
 MUTATIONS: dict[str, Callable[[], list[Place]]] = {
+    "move_loses_rows": _move_loses_rows,
+    "gate_ignores_failures": _gate_ignores_failures,
+    "gate_without_baseline": _gate_without_baseline,
     "silent_hits": _silent_hits,
     "use_not_charged": _use_not_charged,
     "fails_closed": _fails_closed,

@@ -6,6 +6,7 @@ from typing import Protocol
 from fivenines.simulation.store.bank import Bank
 from fivenines.simulation.store.cold_caches import ColdCaches
 from fivenines.simulation.store.indexing import Indexing
+from fivenines.simulation.store.moving import Moving
 from fivenines.simulation.store.splitting import Splitting
 from fivenines.simulation.store.throttling import Throttling
 from fivenines.simulation.store.world import World
@@ -25,6 +26,7 @@ class Workload(Protocol):
 
 WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
     "splits": (0.25, Splitting),  # first: its final check waits until the parents are dropped
+    "moves": (0.15, Moving),
     "bank": (0.15, Bank),
     "indexes": (0.25, Indexing),
     "throttling": (0.12, Throttling),

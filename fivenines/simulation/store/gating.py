@@ -1,0 +1,75 @@
+"""A version on trial in one zone: probes feed the deployment gate, whose answer must fit what the seed has broken (shell)."""
+
+import asyncio
+from bisect import bisect_left
+from typing import Any
+
+from cfa.gate.decision import Answer, Decision, Question, Situation, decide
+from cfa.gate.history import SLOT_SECONDS, VersionHistory
+from cluster.faults.fault import Fault
+from collector.contract import observation
+from collector.contract.counts import BUCKETS
+from collector.contract.series import LATENCY_BOUNDS_MS, FeedEntry, Reading, Series
+from fivenines.simulation.checkers.history import Kind, Outcome
+from fivenines.simulation.store.clients import SLOTS, Client
+from fivenines.simulation.store.world import TABLE, World
+
+ZONE = "az1"
+GAP_SECONDS = 0.05
+PATIENCE_SECONDS = 30
+ALLOWED = 0.0001
+_FAULT = "version on trial"
+_ITS_ROUTERS = {"from": {"zone": ZONE, "role": "router"}, "to": {"role": "node"}}
+TRIALS: dict[str, tuple[dict[str, Any] | None, Decision]] = {
+    "a good version": (None, "promote"),
+    "a version that loses requests": ({**_ITS_ROUTERS, "kind": "drop", "probability": 0.2}, "roll_back"),
+    "a slow version": ({**_ITS_ROUTERS, "kind": "delay", "ms": 200}, "roll_back"),
+    "an outage of all versions": (
+        {**_ITS_ROUTERS, "from": {"role": "router"}, "kind": "drop", "probability": 0.2},
+        "hold",
+    ),
+}
+"""By name: the fault that begins with the version, and the right answer."""
+
+
+async def trial(world: World, client: Client) -> None:
+    """Run the trial that the seed chooses. Its fault ends with the gate's answer."""
+    name = world.draw("trial").choice(list(TRIALS))
+    fault, expected = TRIALS[name]
+    if fault is not None:
+        world.faults.add(_FAULT, Fault.model_validate(fault))
+    answer = await _answer(world, client)
+    world.faults.remove(_FAULT)
+    world.note("gate", said := f"{name}: {answer.decision}, {answer.reason}")
+    if answer.decision != expected:
+        world.verdict.breaks("gate_is_right", asyncio.get_running_loop().time(), said)
+
+
+async def _answer(world: World, client: Client) -> Answer:
+    """Probe, and ask as a pipeline does, until the answer is not hold or patience ends."""
+    history, zones = VersionHistory(), world.config.zones
+    async with asyncio.TaskGroup() as probes:
+        for _ in range(PATIENCE_SECONDS // SLOT_SECONDS):
+            for number in range(round(SLOT_SECONDS / GAP_SECONDS)):
+                probes.create_task(_probe(world, client, zones[number % len(zones)], history))
+                await asyncio.sleep(GAP_SECONDS)
+            at = world.wall_clock()
+            situation = Situation(at=at, sources=history.counts(None, at), allowed=ALLOWED)
+            if (answer := decide(Question(version="new", bake=15), situation)).decision != "hold":
+                break
+    return answer
+
+
+async def _probe(world: World, client: Client, zone: str, history: VersionHistory) -> None:
+    began, vantage = world.wall_clock(), observation.Vantage.CANARY
+    good = (await client.ask(Kind.READ, f"probe {int(began)}", SLOTS[0], zone)).outcome is Outcome.OK
+    at = world.wall_clock()
+    bucket = bisect_left(LATENCY_BOUNDS_MS, (at - began) * 1000)
+    series = Series(
+        vantage=vantage, host=zone, zone=zone, operation=observation.OperationClass.STRONG_READ, table=TABLE,
+        software_version="new" if zone == ZONE else "old",
+    )  # fmt: skip
+    counts = {observation.Outcome.SUCCESS if good else observation.Outcome.SERVER_FAULT: 1}
+    latency = tuple(int(good and each == bucket) for each in range(BUCKETS))
+    reading = Reading(series=series, at=int(began), counts=counts, latency=latency)
+    history.take(FeedEntry(cursor=0, received_at=at, host=zone, zone=zone, vantage=vantage, readings=(reading,)), at)
