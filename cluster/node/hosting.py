@@ -37,6 +37,8 @@ from cluster.transport.hub import Hub, NoAnswer, Unreachable
 logger = logging.getLogger("cluster")
 
 _DISK_REFUSES = "the disk refuses a new replica"
+BACKFILL_SECONDS = 60.0
+"""A new replica joins after this long even without its indexes: a damaged item stops a backfill, and only the log mends it."""
 FORGOTTEN_SECONDS = 30.0
 """A replica that the routes do not name, and that has heard no leader for so long, is dropped."""
 
@@ -287,6 +289,9 @@ class Replicas:
         lsn = snapshot.lsn if with_items else need.lsn
         if not await self._store(hosted, lsn, snapshot, with_items=with_items) or not await node.keeping.make_durable():
             return
+        await self._backfilled(hosted)
+        if self.groups.get(group) is not hosted:
+            return
         node.metrics.snapshots.inc()
         logger.info("%s has %s from %s: %d items at LSN %d", node.name, group, need.source, len(snapshot.rows), lsn)
         # From now on the log says that everything up to there is in the table: it will be noticed if the table loses it.
@@ -316,6 +321,14 @@ class Replicas:
                 items.set_fact(_lacks_items(group), 0)
 
         return attempt(install)
+
+    async def _backfilled(self, hosted: HostedGroup) -> None:
+        """A new replica may lead as soon as it joins, and only a leader answers strong reads of an index."""
+        until, indexes = self._clock() + BACKFILL_SECONDS, self._node.items.indexes
+        while not hosted.replica.votes and self._clock() < until:
+            if all(build.cursor is None for build in indexes.builds() if build.group == hosted.name):
+                return
+            await asyncio.sleep(SLICE_SECONDS)
 
     def _needs(self, hosted: HostedGroup, lsn: int, *, with_items: bool) -> bool:
         if self.groups.get(hosted.name) is not hosted or lsn < hosted.replica.first_lsn - 1:

@@ -244,6 +244,28 @@ async def test_a_slow_move_needs_one_snapshot_while_the_log_is_compacted(s):
 
 
 @scene
+async def test_strong_index_reads_go_on_while_the_leaders_replica_moves(s):
+    """The new replica takes seconds to build the index, and leads only afterwards."""
+    keys, router = await fill(s, 8), s.world.router("az2")
+    index = Index(name="i", id="i", hash_keys=(KeyAttribute("sk", "S"),), status="CREATING")
+    await router.redefine(TABLE, lambda table: replace(table, indexes=(index,)), at=s.world.wall_clock())
+    await s.seconds(3)
+    node, group = leader_of(s, "0")
+    group.replica.truncate(group.replica.applied_lsn)
+    target = next(name for name in s.world.nodes() if name != node.name and name[:3] == node.name[:3])
+    with (
+        patch.object(autoadmin, "next_moves", lambda *_args: [Move(group.name, node.name, target)]),
+        patch("cluster.storage.index_rows.SLICE_ROWS", 1),
+        patch("cluster.scrub.indexes.PAUSE_SECONDS", 0.5),
+    ):
+        for _ in range(150):
+            found = await router.read_index(await routes(s), index, IndexRange(lower=b"", upper=b"\xff", strong=True))
+            assert len(found.items) == len(keys)
+            await s.seconds(0.1)
+    assert s.leader() == target
+
+
+@scene
 async def test_transactions_in_flight_commit_through_a_split(s):
     """Their intents move to the children, and each transaction takes effect exactly once."""
     router, table = s.world.router("az2"), await routes(s)
