@@ -83,9 +83,9 @@ class CanaryDetector:
 
     def _unexplained(self, scene: Scene) -> Rows:
         """The rows that no case, open or closed, answers for: a new explanation must stand on them alone, and is dated by them."""
-        rows = scene.rows[~self.explained(scene)]
+        rows = scene.rows.compress(~self.explained(scene))
         for case in self.open:
-            rows = rows[~answered_for(scene.cube, rows["place"], case.node, case.connection, case.side)]
+            rows = rows.compress(~answered_for(scene.cube, rows["place"], case.node, case.connection, case.side))
         return rows
 
     def is_stable(self, node: int, at: float, seconds: float) -> bool:
@@ -214,7 +214,7 @@ class CanaryDetector:
         if beside and scene.at - at <= SCAN_WINDOW_SECONDS:
             return []
         case = Case(node=node, kind=scene.cube.nodes[node][0], connection=None, side=side, scoped_at=scene.at)
-        case.recount(scene.cube, scene.rows[~self.explained(scene)], scene.failures, since=at)
+        case.recount(scene.cube, scene.rows.compress(~self.explained(scene)), scene.failures, since=at)
         tally = case.tally
         if bad:
             tally.reach_back(at, bad, good)
@@ -265,7 +265,7 @@ class CanaryDetector:
             return self._apply(case, Signal.CLEAR, over, scene)
         events = []
         if not case.paged:
-            decision = self._decide(case, scene, scene.rows[~explained_by(others, scene.rows, scene.cube)])
+            decision = self._decide(case, scene, scene.rows.compress(~explained_by(others, scene.rows, scene.cube)))
             stable = scene.at - case.scoped_at >= self._gates_of(case, scene).stable_seconds
             if decision.severity == "page" and stable:
                 events = self._apply(case, Signal.PAGE, decision.reason, scene)
@@ -276,7 +276,7 @@ class CanaryDetector:
         rows, needed = scene.rows, quiet_needed(case.returns)
         if not len(scene.received_since(scene.at - 10)) or scene.at - float(rows["received"][0]) < needed:
             return False
-        inside = rows[mask_of(scene.cube, rows["place"], case.node, case.connection, case.side)]
+        inside = rows.compress(mask_of(scene.cube, rows["place"], case.node, case.connection, case.side))
         share = case.incident.evidence.share if case.incident else 1.0
         return not len(inside) or int(inside["good"].sum()) >= successes_needed(share, case.returns)
 

@@ -200,11 +200,11 @@ class Case:
     ) -> None:
         """Counts anew, from the rows asked after ``since`` that are still remembered: the explanation has changed."""
         self.tally = Tally()
-        self.follow(cube, rows[rows["at"] >= since], failures, others)
+        self.follow(cube, rows.compress(rows["at"] >= since), failures, others)
 
     def run(self, cube: Cube, rows: Rows, now: float) -> Run | None:
         """The latest run of failures within the explanation; attempts asked because of a failure say best whether it fails *now*."""
-        inside = rows[mask_of(cube, rows["place"], self.node, self.connection, self.side)]
+        inside = rows.compress(mask_of(cube, rows["place"], self.node, self.connection, self.side))
         return failing_run(inside["at"], inside["good"], inside["bad"], now) if len(inside) else None
 
 

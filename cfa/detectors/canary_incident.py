@@ -78,8 +78,8 @@ def strictest_of(case: Case, scene: Scene) -> float:
 def foreseen_of(case: Case, scene: Scene, rows: Rows) -> float:
     """The part of the 30-day budget that will be gone when someone can act; ``rows`` are those that the case stands on."""
     tally, seconds = case.tally, scene.at - case.tally.first_failure_at
-    rows = rows[rows["at"] >= tally.first_failure_at]  # what failed before is another's worst stretch
-    inside = rows[mask_of(scene.cube, rows["place"], case.node, case.connection, case.side)]
+    rows = rows.compress(rows["at"] >= tally.first_failure_at)  # what failed before is another's worst stretch
+    inside = rows.compress(mask_of(scene.cube, rows["place"], case.node, case.connection, case.side))
     rate = tally.planned[1] / max(seconds, 1.0)
     course = Course(
         failures=tally.failures,
@@ -167,7 +167,7 @@ def _failed(case: Case, fates: Mapping[str, int]) -> Failed:
 
 
 def _failures_lately(case: Case, scene: Scene) -> int:
-    rows = scene.lately[scene.lately["bad"] > 0]
+    rows = scene.lately.compress(scene.lately["bad"] > 0)
     return int(rows["bad"][mask_of(scene.cube, rows["place"], case.node, case.connection, case.side)].sum())
 
 
@@ -185,7 +185,7 @@ def blast_radius(case: Case, scene: Scene) -> BlastRadius:
     """What the failed attempts touched, and how much of the region's attempts lie within the explanation."""
     paths = [scene.cube.paths[place] for place in case.tally.failed_places]
     rows = scene.lately
-    rows = rows[~rows["confirm"]]
+    rows = rows.compress(~rows["confirm"])
     inside = mask_of(scene.cube, rows["place"], case.node, case.connection, case.side)
     weight = rows["good"] + rows["bad"]
     total = int(weight.sum())

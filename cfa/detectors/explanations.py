@@ -26,14 +26,14 @@ def matched(explanations: tuple[Explanation, ...], cases: list[Case], scene: Sce
     Those that people were paged for come first, then the oldest: they keep their name.
     """
     found = {e.node: c for e in explanations for c in cases if c.node == e.node}
-    rows = scene.rows[(scene.rows["bad"] > 0) & (scene.rows["at"] >= scene.since)]
+    rows = scene.rows.compress((scene.rows["bad"] > 0) & (scene.rows["at"] >= scene.since))
     ordered = sorted(cases, key=lambda case: not case.paged)
     for e in explanations:
         by_e = mask_of(scene.cube, rows["place"], e.node, e.connection, e.side)
         for case in ordered:
             if e.node not in found and _overlaps(by_e, case, rows, scene):
                 found[e.node] = case
-        rows = rows[~by_e]  # as the scan does: the next explanation is of what is left
+        rows = rows.compress(~by_e)  # as the scan does: the next explanation is of what is left
     return found
 
 

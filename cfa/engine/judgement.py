@@ -265,12 +265,12 @@ class Judgement:
     def _disbelieve(self, host: str) -> None:
         """A host's word of the last minute is taken back, at once and everywhere; what it said before its last return never counted."""
         rows = self.intake.attempts.rows()
-        lately = rows[rows["received"] >= self.at - SCAN_WINDOW_SECONDS]
+        lately = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
         node = self.intake.cube.node(("observer", (host,)))
         if node >= 0 and len(lately):
             # what it said before its last return was taken back then, or never counted
             counted = lately["received"] > self.witnesses.returned_at.get(host, 0.0)
-            self.intake.retract(lately[counted & self.intake.cube.covered(node, lately["place"])])
+            self.intake.retract(lately.compress(counted & self.intake.cube.covered(node, lately["place"])))
         self.intake.weigh_anew(self.witnesses.believed(self.intake.cube, lately))
         self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS)
         self.canaries.forget_candidates()
@@ -380,7 +380,7 @@ class Judgement:
         found = False
         for e in explanations:
             stable = e.kind == "observer" and self.canaries.is_stable(e.node, self.at, STABLE_PAGE_SECONDS)
-            since = scene.rows[scene.rows["at"] >= scene.since]
+            since = scene.rows.compress(scene.rows["at"] >= scene.since)
             if stable and self.witnesses.contradicted(self.intake.cube, since, e):
                 host = self.intake.cube.nodes[e.node][1][0]
                 self.witnesses.recuse(host, self.at)

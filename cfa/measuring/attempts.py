@@ -29,6 +29,7 @@ ROW = np.dtype(
     ]
 )
 Rows = NDArray[np.void]
+"""Select with ``rows.compress(mask)``: ``rows[mask]`` copies field by field, and takes ten times as long."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

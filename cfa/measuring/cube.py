@@ -165,8 +165,11 @@ class Cube:
 
     def covered(self, node: int, places: NDArray[np.int32]) -> NDArray[np.bool_]:
         """Which of ``places`` belong to ``node``."""
-        mask: NDArray[np.bool_] = (self.membership[places] == node).any(axis=1)
-        return mask
+        repeated = len(places) > len(self.paths)  # then it is cheaper to look at every known place once
+        members = self.membership[: len(self.paths)] if repeated else self.membership.take(places, axis=0)
+        mask = np.zeros(len(members), np.bool_)
+        mask[np.flatnonzero(members == node) // WIDTH] = True  # any(axis=1) is slow on short rows
+        return mask.take(places) if repeated else mask
 
     def state(self) -> dict[str, object]:
         """For the snapshot: nodes and places in order."""

@@ -162,8 +162,9 @@ class Intake:
         places = [p.place for p in parts]
         values = np.array([(p.good, p.bad, p.excluded) for p in parts], np.int64)
         members = self.cube.membership[places]
-        sides = np.broadcast_to(self.cube.side[places][:, None], members.shape)
-        np.add.at(counts, (members.ravel(), sides.ravel()), np.repeat(values, members.shape[1], axis=0))
+        cells = (2 * members + self.cube.side[places][:, None]).ravel()
+        for kind, column in enumerate(counts.reshape(-1, KINDS).T):  # add.at is fast only in one dimension
+            np.add.at(column, cells, values[:, kind].repeat(members.shape[1]))
         return counts[:-1]  # NOWHERE is the last row
 
     def _to_matrix(self, entry: FeedEntry, readings: list[Reading]) -> None:
@@ -211,9 +212,9 @@ class Intake:
 
     def retract(self, rows: Rows) -> None:
         """Takes rows back from windows and matrix: their witness is not believed any more."""
-        rows = rows[~rows["confirm"]]  # were never in them
+        rows = rows.compress(~rows["confirm"])  # were never in them
         for second in sorted({int(at) for at in rows["at"]}):
-            of_second = rows[rows["at"].astype(np.int64) == second]
+            of_second = rows.compress(rows["at"].astype(np.int64) == second)
             counts = [
                 Part(int(r["place"]), second, int(r["good"]), int(r["bad"]), int(r["excluded"])) for r in of_second
             ]
@@ -230,7 +231,7 @@ class Intake:
         groups = sorted({(int(r), h) for r, h in zip(rows["received"].tolist(), hosts, strict=True)})
         named = np.array(hosts)
         for second, host in groups:
-            self._weigh(rows[(rows["received"].astype(np.int64) == second) & (named == host)], host)
+            self._weigh(rows.compress((rows["received"].astype(np.int64) == second) & (named == host)), host)
 
     def _weigh(self, rows: Rows, host: str) -> None:
         who = self.evidence.host(host)

@@ -68,7 +68,7 @@ class Scene:
     def region_rate(self) -> float:
         """Attempts a second over the last minute, all believed canaries together."""
         rows = self.lately
-        rows = rows[~rows["confirm"]]
+        rows = rows.compress(~rows["confirm"])
         if not len(rows):
             return 0.0
         seconds = min(SCAN_WINDOW_SECONDS, max(5.0, self.at - float(rows["received"][0])))
@@ -126,15 +126,15 @@ class Scene:
         What was asked because of a failure shows where a hard fault is before the plan comes round. Of a partial one it would
         show where was looked: many attempts there and few beside it, so that nothing beside it could speak for a narrower scope.
         """
-        rows = self.rows[~explained & (self.rows["at"] >= self.since)]
+        rows = self.rows.compress(~explained & (self.rows["at"] >= self.since))
         looks = rows[rows["confirm"]]
         if looks["bad"].sum() < looks["good"].sum():
-            rows = rows[~rows["confirm"]]
+            rows = rows.compress(~rows["confirm"])
         if not len(rows) or not rows["bad"].any():
             return None
         alone = self._heard_alone(rows)
         if alone:  # what the others saw before is no sign that they would see it well now
-            rows = rows[rows["at"] >= rows["at"][rows["bad"] > 0].min()]
+            rows = rows.compress(rows["at"] >= rows["at"][rows["bad"] > 0].min())
         places, inverse = np.unique(rows["place"], return_inverse=True)
         bad = np.bincount(inverse, rows["bad"]).astype(np.int64)
         good = np.bincount(inverse, rows["good"]).astype(np.int64)
@@ -173,11 +173,13 @@ class Scene:
         places, inverse = np.unique(rows["place"], return_inverse=True)
         paths = [self.cube.paths[place] for place in places]
         zones = {path.host: path.observer_zone for path in paths}
-        hosts = np.array([path.host for path in paths])[inverse]
+        names = sorted(zones)
+        numbers = {host: number for number, host in enumerate(names)}
+        hosts = np.array([numbers[path.host] for path in paths])[inverse]
         failed = rows["at"][rows["bad"] > 0]
         # Successes are dated by their second, and told when it is over: whoever tells of that second was there at its end.
         told = np.unique(hosts[rows["at"] >= int(began)]).tolist()
-        return {host: zones[host] for host in told if not self._missed_most(rows[hosts == host], failed)}
+        return {names[n]: zones[names[n]] for n in told if not self._missed_most(rows.compress(hosts == n), failed)}
 
     def _missed_most(self, told: Rows, failed: NDArray[np.float64]) -> bool:
         """Whether most of what ``failed`` lies where chance would hardly make a host so quiet that has ``told`` so much."""

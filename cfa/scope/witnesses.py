@@ -65,7 +65,7 @@ class Witnesses:
         others = [h for h, z in self.zones.items() if z == zone and h != host and h not in self.recused]
         share = explanation.failures / explanation.attempts
         for other in others:
-            mine = rows[cube.covered(cube.node(("observer", (other,))), rows["place"])]
+            mine = rows.compress(cube.covered(cube.node(("observer", (other,))), rows["place"]))
             bad, good = int(mine["bad"].sum()), int(mine["good"].sum())
             if good >= LONE_FAILURES_AT_LEAST and bad / (bad + good) < CONFIRMED_SHARE * share:
                 return True
@@ -81,8 +81,8 @@ class Witnesses:
         """Lone witnesses that have long enough seen no failure: believed again."""
         back = []
         for host in [h for h, r in self.recused.items() if not r.itself]:
-            mine = rows[cube.covered(cube.node(("observer", (host,))), rows["place"])]
-            lately = mine[mine["received"] >= at - BELIEVED_AGAIN_SECONDS]
+            mine = rows.compress(cube.covered(cube.node(("observer", (host,))), rows["place"]))
+            lately = mine.compress(mine["received"] >= at - BELIEVED_AGAIN_SECONDS)
             if not lately["bad"].any() and int(lately["good"].sum()) >= BELIEVED_AGAIN_SUCCESSES:
                 self._return(host, at)
                 back.append(host)
@@ -102,7 +102,7 @@ class Witnesses:
             node, until = cube.node(("observer", (host,))), self.returned_at.get(host, 0.0)
             if node >= 0 and len(rows):
                 doubted = rows["received"] <= (np.inf if host in self.recused else until)
-                rows = rows[~(doubted & cube.covered(node, rows["place"]))] if doubted.any() else rows
+                rows = rows.compress(~(doubted & cube.covered(node, rows["place"]))) if doubted.any() else rows
         return rows
 
     def view(self) -> list[dict[str, object]]:
