@@ -26,7 +26,8 @@ up: .venv/run.ok  ## the whole loop on this machine; Ctrl-C ends it
 test: .venv/dev.ok  ## everything proved: the rooms side by side, then the whole stack by itself
 	@# Three on two cores: nearly half of the tests' time is waiting for sockets, disks and processes.
 	@$(BIN)/python -m pytest -q -n 3 --dist worksteal -m "not end_to_end and not proof" $(ARGS)
-	@$(BIN)/python -m pytest -q -m "end_to_end and not proof" tests/end_to_end $(ARGS)
+	@$(BIN)/python -m pytest -q -n 2 -m "end_to_end and not whole_stack and not proof" tests/end_to_end $(ARGS)
+	@$(BIN)/python -m pytest -q -m "whole_stack and not proof" tests/end_to_end $(ARGS)
 
 wheel: .venv/run.ok  ## the package by pip with the newest dependencies, in an empty folder: it starts, and a drill passes
 	@.ci/wheel
@@ -38,7 +39,8 @@ prove-simulated: .venv/dev.ok
 
 prove-live: .venv/dev.ok
 	@$(BIN)/python -m pytest -q -n 4 --dist worksteal -m "proof and not end_to_end" --ignore tests/simulation $(ARGS)
-	@$(BIN)/python -m pytest -q -m "proof and end_to_end" $(ARGS)
+	@$(BIN)/python -m pytest -q -n 2 --dist loadgroup -m "proof and end_to_end and not whole_stack" $(ARGS)
+	@$(BIN)/python -m pytest -q -m "proof and whole_stack" tests/end_to_end $(ARGS)
 
 simulate: .venv/dev.ok  ## SEEDS=100 worlds in virtual time, each twice, every promise checked
 	@exec $(BIN)/python -m fivenines.simulation --seeds $(SEEDS) $(ARGS)

@@ -12,6 +12,12 @@ from typing import Any
 from tests.ports import free_port
 
 
+class Server(ThreadingHTTPServer):
+    """With the default backlog of 5, probes that come together wait seconds for their connections."""
+
+    request_queue_size = 128
+
+
 class Site:
     """Answers each request with ``status`` and keeps posted JSON with its time. ``failed_at``: when it first answered 500."""
 
@@ -63,7 +69,7 @@ def site(tls: ssl.SSLContext | None = None) -> Iterator[Site]:
         def log_message(self, *_: object) -> None:
             """Nothing: tests print what matters."""
 
-    server = ThreadingHTTPServer(("127.0.0.1", served.port), Handler)
+    server = Server(("127.0.0.1", served.port), Handler)
     if tls:  # the handshake is the handler's: who speaks no TLS holds nobody up
         server.socket = tls.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
         server.handle_error = lambda *_: None  # type: ignore[method-assign]

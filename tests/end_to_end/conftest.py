@@ -99,6 +99,12 @@ def start(folder: Path) -> RunningStack:
     raise AssertionError(f"the stack did not start:\n{(folder / 'up.log').read_text()}")
 
 
+def pytest_itemcollected(item: pytest.Function) -> None:
+    """The stack keeps nearly a core busy while it is up, so `make` runs its tests apart from the others."""
+    if "stack" in item.fixturenames:
+        item.add_marker("whole_stack")
+
+
 @pytest.fixture(scope="session")
 def stack(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RunningStack]:
     """The running stack."""

@@ -8,13 +8,14 @@ import subprocess
 import threading
 import urllib.request
 from collections.abc import Iterator
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 
 import pytest
 import yaml
 
 from tests.end_to_end.test_watch import FIVENINES, watching
+from tests.site import Server
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
 PAGE = Path(__file__).parents[2] / "docs" / "gate.md"
@@ -32,7 +33,7 @@ def shop(deployed: Path) -> Iterator[str]:
             self.send_header("Content-Length", "0")
             self.end_headers()
 
-    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+    with Server(("127.0.0.1", 0), Handler) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
             yield f"http://127.0.0.1:{server.server_port}"

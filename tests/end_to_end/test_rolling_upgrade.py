@@ -18,7 +18,7 @@ from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
 from fivenines.drills.witness_client import WitnessClient, session
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof, pytest.mark.xdist_group("heavy")]
 NEW = Path(__file__).parents[2]
 FIRST_RELEASE = "bb358b5"
 SETTINGS = {

@@ -64,6 +64,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         os.write(1, json.dumps(body | {"from": self.client_address[0]}).encode() + b"\\n")
         self.do_GET()
 
+http.server.ThreadingHTTPServer.request_queue_size = 128
 http.server.ThreadingHTTPServer(("", 80), Handler).serve_forever()
 """
 

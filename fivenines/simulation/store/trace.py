@@ -21,7 +21,7 @@ class Trace:
     def note(self, at: float, kind: str, text: str) -> None:
         """``kind``: one word for the tally; ``at`` in virtual seconds, exactly."""
         self.counts[kind] += 1
-        self._digest.update(f"{at!r} {kind} {text}\n".encode())
+        self._digest.update(f"{float(at).hex()} {kind} {text}\n".encode())
         if self.keeps:
             self.lines.append(f"{at:11.6f}  {kind:<9} {text}")
 
