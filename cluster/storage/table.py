@@ -388,7 +388,9 @@ class ItemTable:
 
         If that never comes, the rows are merely ahead of :meth:`applied`, and the log or another snapshot overwrites them.
         """
-        self._at_once(_replacement(self._ids[group], rows, after, reading.place_of(rows[-1])))
+        number = self._ids[group]
+        self._at_once(_replacement(number, rows, after, reading.place_of(rows[-1])) + self.indexes.retirement(number))
+        self.indexes.restart(number)
 
     def install(
         self, group: str, rows: Iterable[Row], lsn: int, config: Config | None = None, after: Position | None = None

@@ -20,6 +20,7 @@ from cluster.routing import index_reads
 from cluster.scrub.indexes import IndexUpkeep
 from cluster.scrub.metrics import ScrubMetrics
 from cluster.storage.disk import RealDisk
+from cluster.storage.rows import place_of
 from cluster.storage.table import PAGE_BYTES, CorruptItem, ItemTable
 from tests.cluster.storage_world import GROUP, DiskTrouble, put, table
 
@@ -110,6 +111,19 @@ def test_a_snapshot_restarts_the_index_and_old_rows_are_swept(items):
     while items.indexes.sweep():
         pass
     assert items._rows("SELECT build FROM index_rows UNION SELECT build FROM index_builds") == []
+
+
+def test_a_snapshot_in_slices_replaces_every_item_and_no_stale_index_answers(items):
+    rows, _ = items.rows(GROUP, None)
+    for number in range(300):
+        write(items, number, 999)
+    finish(items)
+    items.preload(GROUP, rows[:100], None)
+    assert indexed(items) is None
+    items.preload(GROUP, rows[100:200], place_of(rows[99]))
+    items.install(GROUP, rows[200:], 1000, after=place_of(rows[199]))
+    finish(items)
+    assert (items.rows(GROUP, None)[0], indexed(items)) == (rows, ALL)
 
 
 def test_a_full_disk_loses_nothing_of_an_index(items, trouble):
