@@ -35,7 +35,13 @@ async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progre
         power = _Power(_storms(scenario, ground.topology, seed), ground.control, progress)
         watch = Watch(ground.judgement, began)
         found = await _Drill(
-            scenario=scenario, zones=ground.zones, power=power, witness=witness, watch=watch, progress=progress
+            scenario=scenario,
+            zones=ground.zones,
+            power=power,
+            witness=witness,
+            watch=watch,
+            progress=progress,
+            look_seconds=max(LOOK_SECONDS, ground.look_seconds),
         ).run()
         verdict = judge(scenario, _seen(watch, power), seed=seed, durability=found)
         if verdict.passed:
@@ -134,6 +140,7 @@ class _Drill:
     power: _Power
     witness: Witness
     watch: Watch
+    look_seconds: float
     progress: Progress
     epoch: float = field(default_factory=lambda: time.time() - time.monotonic())
     """Makes UTC of monotonic times."""
@@ -195,7 +202,7 @@ class _Drill:
             if now - told >= TELL_SECONDS:
                 told = now
                 self.progress(self._how_it_goes(now - began))
-            await asyncio.sleep(LOOK_SECONDS)
+            await asyncio.sleep(self.look_seconds)
 
     def _how_it_goes(self, seconds: float) -> str:
         outcomes = [o.outcome for o in self.witness.history.operations if o.kind in WRITES]
