@@ -39,7 +39,7 @@ prove-simulated: .venv/dev.ok
 
 prove-live: .venv/dev.ok
 	@$(BIN)/python -m pytest -q -n 4 --dist worksteal -m "proof and not end_to_end" --ignore tests/simulation $(ARGS)
-	@$(BIN)/python -m pytest -q -n 2 --dist loadgroup -m "proof and end_to_end and not whole_stack" $(ARGS)
+	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -m "proof and end_to_end and not whole_stack" $(ARGS)
 	@$(BIN)/python -m pytest -q -m "proof and whole_stack" tests/end_to_end $(ARGS)
 
 simulate: .venv/dev.ok  ## SEEDS=100 worlds in virtual time, each twice, every promise checked

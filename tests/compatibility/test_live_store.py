@@ -13,8 +13,8 @@ from tests.compatibility import corpus
 from tests.compatibility.differences import PAGE, between, explanations, outdated, unexplained
 from tests.dashboards.peers import missing
 
-# A group runs in one process, so these share one cluster, and no other store wants its ports.
-pytestmark = [pytest.mark.proof, pytest.mark.end_to_end, pytest.mark.xdist_group("heavy")]
+# A file of end_to_end proofs runs in one process, so these share one cluster.
+pytestmark = [pytest.mark.proof, pytest.mark.end_to_end]
 
 PROGRAMS = Path(__file__).with_name("programs")
 STALE_SECONDS = 5

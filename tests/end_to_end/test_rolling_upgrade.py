@@ -18,11 +18,11 @@ from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
 from fivenines.drills.witness_client import WitnessClient, session
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof, pytest.mark.xdist_group("heavy")]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
 NEW = Path(__file__).parents[2]
 FIRST_RELEASE = "bb358b5"
 SETTINGS = {
-    "http_port": 18000, "https_port": 18443, "transport_port": 17000, "admin_port": 17001, "metrics_port": 19100,
+    "http_port": 14000, "https_port": 14443, "transport_port": 13000, "admin_port": 13001, "metrics_port": 15100,
     "routers_per_zone": 1, "nodes_per_zone": 1, "signatures": "off", "tables": [{"name": "orders", "partitions": 3}],
     "timing": {"request_timeout_seconds": 5},
 }  # fmt: skip

@@ -64,7 +64,6 @@ class Sender:
 
 @pytest.mark.proof
 @pytest.mark.end_to_end
-@pytest.mark.xdist_group("heavy")
 async def test_kill_9_under_load_loses_nothing_and_counts_nothing_twice(
     config_of: Callable[..., CollectorConfig],
 ) -> None:
