@@ -149,9 +149,10 @@ class NodeArchive:
         """Whether so much of it is spent that everything goes which may go."""
         return backlog.kept_entries(self.spent) < backlog.KEEP_ENTRIES
 
+    @property
     def sheds(self) -> bool:
         """Whether writes are to be refused because the archive does not take the log."""
-        return backlog.sheds(self._wal_bytes() / self._budget)
+        return backlog.sheds(self.spent)
 
     def views(self) -> Iterable[ArchiveView]:
         """Every replica here, for metrics and people."""

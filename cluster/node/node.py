@@ -238,7 +238,7 @@ class StorageNode:
 
     def sheds_writes(self) -> bool:
         """Whether the log's budget is nearly spent, because the archive does not take it."""
-        return self.archive is not None and self.archive.sheds()
+        return self.archive is not None and self.archive.sheds
 
     def wall_clock(self) -> float:
         """UTC epoch seconds as this node believes."""

@@ -23,8 +23,11 @@ class Bucket:
     def admits(self, at: float) -> bool:
         """Whether a request may begin now."""
         capacity = self.rate * self.burst_seconds
-        level = capacity if self.level is None else self.level + (at - self.at) * self.rate
-        self.level, self.at = min(capacity, level), at
+        if self.level is None:
+            self.level = capacity
+        else:
+            self.level = min(capacity, self.level + (at - self.at) * self.rate)
+        self.at = at
         return self.level > 0
 
     def take(self, units: float) -> None:
