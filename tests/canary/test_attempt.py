@@ -22,6 +22,7 @@ from canary.config import EndpointConfig
 from canary.probes import dynamodb
 from collector.contract.observation import Connection, Phase
 from tests.canary.world import ADDRESSES, HOST, FakeDns, FakeStore, certificate, config, dns_server, store_server
+from tests.timing import stopwatch
 
 ME = Component("az1-canary-1", "az1", "canary")
 
@@ -131,9 +132,10 @@ async def test_a_silent_name_server_is_a_timeout_of_the_deadline_and_not_longer(
     """The one deadline counts for every phase, and nothing is asked twice."""
     async with bench() as world:
         world.dns.mode = "silent"
-        began = time.monotonic()
+        began, waited = time.monotonic(), stopwatch()
         assert await world.reason(seconds=0.2) == ("dns_timeout", Phase.DNS)
-        assert 0.15 < time.monotonic() - began < 0.6
+        assert time.monotonic() - began > 0.15
+        assert waited() < 0.6
         assert world.dns.asked == 1
 
 

@@ -34,6 +34,7 @@ from tests.canary.world import (
     store_server,
 )
 from tests.ports import free_port
+from tests.timing import stopwatch
 
 
 @pytest.fixture
@@ -119,9 +120,9 @@ async def test_a_failure_is_sent_at_once_with_its_phase_and_path() -> None:
         async with running(config(dns, store, (collector.url,), free_ports())) as ready:
             await asyncio.wait_for(ready.wait(), 30)
             store.mode = "http_500"
-            began = asyncio.get_running_loop().time()
+            waited = stopwatch()
             await collector.until(lambda: any(r.failures for r in collector.readings()))
-            assert asyncio.get_running_loop().time() - began < 0.5
+            assert waited() < 0.5
         failure = next(f for r in collector.readings() for f in r.failures)
         assert (failure.outcome, failure.reason, failure.status) == (Outcome.SERVER_FAULT, "http_500", 500)
         assert failure.request_id == "R" * 52
@@ -221,12 +222,12 @@ async def test_a_sick_host_recuses_itself_and_the_other_does_not() -> None:
         settings = config(dns, store, (collector.url,), free_ports())
         async with running(settings) as ready:
             await asyncio.wait_for(ready.wait(), 30)
-            began = asyncio.get_running_loop().time()
+            waited = stopwatch()
             fault = {"kind": "canary_sick", "canary": "az1-canary-1", "zone": None, "one_way": False}
             status, text = await call(settings.admin_ports["az1"], "/faults", {"id": "f1", "fault": fault})
             assert status == 200, text
             await collector.until(lambda: any(b.health and b.health.recused for b in collector.batches))
-            assert asyncio.get_running_loop().time() - began < 2.5
+            assert waited() < 2.5
             assert (await call(settings.admin_ports["az1"], "/faults/f1", method="DELETE"))[0] == 200
             assert json.loads((await call(settings.admin_ports["az1"], "/faults"))[1]) == {"faults": []}
             start = len(collector.batches)

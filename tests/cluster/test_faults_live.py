@@ -12,6 +12,7 @@ from cluster.faults.fault import Fault
 from cluster.faults.injection import FaultSet
 from cluster.zone.fault_actions import NotHere
 from tests.cluster.small_region import QUICK, STEADY, key
+from tests.timing import stopwatch
 
 
 async def everywhere(region, fault_id, **fields):
@@ -100,9 +101,9 @@ async def test_delay(region):
     await region.get("a", zone=far)
     assert time.monotonic() - started >= 0.1
     await healed(region, "f")
-    started = time.monotonic()
+    waited = stopwatch()
     await region.get("a", zone=far)
-    assert time.monotonic() - started < 0.1
+    assert waited() < 0.1
 
 
 async def test_drop(make_region):

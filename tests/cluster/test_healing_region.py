@@ -16,6 +16,7 @@ from cluster.replication.membership import Member
 from cluster.replication.roles import Kept
 from tests.cluster.conftest import MakeRegion
 from tests.cluster.small_region import QUICK, Region
+from tests.timing import stopwatch
 
 HEALING = HealingConfig(dead_after_seconds=0.6, rebuild_after_seconds=0.4)
 
@@ -160,11 +161,11 @@ async def test_a_planned_stop_costs_no_lease(make_region: MakeRegion) -> None:
     stopped = min({leads(region)[g] for g in groups})
     zone = region.zones[stopped.split("-node-")[0]]
     await zone.components.stop(stopped, crash=False)
-    began = time.monotonic()
+    waited = stopwatch()
     other = next(z for z in region.zones if z != zone.zone.name)
     for n in range(12):
         await region.put(f"k{n}", "w", zone=other)
-    assert time.monotonic() - began < region.config.timing.lease_seconds / 2
+    assert waited() < region.config.timing.lease_seconds / 2
 
 
 async def test_a_replica_of_the_catalogue_that_was_removed_while_away_is_dropped(

@@ -1,13 +1,13 @@
 """The back of the store as a whole: three zones, real sockets, real files."""
 
 import asyncio
-import time
 
 import pytest
 
 from cluster.config import ArchiveConfig
 from cluster.contract.store import StoreError
 from tests.cluster.small_region import QUICK
+from tests.timing import stopwatch
 
 
 async def written(region, count, *, zone="az2"):
@@ -47,9 +47,9 @@ async def test_eventual_reads_do_not_notice_a_dead_zone(region):
     await asyncio.sleep(0.3)
     await region.kill("az1")
     for pk, value in expected.items():
-        started = time.monotonic()
+        waited = stopwatch()
         assert await region.get(pk, zone="az2", strong=False) == value
-        assert time.monotonic() - started < 0.2
+        assert waited() < 0.2
 
 
 async def test_error_names_the_dead_leader(make_region):
@@ -62,12 +62,12 @@ async def test_error_names_the_dead_leader(make_region):
     dead = leader.split("-")[0]
     alive = next(zone for zone in region.config.zones if zone != dead)
     await region.kill(dead)
-    started = time.monotonic()
+    waited = stopwatch()
     with pytest.raises(StoreError) as raised:
         await region.put("a", "2", zone=alive)
     assert raised.value.via.node == leader
     assert raised.value.via.partition is not None
-    assert time.monotonic() - started < region.config.timing.request_timeout_seconds
+    assert waited() < region.config.timing.request_timeout_seconds
 
 
 async def test_whole_region_restarts_from_disk(region):
@@ -140,9 +140,9 @@ async def test_eventual_reads_are_fresh_in_a_healthy_region(region):
     lags = []
     for number in range(20):
         await region.put("fresh", str(number))
-        started = time.monotonic()
+        waited = stopwatch()
         for zone in region.config.zones:
             while await region.get("fresh", zone=zone, strong=False) != str(number):
                 await asyncio.sleep(0.002)
-        lags.append(time.monotonic() - started)
+        lags.append(waited())
     assert sorted(lags)[len(lags) // 2] < 0.05

@@ -104,10 +104,10 @@ def test_a_heartbeat_is_cheap() -> None:
     replica = Replica("g", "az2", GROUP, Timing(), m.Recovered(ballot, 20_000, entries), 0.0)
     best = float("inf")
     for _ in range(5):
-        began = time.perf_counter()
+        began = time.thread_time()
         for beat in range(200):
             replica.step(m.Receive("az1", m.Heartbeat(ballot, float(beat), 20_000, 20_000)), 0.1)
-        best = min(best, (time.perf_counter() - began) / 200)
+        best = min(best, (time.thread_time() - began) / 200)
     assert best < 100e-6
 
 

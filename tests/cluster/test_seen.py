@@ -57,7 +57,7 @@ def test_questions_are_bounded() -> None:
 
 
 def test_remembering_a_good_request_costs_less_than_a_microsecond() -> None:
-    """The least of some rounds, in process time; twice as much is allowed for a busy machine."""
+    """The least of some rounds, in processor time; twice as much is allowed for a busy machine."""
     seen, best = SeenRequests(0.0), 1.0
     for _ in range(10):
         began = time.process_time()

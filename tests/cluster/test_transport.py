@@ -3,7 +3,6 @@
 import asyncio
 import contextlib
 import dataclasses
-import time
 
 import pytest
 from hypothesis import given
@@ -19,6 +18,7 @@ from cluster.transport.connections import Connections
 from cluster.transport.frames import BadFrame, Frame, FrameKind, decode_frames, encode_frame, join, split
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
 from tests.cluster.small_region import WORKER
+from tests.timing import at_once
 
 QUESTION = ReadItem("t/0", ItemKey(b"a"), True)
 
@@ -89,11 +89,9 @@ async def test_refusals_are_immediate():
     """Nobody waits for a component that is not there, in a zone that is there or in one that is not."""
     async with hubs() as (here, _):
         for receiver in ("az1-node-1", "az2-node-1", "az9-node-1"):
-            started = time.monotonic()
-            with pytest.raises(Unreachable) as raised:
+            with at_once(), pytest.raises(Unreachable) as raised:
                 await here.ask("az1-router-1", receiver, QUESTION, timeout_seconds=5)
             assert not raised.value.sent
-            assert time.monotonic() - started < 0.5
 
 
 async def test_silence_ends_at_the_deadline():

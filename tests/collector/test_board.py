@@ -1,7 +1,6 @@
 """A failure that is durable is put on the board: once, within a budget, and never because of an answer to an ask."""
 
 import asyncio
-import time
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +12,7 @@ from collector.contract.series import Reading
 from collector.contract.wire import Batch
 from tests.collector.samples import make_batch, make_failure, make_health, make_series, running
 from tests.ports import free_port
+from tests.timing import at_once
 
 NOW = 1_764_000_000.0
 
@@ -82,10 +82,9 @@ async def test_whoever_waits_hears_of_a_failure_as_soon_as_it_is_durable(tmp_pat
         start = (await asks("")).after
         waiting = asyncio.create_task(asks(f"?after={start}&wait=10"))
         await asyncio.sleep(0.05)
-        began = time.monotonic()
-        assert (await client.post(make_batch()))[0] == 200
-        (ask,) = (await waiting).asks
-        assert time.monotonic() - began < 2.0
+        with at_once():
+            assert (await client.post(make_batch()))[0] == 200
+            (ask,) = (await waiting).asks
         assert (ask.zone, ask.host, ask.endpoint) == ("az1", "az1-canary-1", "standard")
         assert (await asks(f"?after={ask.number}&wait=0.05")).asks == ()
         assert (await client.get("/v1/asks?after=x"))[0] == 400

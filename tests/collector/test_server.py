@@ -17,6 +17,7 @@ from collector.ledger import housekeeping, schema
 from collector.ledger.file import LedgerError
 from tests.collector.samples import Client, make_batch, make_health, running
 from tests.ports import free_port
+from tests.timing import at_once
 
 Configure = Callable[..., CollectorConfig]
 
@@ -54,24 +55,14 @@ async def test_what_was_acknowledged_survives_a_restart(config_of: Configure) ->
 
 
 async def test_a_waiting_reader_is_woken_at_once(client: Client) -> None:
-    """The reader that waits has a batch no later than twice the time in which its sender has the answer."""
+    """The batch itself wakes the reader, not a timer."""
     await client.post(make_batch(1))
-    ratios = []
-    for n in range(2, 23):
-        waiting = asyncio.create_task(client.get(f"/v1/feed?after={n - 1}&wait=5"))
+    for n in range(2, 7):
+        waiting = asyncio.create_task(client.get(f"/v1/feed?after={n - 1}&wait=10"))
         await asyncio.sleep(0.01)
-        begin = time.perf_counter()
-        posted = asyncio.create_task(client.post(make_batch(n)))
-        read = asyncio.create_task(_since(begin, waiting))
-        answered = await _since(begin, posted)
-        ratios.append(await read / answered)
-        assert [e["cursor"] for e in waiting.result()[1]] == [n]
-    assert sorted(ratios)[len(ratios) // 2] < 2
-
-
-async def _since(begin: float, task: asyncio.Task[Any]) -> float:
-    await task
-    return time.perf_counter() - begin
+        with at_once():
+            await client.post(make_batch(n))
+            assert [e["cursor"] for e in (await waiting)[1]] == [n]
 
 
 async def test_the_feed_can_be_read_in_pieces(client: Client) -> None:

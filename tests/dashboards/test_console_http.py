@@ -13,6 +13,7 @@ import pytest
 from dashboards.console.upstream import FRESH_SECONDS
 from tests.dashboards import sample_services, samples
 from tests.dashboards.conftest import Running, console
+from tests.timing import stopwatch
 
 Start = Callable[[str], AbstractAsyncContextManager[Running]]
 
@@ -37,11 +38,11 @@ async def test_a_hanging_judgement_does_not_hang_the_console(start: Start) -> No
     """Health and page answer within the patience, and say why."""
     async with start("well") as running:
         running.fake.hang = True
-        began = time.monotonic()
+        waited = stopwatch()
         (health, reason, _), (status, page, _) = await asyncio.gather(
             get(f"{running.url}/api/health"), get(f"{running.url}/")
         )
-        assert time.monotonic() - began < 3.5
+        assert waited() < 3.5
         assert (health, status) == (503, 200)
         assert "did not answer within 2 s" in reason
         assert "No alarm engine" in page

@@ -17,6 +17,7 @@ from fivenines.simulation.store.loop import run_virtually
 from fivenines.simulation.store.network import Network
 from fivenines.simulation.store.trace import Trace
 from tests.cluster.small_region import WORKER
+from tests.timing import stopwatch
 
 QUESTION = ReadItem("t/0", ItemKey(b"a"), True)
 HERE, THERE = "az1-router-1", "az2-node-1"
@@ -126,13 +127,12 @@ async def asks_are_answered(pair):
 
 async def absence_is_known_at_once(pair):
     """Nobody waits for a component that is not there, and it was certainly not asked."""
-    loop = asyncio.get_running_loop()
     for receiver in (THERE, "az1-node-1", "az9-node-1"):
-        began = loop.time()
+        waited = stopwatch()
         with pytest.raises(Unreachable) as raised:
             await pair.here.ask(HERE, receiver, QUESTION, timeout_seconds=5)
         assert not raised.value.sent
-        assert loop.time() - began < 0.5
+        assert waited() < 0.5
 
 
 async def patience_ends(pair):

@@ -1,7 +1,6 @@
 """Two real collectors feed one judgement: each entry once, and nobody waits for the one that is away."""
 
 import asyncio
-import time
 from pathlib import Path
 
 import pytest
@@ -14,6 +13,7 @@ from collector.contract.wire import decode_feed
 from collector.ledger.writer import Writer
 from tests.collector.samples import Client, make_batch, running
 from tests.ports import free_port
+from tests.timing import stopwatch
 
 
 class Reading:
@@ -30,11 +30,11 @@ class Reading:
 
     async def until(self, wanted: int, *, seconds: float = 10.0) -> float:
         """Until so many entries have come; how long it took."""
-        began = time.monotonic()
+        waited = stopwatch()
         async with asyncio.timeout(seconds):
             while len(self.entries) < wanted:
                 self.entries += await self.feed.read(self.index, limit=100, wait_seconds=1.0)
-        return time.monotonic() - began
+        return waited()
 
 
 async def post(client: Client, host: str, sequences: range) -> None:
