@@ -137,6 +137,8 @@ class JudgementClient:
         return self._ask("GET", path)
 
     def _ask(self, method: str, path: str, value: dict[str, Any] | None = None) -> dict[str, Any]:
+        if "@" in self._base_url:
+            raise Unreachable("The alarm engine takes no user or password in its URL. Set cfa.read_token_file instead.")
         # urllib writes headers as Latin-1; every other part sends and compares a token as UTF-8.
         headers = {name: text.encode().decode("latin-1") for name, text in self.headers.items()}
         if value is not None:

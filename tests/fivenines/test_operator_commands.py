@@ -184,6 +184,12 @@ def test_the_alarm_engines_address_needs_no_scheme(config: Path) -> None:
     assert run(config, "silence", "list", "--cfa", f"{cfa['host']}:{cfa['port']}")[0] == 0
 
 
+def test_a_password_in_the_address_is_refused_and_not_repeated(config: Path) -> None:
+    """Errors end up in the logs of pipelines."""
+    status, text = run(config, "silence", "list", "--cfa", "http://ann:s3cret@127.77.7.1:1")
+    assert (status, "read_token_file" in text, "s3cret" in text) == (2, True, False)
+
+
 def test_nobody_there_is_told_with_the_remedy(config: Path) -> None:
     """A judgement that does not answer is no traceback."""
     status, text = run(config, "silence", "list", "--cfa", "http://127.77.7.1:1")
