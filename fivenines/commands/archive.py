@@ -18,7 +18,7 @@ from cluster.archive.restore import NotArchived, Restored, read_table
 from cluster.archive.store import ArchiveUnavailable, ObjectStore
 from cluster.storage.worker import ThreadWorker
 from fivenines.commands.names import there_are
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
+from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.progress import working
 from fivenines.commands.restoring import RestoreFailed, instant_of, write_table
 from fivenines.config import Config
@@ -41,7 +41,11 @@ def _family() -> None:
 
 @archive.command("list")
 def list_(
-    address: ArchiveOption = None, group: GroupOption = None, as_json: JsonOption = False, config: ConfigOption = None
+    address: ArchiveOption = None,
+    group: GroupOption = None,
+    as_json: JsonOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
 ) -> None:
     """List what is archived of each group: segments, LSNs, times. Exit status 1 when a manifest is missing or wrong.
 
@@ -53,7 +57,11 @@ def list_(
 
 @archive.command("verify")
 def verify_(
-    address: ArchiveOption = None, group: GroupOption = None, as_json: JsonOption = False, config: ConfigOption = None
+    address: ArchiveOption = None,
+    group: GroupOption = None,
+    as_json: JsonOption = False,
+    config: ConfigOption = None,
+    _region: RegionOption = None,
 ) -> None:
     """Check every archived object. Exit status 1 on a finding, which names object and LSN.
 
@@ -73,6 +81,7 @@ def restore(
     ] = None,
     as_json: JsonOption = False,
     config: ConfigOption = None,
+    _region: RegionOption = None,
 ) -> None:
     """Restore a table from the archive, as it was at a point in time, to a new table.
 
