@@ -304,6 +304,8 @@ cfa:
   # These two have no effect: the results name zones and endpoints.
   zones: [az1, az2, az3]
   endpoints: [standard, fips, dualstack, account]
+  # Canaries' endpoint → the one whose host it asks; its attempts count for both.
+  endpoint_via: {}
   host: 127.0.0.1
   port: 8082
   collector: "http://127.0.0.1:8081"
@@ -342,6 +344,8 @@ cfa:
     wal_budget_ratio: 0.5
   # Where pages and tickets go beside the log: pagerduty, alertmanager, slack, webhook, smtp, apprise (docs/delivery.md).
   destinations: []
+  # Put before PagerDuty's dedup_key and a webhook's Idempotency-Key, where regions share a receiver.
+  dedup_prefix: ""
   # Which incidents go where; none: pages to all that want pages.
   routes: []
   # Who also gets a page that nobody acknowledges.

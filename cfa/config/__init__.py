@@ -87,6 +87,9 @@ class CfaConfig(Frozen):
     region: str = "local"
     zones: tuple[str, ...] = ("az1", "az2", "az3")
     endpoints: tuple[str, ...] = ("standard", "fips", "dualstack", "account")
+    endpoint_via: dict[str, str] = Field(
+        {}, description="canaries' endpoint → the one whose host it asks; its attempts count for both"
+    )
     host: str = "127.0.0.1"
     port: int = Field(8082, ge=1, le=65535)
     collector: str = "http://127.0.0.1:8081"
@@ -125,6 +128,11 @@ class CfaConfig(Frozen):
     )
     durability: DurabilityConfig = DurabilityConfig()
     destinations: tuple[Destination, ...] = ()
+    dedup_prefix: str = Field(
+        "",
+        pattern="^[!-~]{0,64}$",
+        description="put before PagerDuty's dedup_key and a webhook's Idempotency-Key, where regions share a receiver",
+    )
     routes: tuple[Route, ...] = Field((), description="which incidents go where; none: pages to all that want pages")
     escalations: tuple[Escalation, ...] = Field((), description="who is told of a page that nobody acknowledges")
     fire_drill: FireDrill | None = Field(None, description="a test page on a schedule; none: only when somebody asks")

@@ -36,17 +36,19 @@ def paces(config: CfaConfig) -> dict[str, Pace]:
 
 
 def _made(name: str, one: Configured, config: CfaConfig) -> Destination:
-    console = config.console_url
+    console, prefix = config.console_url, config.dedup_prefix
     match one.kind:
         case "log":
             path = Path(one.url.removeprefix("file://")) if one.url else config.data_dir / PAGES_FILE
             return LogDestination(path, console)
         case "webhook":
-            return WebhookDestination(name, one.url_file or one.url, console, one, secret_file=one.secret_file)
+            return WebhookDestination(
+                name, one.url_file or one.url, console, one, secret_file=one.secret_file, dedup_prefix=prefix
+            )
         case "alertmanager":
             return AlertmanagerDestination(name, one.url_file or one.url, console, one)
         case "pagerduty":
-            return PagerDutyDestination(name, _given(one.routing_key_file), console, one.url, one)
+            return PagerDutyDestination(name, _given(one.routing_key_file), console, one.url, one, dedup_prefix=prefix)
         case "slack":
             return SlackDestination(name, _given(one.url_file), console, one)
         case "smtp":

@@ -8,7 +8,7 @@ import msgspec
 from cfa.detectors import archive, no_canaries
 from cfa.detectors.canary_case import Case
 from cfa.detectors.explanations import Candidate
-from cfa.measuring.cube import Cube, Path
+from cfa.measuring.cube import Path
 from cfa.measuring.set_back import earlier
 from cfa.scope.witnesses import Recused
 from cfa.tables.policy import TICK_SECONDS
@@ -139,7 +139,7 @@ def _load(judgement: "Judgement", state: dict[str, Any]) -> None:
     intake, canaries, witnesses = judgement.intake, judgement.canaries, judgement.witnesses
     for name in SCALARS:
         setattr(judgement, name, state["scalars"][name])
-    intake.cube = Cube.restored(judgement.config.region, state["cube"]["nodes"], state["cube"]["paths"])
+    intake.cube.load(state["cube"]["nodes"], state["cube"]["paths"])
     for name, part in _parts(judgement).items():
         part.load(state[name])
     intake.last_bad_at = state["last_bad_at"]

@@ -7,7 +7,8 @@ Two views of a zone, never mixed: the *zone* node (and zone × endpoint) holds t
 zone (router or storage node there); ``observer_zone`` holds what the canaries **in** the zone saw, as the matrix does.
 """
 
-from typing import NamedTuple, Self
+from collections.abc import Mapping
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -22,6 +23,9 @@ SIDES = ("read", "write")
 
 WIDTH = 18
 """Most nodes that one place belongs to: one of each family, and a second zone, zone × endpoint and zone × service."""
+
+VIA_WIDTH = 3
+"""So many more, if its endpoint is reached by way of another: that endpoint, and two of zone × endpoint."""
 
 SPANNING = frozenset({OperationClass.BATCH, OperationClass.TRANSACTION})
 """Operations that ask several partitions at once: as ill as the worst of them."""
@@ -74,8 +78,8 @@ def path_of(series: Series, failure: Observation | None = None) -> Path:
     )
 
 
-def nodes_of(path: Path, region: str) -> list[Node]:
-    """The nodes that an attempt on ``path`` belongs to; at most :data:`WIDTH`."""
+def nodes_of(path: Path, region: str, via: Mapping[str, str]) -> list[Node]:
+    """The nodes that an attempt on ``path`` belongs to."""
     zones = sorted({z for z in (path.router_zone, path.node_zone) if z})
     nodes: list[Node] = [("region", (region,)), ("operation", (path.operation,))]
     nodes += [("zone", (zone,)) for zone in zones]
@@ -85,9 +89,9 @@ def nodes_of(path: Path, region: str) -> list[Node]:
         nodes += [("zone_service", (zone, service)) for zone in zones]
     if path.table != service:
         nodes.append(("table", (path.table,)))
-    if path.endpoint:
-        nodes.append(("endpoint", (path.endpoint,)))
-        nodes += [("zone_endpoint", (zone, path.endpoint)) for zone in zones]
+    for endpoint in dict.fromkeys(filter(None, (path.endpoint, via.get(path.endpoint or "")))):
+        nodes.append(("endpoint", (endpoint,)))
+        nodes += [("zone_endpoint", (zone, endpoint)) for zone in zones]
     if path.partition:
         nodes.append(("partition", (path.table, path.partition)))
     nodes += [("router", (path.router,))] if path.router else []
@@ -114,13 +118,14 @@ def scope_of(node: Node) -> dict[str, str]:
 class Cube:
     """Nodes and places by index; indices are given in the order of appearance, so a replay gives the same."""
 
-    def __init__(self, region: str) -> None:
-        self.region = region
+    def __init__(self, region: str, via: Mapping[str, str] | None = None) -> None:
+        self.region, self._via = region, via or {}
+        self._width = WIDTH + VIA_WIDTH * bool(via)
         self.nodes: list[Node] = []
         self.paths: list[Path] = []
         self._node_index: dict[Node, int] = {}
         self._place_index: dict[Path, int] = {}
-        self.membership: NDArray[np.int32] = np.full((256, WIDTH), NOWHERE, np.int32)
+        self.membership: NDArray[np.int32] = np.full((256, self._width), NOWHERE, np.int32)
         self.side: NDArray[np.int8] = np.zeros(256, np.int8)
         self.fresh: NDArray[np.bool_] = np.zeros(256, np.bool_)
         self.spans: NDArray[np.bool_] = np.zeros(256, np.bool_)
@@ -149,7 +154,7 @@ class Cube:
         self.paths.append(path)
         if index >= len(self.side):
             self._grow()
-        indices = [self._node(node) for node in nodes_of(path, self.region)]
+        indices = [self._node(node) for node in nodes_of(path, self.region, self._via)]
         self.membership[index, : len(indices)] = indices
         self.side[index] = path.side
         self.fresh[index] = path.connection == Connection.FRESH
@@ -158,7 +163,7 @@ class Cube:
 
     def _grow(self) -> None:
         more = len(self.side)
-        self.membership = np.concatenate([self.membership, np.full((more, WIDTH), NOWHERE, np.int32)])
+        self.membership = np.concatenate([self.membership, np.full((more, self._width), NOWHERE, np.int32)])
         self.side = np.concatenate([self.side, np.zeros(more, np.int8)])
         self.fresh = np.concatenate([self.fresh, np.zeros(more, np.bool_)])
         self.spans = np.concatenate([self.spans, np.zeros(more, np.bool_)])
@@ -168,7 +173,7 @@ class Cube:
         repeated = len(places) > len(self.paths)  # then it is cheaper to look at every known place once
         members = self.membership[: len(self.paths)] if repeated else self.membership.take(places, axis=0)
         mask = np.zeros(len(members), np.bool_)
-        mask[np.flatnonzero(members == node) // WIDTH] = True  # any(axis=1) is slow on short rows
+        mask[np.flatnonzero(members == node) // self._width] = True  # any(axis=1) is slow on short rows
         return mask.take(places) if repeated else mask
 
     def state(self) -> dict[str, object]:
@@ -178,12 +183,9 @@ class Cube:
             "paths": [list(p) for p in self.paths],
         }
 
-    @classmethod
-    def restored(cls, region: str, nodes: list[tuple[str, list[str]]], paths: list[list[str | None]]) -> Self:
-        """The cube of a :meth:`state`."""
-        cube = cls(region)
+    def load(self, nodes: list[tuple[str, list[str]]], paths: list[list[str | None]]) -> None:
+        """Takes a :meth:`state` back; what is known already stays."""
         for family, values in nodes:
-            cube._node((family, tuple(values)))
+            self._node((family, tuple(values)))
         for path in paths:
-            cube.place(Path(*path))  # type: ignore[arg-type]  # as written by state()
-        return cube
+            self.place(Path(*path))  # type: ignore[arg-type]  # as written by state()

@@ -40,7 +40,7 @@ class Intake:
 
     def __init__(self, config: CfaConfig) -> None:
         self.objective = Objective(config.objectives.default, config.objectives.tables)
-        self.cube = Cube(config.region)
+        self.cube = Cube(config.region, config.endpoint_via)
         self.windows = Windows()
         self.matrix = Matrix(config.seldom_asked_seconds)
         self.evidence = Evidence(shared=config.shared_bursts)

@@ -52,6 +52,7 @@ def _other(config: Config, name: str, number: int) -> Config:
     changes: dict[str, Any] = {
         "state_dir": config.state_dir / "regions" / name,
         "cluster": config.cluster.in_region(name),
+        "cfa.dedup_prefix": f"{config.cfa.dedup_prefix}{name}/",
         "canary.admin_ports": {zone: port + shift for zone, port in _canary_ports(config).items()},
         "collector.customers.csm_port": 0 if csm == 0 else (csm or CSM_PORT) + number,
         **{key: _get(default, key) for key in reset},

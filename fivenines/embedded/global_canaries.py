@@ -38,6 +38,11 @@ def endpoints(cluster: ClusterConfig, regional: EndpointConfig) -> tuple[Endpoin
     )
 
 
+def via(cluster: ClusterConfig) -> dict[str, str]:
+    """The regional endpoint behind each of :func:`endpoints`: when it fails, that is one incident."""
+    return dict.fromkeys(_services(cluster).values(), cluster.endpoints[0])
+
+
 def objectives(cluster: ClusterConfig) -> dict[str, float]:
     """Of every global table, as servers and customers count it, and as canaries do."""
     probed = [name for service in _services(cluster).values() for name in (service, f"{service}/{table_of(service)}")]

@@ -100,6 +100,7 @@ def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
         "region": cluster.region,
         "zones": cluster.zones,
         "endpoints": cluster.endpoints,
+        "endpoint_via": {} if config.canary.endpoints else global_canaries.via(cluster),
         "matrix_cells": cells,
         "sla": "dynamodb",
     }

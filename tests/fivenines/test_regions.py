@@ -10,6 +10,9 @@ from typer.testing import CliRunner
 
 from canary.config.tables import tables
 from canary.schedule.plan import cells
+from cfa.delivery.build import destinations
+from cfa.delivery.planning import alert_labels
+from cfa.incident.notification import Notification
 from cluster.config.topology import build
 from cluster.faults.fault import Fault
 from fivenines.cli import app
@@ -23,6 +26,7 @@ from fivenines.embedded.fault_routing import plan
 from fivenines.embedded.parts import parts_of
 from fivenines.embedded.wiring import resolve
 from fivenines.simulation.stack.drill import live
+from tests.cfa.shell_world import EPOCH, Receiver, incident, serving
 
 THREE = """
 cluster:
@@ -66,6 +70,27 @@ def test_canaries_ask_their_own_region_and_global_tables_have_five_nines() -> No
     assert objectives == [0.99999, 0.99999, 0.999, None]
 
 
+async def test_equal_incidents_of_two_regions_stay_two_at_the_receiver(tmp_path: Path) -> None:
+    """Else the second would be dropped as a repetition, and ended by the first's recovery."""
+    pagerduty, hook = Receiver(), Receiver()
+    (tmp_path / "key").write_text("k")
+    async with serving(pagerduty.application()) as events_url, serving(hook.application()) as hook_url:
+        places = [
+            {"kind": "pagerduty", "url": events_url, "routing_key_file": str(tmp_path / "key")},
+            {"kind": "webhook", "url": hook_url},
+        ]
+        for config, _ in stacks(f"state_dir: {tmp_path}\ncfa: {json.dumps({'destinations': places})}")[:2]:
+            labels = alert_labels(incident(), config.cfa.region)
+            page = Notification(
+                incident=incident(), notify="trigger", n=1, destination="", at=EPOCH, reason="", labels=labels
+            )
+            for place in destinations(config.cfa)[1:]:
+                await place.send(page, EPOCH)
+                await place.close()
+    assert [one["dedup_key"] for one in pagerduty.got] == ["i-one", "west/i-one"]
+    assert [one["Idempotency-Key"] for one in hook.headers] == ["i-one/trigger/1", "west/i-one/trigger/1"]
+
+
 def test_a_service_of_aws_knows_its_own_region_among_the_replicas() -> None:
     """Every region can use the same list."""
     text = "services: {a: {dynamodb: 'https://dynamodb.eu-west-1.amazonaws.com', replicas: [eu-west-1, us-east-1]}}"
@@ -94,7 +119,7 @@ def test_commands_choose_a_region_or_name_the_known_ones(tmp_path: Path, monkeyp
     Path("fivenines.yaml").write_text(THREE, encoding="utf-8")
     for option, region in (("--region west", "west"), ("", "east")):
         assert json.loads(CliRunner().invoke(app, f"endpoints --json {option}").output)["region"] == region
-    for command in ("incidents --region wset", "fault add power_off region=wset"):
+    for command in ("incidents --region wset", "cluster archive list --region wset", "fault add power_off region=wset"):
         refused = CliRunner().invoke(app, command)
         assert refused.exit_code == 2
         assert "east, west, north" in refused.output
@@ -162,3 +187,12 @@ def test_with_a_witness_the_survivor_serves_strong_tables_and_opens_a_ticket() -
     assert verdict.passed, verdict.reason
     assert verdict.detected_seconds is not None
     assert 15 < verdict.detected_seconds < 30
+
+
+@pytest.mark.proof
+def test_the_endpoint_that_carries_the_global_tables_fails_with_one_page() -> None:
+    """The service ``global`` fails with it, and is no second incident."""
+    two = "cluster: {regions: [east, west], routers_per_zone: 1, nodes_per_zone: 1, endpoints: [standard, fips]}"
+    config = parse(two + "\ncanary: {hosts_per_zone: 1}", "two")
+    verdict = live(named("endpoint-dns-empty"), config, seed=1, progress=lambda _line: None).verdict
+    assert verdict.passed, verdict.reason

@@ -20,16 +20,24 @@ class PagerDutyDestination:
     refresh_seconds: float | None = None
 
     def __init__(
-        self, name: str, routing_key_file: Path, console_url: str, url: str = "", access: Access = OPEN
+        self,
+        name: str,
+        routing_key_file: Path,
+        console_url: str,
+        url: str = "",
+        access: Access = OPEN,
+        *,
+        dedup_prefix: str = "",
     ) -> None:
         self.name = name
         self._key_file = routing_key_file
         self._console_url = console_url
+        self._dedup_prefix = dedup_prefix
         self._poster = JsonPoster(url or PAGERDUTY_URL, access)
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """One event; raises ``DeliveryFailed``."""
-        await self._poster.post(event(notification, self._console_url, secret(self._key_file)))
+        await self._poster.post(event(notification, self._console_url, secret(self._key_file), self._dedup_prefix))
 
     async def close(self) -> None:
         """Closes the connections."""
@@ -50,13 +58,13 @@ def action(notification: Notification) -> str:
     return "trigger"
 
 
-def event(notification: Notification, console_url: str, routing_key: str) -> dict[str, Any]:
+def event(notification: Notification, console_url: str, routing_key: str, dedup_prefix: str = "") -> dict[str, Any]:
     """The body of ``POST /v2/enqueue``."""
     incident = notification.incident
     found: dict[str, Any] = {
         "routing_key": routing_key,
         "event_action": action(notification),
-        "dedup_key": incident.id[:KEY_MOST],
+        "dedup_key": (dedup_prefix + incident.id)[:KEY_MOST],
         "client": "fivenines",
         "client_url": incident_url(console_url, incident),
     }

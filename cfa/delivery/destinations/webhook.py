@@ -37,16 +37,18 @@ class WebhookDestination:
         access: Access = OPEN,
         *,
         secret_file: Path | None = None,
+        dedup_prefix: str = "",
     ) -> None:
         self.name = name
         self._console_url = console_url
         self._secret_file = secret_file
+        self._dedup_prefix = dedup_prefix
         self._poster = JsonPoster(url, access)
 
     async def send(self, notification: Notification, now: float) -> None:
         """One POST; raises ``DeliveryFailed``."""
         body = msgspec.json.encode(webhook_body(notification, self._console_url))
-        headers = {"Idempotency-Key": notification.key}
+        headers = {"Idempotency-Key": self._dedup_prefix + notification.key}
         if self._secret_file is not None:
             headers[SIGNATURE] = signature(secret(self._secret_file).encode(), body, now)
         await self._poster.post_bytes(body, headers)
