@@ -5,6 +5,7 @@ collector heard of it. Rows of a host that is not believed stay here, marked, un
 zone's attempt had failed; evidence, but in no availability, budget or window.
 """
 
+from bisect import bisect_left
 from dataclasses import dataclass
 from typing import Any
 
@@ -93,7 +94,7 @@ class Attempts:
     def forget(self, at: float) -> None:
         """Drops what was received longer than the retention before ``at``."""
         received = self._rows["received"][self._start : self._end]
-        self._start += int(np.searchsorted(received, at - RETENTION_SECONDS))
+        self._start += bisect_left(received, at - RETENTION_SECONDS)  # np.searchsorted would copy the column
         oldest = self._rows["sequence"][self._start] if self._start < self._end else self.sequence + 1
         gone = 0
         while gone < len(self.failures) and self.failures[gone].sequence < oldest:

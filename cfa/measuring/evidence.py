@@ -153,6 +153,9 @@ class Evidence:
         n = counts[nodes, sides].astype(np.float64)[:, None]
         was = self._failed[nodes, sides, host][:, None]
         good, r = self._good[nodes], self._r[nodes, sides]
+        if not was.any() and not self._path[nodes, sides].any():  # calm: no path can fall, and no success is late
+            self._r[nodes, sides] = _run(r, good, n)
+            return
         r = np.where(was, (1 + r) * self._good_after[nodes], r)
         left = n - was
         r = np.where(left > 0, _run(r, good, left), r)

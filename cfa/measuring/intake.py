@@ -164,7 +164,8 @@ class Intake:
         members = self.cube.membership[places]
         cells = (2 * members + self.cube.side[places][:, None]).ravel()
         for kind, column in enumerate(counts.reshape(-1, KINDS).T):  # add.at is fast only in one dimension
-            np.add.at(column, cells, values[:, kind].repeat(members.shape[1]))
+            if values[:, kind].any():
+                np.add.at(column, cells, values[:, kind].repeat(members.shape[1]))
         return counts[:-1]  # NOWHERE is the last row
 
     def _to_matrix(self, entry: FeedEntry, readings: list[Reading]) -> None:
