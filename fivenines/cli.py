@@ -88,7 +88,7 @@ app.add_typer(parts.console, name="console")
 
 
 def main() -> None:
-    """Entry point of the ``fivenines`` command."""
+    """Run the command line; scripts of earlier installations call this."""
     app()
 
 
