@@ -34,11 +34,15 @@ wheel: .venv/run.ok  ## the package by pip with the newest dependencies, in an e
 
 prove: prove-simulated prove-live  ## what takes longer: kill tests, long searches, the specification (needs spin and gcc), power-offs on real processes
 
+# Their proofs need no real clock, so they may wait for the processor.
+SIMULATED := tests/simulation tests/cluster/test_specification.py tests/cluster/test_replication_simulation.py \
+	tests/dashboards/test_rules.py tests/cfa/test_one_day.py tests/fivenines/test_regions.py
+
 prove-simulated: .venv/dev.ok
-	@$(BIN)/python -m pytest -q -n 2 --dist worksteal -m proof tests/simulation $(ARGS)
+	@$(BIN)/python -m pytest -q -n 2 --dist worksteal -m proof $(SIMULATED) $(ARGS)
 
 prove-live: .venv/dev.ok
-	@$(BIN)/python -m pytest -q -n 4 --dist worksteal -m "proof and not end_to_end" --ignore tests/simulation $(ARGS)
+	@$(BIN)/python -m pytest -q -n 4 --dist worksteal -m "proof and not end_to_end" $(SIMULATED:%=--ignore %) $(ARGS)
 	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -m "proof and end_to_end and not whole_stack" $(ARGS)
 	@$(BIN)/python -m pytest -q -m "proof and whole_stack" tests/end_to_end $(ARGS)
 

@@ -77,7 +77,7 @@ def explore(model: str, defines: list[str], directory: Path, *options: str) -> s
     ]
     said = ""
     for step in steps:
-        done = subprocess.run(step, cwd=directory, capture_output=True, text=True, timeout=300, check=False)
+        done = subprocess.run(step, cwd=directory, capture_output=True, text=True, timeout=1800, check=False)
         said = done.stdout + done.stderr
         assert done.returncode == 0, said
     return said

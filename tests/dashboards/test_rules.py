@@ -1,5 +1,6 @@
 """The rules for Prometheus: checked in, current, right by promtool's own tests."""
 
+import os
 import subprocess
 from decimal import Decimal
 from pathlib import Path
@@ -17,7 +18,10 @@ TESTS = sorted(name for name in texts() if name.endswith(".test.yaml"))
 
 
 def promtool(*arguments: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([program("promtool"), *arguments], capture_output=True, text=True, timeout=280, check=False)
+    lean = os.environ | {"GOGC": "1000", "GOMAXPROCS": "1"}  # else a third of its time is Go's garbage collector
+    return subprocess.run(
+        [program("promtool"), *arguments], env=lean, capture_output=True, text=True, timeout=1800, check=False
+    )
 
 
 def test_the_checked_in_rules_are_current(tmp_path: Path) -> None:

@@ -1,5 +1,6 @@
 """Drills in virtual time: the whole stack, broken as a scenario says and judged by the code that judges live drills."""
 
+import os
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,9 @@ from fivenines.drills.start import named, names
 from fivenines.simulation.stack.drill import Lived, live
 from fivenines.simulation.stack.series import Wanted, run
 from fivenines.simulation.stack.whole import prepared
+
+SOAK_SECONDS = float(os.environ.get("SOAK_SECONDS", "inf"))
+"""Drills that would last longer are run for so long, with the same expectations."""
 
 SHORT = """
 name: short
@@ -61,6 +65,9 @@ def test_one_seed_is_one_history_in_every_process() -> None:
 @pytest.mark.proof
 @pytest.mark.parametrize("name", names())
 def test_every_scenario_is_judged_right_in_virtual_time(name: str) -> None:
-    """All that come with fivenines, ten minutes of calm and ten of power-offs among them."""
-    found = lived(named(name))
+    """All that come with fivenines."""
+    scenario = named(name)
+    if scenario.lasts:
+        scenario = scenario.model_copy(update={"lasts": min(scenario.lasts, SOAK_SECONDS)})
+    found = lived(scenario)
     assert found.verdict.passed, found.verdict.reason
