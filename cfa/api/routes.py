@@ -120,12 +120,13 @@ class Api:
         """The judgement's status with what only the engine knows."""
         now = time.monotonic()
         if self._status is None or now - self._status[0] > STATUS_KEPT_SECONDS:
-            self._status = (now, self._compute_status())
+            self._status = (now, self.compute_status())
         return self._status[1]
 
-    def _compute_status(self) -> dict[str, Any]:
+    def compute_status(self, most: int | None = None) -> dict[str, Any]:
+        """As :meth:`current_status`, anew; ``most``: only so many scopes of each kind."""
         engine, at = self._engine, self._engine.now()
-        judged: dict[str, Any] = engine.judge.status(at)
+        judged: dict[str, Any] = engine.judge.status(at, most)
         return {
             **judged,
             "cells_answered": len(engine.answered),

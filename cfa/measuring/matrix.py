@@ -72,9 +72,8 @@ class Matrix:
         if self._second is None or int(at) <= self._second - SECONDS:
             return
         row = self._slots[min(int(at), self._second) % SLOTS, cell]
-        row[:LATENCY] += counts
-        if len(latency) == BUCKETS:
-            row[LATENCY:] += latency
+        values = (*counts, *latency) if len(latency) == BUCKETS else counts
+        row[: len(values)] += np.fromiter(values, np.int64, len(values))
         if any(counts[:UNOBSERVED]):
             self.last_at[cell] = max(at, self.last_at[cell] or at)
             self._hear(self.cells[cell][0], at)

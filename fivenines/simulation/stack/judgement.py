@@ -71,8 +71,8 @@ class SimulatedJudgement:
     # --- what can be asked --------------------------------------------------------------------------------------------------
 
     def status(self) -> dict[str, Any]:
-        """``GET /v1/status``."""
-        return self._built.api.current_status()
+        """``GET /v1/status``; of its availability a drill reads only the region's."""
+        return self._built.api.compute_status(most=1)
 
     def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
         """``GET /v1/incidents``."""
