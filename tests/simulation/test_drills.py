@@ -18,6 +18,7 @@ from fivenines.simulation.stack.whole import prepared
 SOAK_SECONDS = float(os.environ.get("SOAK_SECONDS", "inf"))
 """Drills that would last longer are run for so long, with the same expectations."""
 
+SAMPLE = "router-fails-writes"
 SHORT = """
 name: short
 faults: [{at: 1s, for: 4s, kind: error, router: az1-router-1, status: 500, probability: 0.5}]
@@ -32,7 +33,7 @@ def lived(scenario: Scenario, seed: int = 1) -> Lived:
 
 def test_a_scenario_is_judged_right_in_virtual_time() -> None:
     """What must page does, with its scope, in less than two simulated minutes."""
-    found = lived(named("router-fails-writes"))
+    found = lived(named(SAMPLE))
     assert found.verdict.passed, found.verdict.reason
     assert found.seconds < 120
 
@@ -63,9 +64,9 @@ def test_one_seed_is_one_history_in_every_process() -> None:
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize("name", names())
+@pytest.mark.parametrize("name", [name for name in names() if name != SAMPLE])
 def test_every_scenario_is_judged_right_in_virtual_time(name: str) -> None:
-    """All that come with fivenines."""
+    """All others that come with fivenines."""
     scenario = named(name)
     if scenario.lasts:
         scenario = scenario.model_copy(update={"lasts": min(scenario.lasts, SOAK_SECONDS)})
