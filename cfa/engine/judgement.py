@@ -74,7 +74,7 @@ class Judgement:
         self._paths_known = 0
         judged = (config.region, self.intake.objective, config.false_pages_each, config.table_groups)
         self.triage = Triage(self._place, self._explained)
-        self.counters = Counters(judged, self.triage)
+        self.counters = Counters(judged, self.triage, config.endpoint_via)
         slow = config.objectives.slow
         self.slow = SlowAnswers(config.region, slow, config.false_pages_each, self.triage) if slow else None
         self.counted: tuple[Counters, ...] = (self.counters, self.slow) if self.slow else (self.counters,)

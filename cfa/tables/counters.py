@@ -5,7 +5,7 @@ requests, too. Storage nodes count the same requests once more, and are left out
 """
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -57,12 +57,17 @@ class Failing:
 class Counters:
     """Entries in by :meth:`take`; :meth:`evaluate` judges every ten seconds."""
 
-    def __init__(self, judged: tuple[str, Objective, float, str | None], triage: Triage) -> None:
-        """``judged``: region, objective, false pages a year, pattern of groups. ``triage`` knows what people were paged for."""
+    def __init__(
+        self, judged: tuple[str, Objective, float, str | None], triage: Triage, via: Collection[str] = ()
+    ) -> None:
+        """``judged``: region, objective, false pages a year, pattern of groups. ``triage`` knows what people were paged for.
+
+        ``via``: endpoints that canaries reach by way of another, whose servers know their tables without the service's name.
+        """
         region, objective, false_pages_per_year, groups = judged
         self.fleet = Fleet(objective, false_pages_per_year, groups)
         self.incidents = TableIncidents(region, self._word, self._is_told)
-        self._triage = triage
+        self._triage, self._via = triage, via
         self.left_out = 0
         """Requests of tables beyond :data:`SUBJECTS_MOST`."""
         self._failing: dict[tuple[str, int], Failing] = {}
@@ -73,7 +78,10 @@ class Counters:
     def take(self, entry: FeedEntry) -> None:
         """Counts what one witness brought."""
         if entry.vantage is Vantage.CANARY:
-            self._asked.update(reading.series.table for reading in entry.readings)
+            for series in (reading.series for reading in entry.readings):
+                self._asked.add(series.table)
+                if series.endpoint in self._via:
+                    self._asked.add(series.table.rpartition("/")[2])
             return
         for reading in entry.readings:
             series, (good, bad, excluded) = reading.series, _by_outcome(reading)

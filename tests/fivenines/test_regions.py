@@ -190,9 +190,10 @@ def test_with_a_witness_the_survivor_serves_strong_tables_and_opens_a_ticket() -
 
 
 @pytest.mark.proof
-def test_the_endpoint_that_carries_the_global_tables_fails_with_one_page() -> None:
-    """The service ``global`` fails with it, and is no second incident."""
-    two = "cluster: {regions: [east, west], routers_per_zone: 1, nodes_per_zone: 1, endpoints: [standard, fips]}"
+@pytest.mark.parametrize("drill", ["endpoint-dns-empty", "router-fails-writes"])
+def test_what_carries_the_global_tables_fails_with_one_page(drill: str) -> None:
+    """The service ``global`` fails with it, and is no second incident: neither as canaries see it, nor as servers count it."""
+    two = "cluster: {regions: [east, west], nodes_per_zone: 1, endpoints: [standard, fips]}"
     config = parse(two + "\ncanary: {hosts_per_zone: 1}", "two")
-    verdict = live(named("endpoint-dns-empty"), config, seed=1, progress=lambda _line: None).verdict
+    verdict = live(named(drill), config, seed=1, progress=lambda _line: None).verdict
     assert verdict.passed, verdict.reason
