@@ -3,11 +3,14 @@
 import asyncio
 import functools
 import ssl
+from collections.abc import Callable
+from typing import Protocol
 
 from prometheus_client import CollectorRegistry
 
 from cluster.api.connection import Connections, Limits
 from cluster.api.front import Front
+from cluster.api.handshakes import BACKLOG, Handshakes
 from cluster.api.injection import FrontFaults, NoFaults
 from cluster.api.metrics import RouterMetrics
 from cluster.config import ClusterConfig
@@ -15,9 +18,19 @@ from cluster.config.topology import Address, Router, Topology
 from cluster.contract.build import build_version
 from cluster.contract.store import Store
 
-_HANDSHAKE_SECONDS = 5.0
 _GOODBYE_SECONDS = 2.0
-_BACKLOG = 1024
+
+
+class Listener(Protocol):
+    """An address that takes connections."""
+
+    def close(self) -> None:
+        """Take no more."""
+        ...
+
+
+ListenTls = Callable[[Callable[[], asyncio.Protocol], Address, ssl.SSLContext, Callable[[str], None]], Listener]
+"""As :class:`Handshakes`, which needs real sockets."""
 
 
 def read_secrets(config: ClusterConfig) -> dict[str, str]:
@@ -38,6 +51,7 @@ async def serve_router(
     registry: CollectorRegistry | None = None,
     ready: asyncio.Event | None = None,
     limits: Limits | None = None,
+    listen_tls: ListenTls = Handshakes,
 ) -> None:
     """Serve ``router`` until cancelled; without ``tls`` there is no HTTPS. ``ready`` is set when all addresses listen.
 
@@ -54,12 +68,14 @@ async def serve_router(
     )
     connections = Connections(front, limits or Limits())
     front.metrics.connections.set_function(lambda: len(connections.open))
-    servers: list[asyncio.Server] = []
+    servers: list[Listener] = []
     try:
         for endpoint, address in router.http.items():
-            servers.append(await _listen(connections, endpoint, address, None))
+            accept = functools.partial(connections.accept, endpoint)
+            servers.append(await connections.loop.create_server(accept, address.host, address.port, backlog=BACKLOG))
         if tls is not None:
-            servers.append(await _listen(connections, next(iter(router.http)), router.https, tls))
+            accept = functools.partial(connections.accept, next(iter(router.http)))
+            servers.append(listen_tls(accept, router.https, tls, front.metrics.refused))
         if ready is not None:
             ready.set()
         await connections.sweep()
@@ -67,16 +83,3 @@ async def serve_router(
         for server in servers:
             server.close()
         await connections.close(_GOODBYE_SECONDS)
-
-
-async def _listen(
-    connections: Connections, endpoint: str, address: Address, tls: ssl.SSLContext | None
-) -> asyncio.Server:
-    return await connections.loop.create_server(
-        functools.partial(connections.accept, endpoint),
-        address.host,
-        address.port,
-        ssl=tls,
-        ssl_handshake_timeout=None if tls is None else _HANDSHAKE_SECONDS,
-        backlog=_BACKLOG,
-    )

@@ -4,6 +4,7 @@ import asyncio
 import contextlib
 import logging
 import struct
+from functools import lru_cache
 from itertools import count
 from typing import cast
 
@@ -28,6 +29,7 @@ _MAX_UDP_BYTES = 4096
 _MAX_TCP_QUERY_BYTES = 4096
 _TCP_CONNECTIONS = 64
 _TCP_IDLE_SECONDS = 5.0
+_ANSWERS_KEPT = 1024
 
 
 class Responder:
@@ -40,6 +42,8 @@ class Responder:
         self._names = directory(topology, domain)
         Gauge("store_build_info", "Always 1", ("version",), registry=registry).labels(build_version()).set(1)
         self._turns = count()
+        self._known_answer = lru_cache(_ANSWERS_KEPT)(self._answer)
+        """Canaries ask the same few questions all the time, and making an answer takes a millisecond."""
         self._answered = Counter("store_dns_answers", "DNS queries answered", ("rcode",), registry=registry)
         self._refused = Counter("store_dns_refused", "What was no DNS query", ("reason",), registry=registry)
 
@@ -49,19 +53,28 @@ class Responder:
 
     def respond(self, wire: bytes, *, tcp: bool) -> bytes | None:
         """The answer's bytes; None when ``wire`` is no query and is dropped."""
+        admin = self.admin
+        turn = next(self._turns) % len(admin.routers - admin.withdrawn or admin.routers)
         try:
-            query = dns.message.from_wire(wire, ignore_trailing=False)
-            if query.flags & dns.flags.QR:
-                self.refused("not_a_query")
-                return None
-            admin = self.admin
-            response = answer(query, self._names, admin.answers(), next(self._turns), admin.withdrawn)
-            encoded = self._encoded(query, response, tcp=tcp)
+            known = self._known_answer(wire[2:], tuple(admin.answers().items()), admin.withdrawn, turn, tcp=tcp)
         except (dns.exception.DNSException, ValueError, IndexError, struct.error):
             self.refused("malformed")
             return None
-        self._answered.labels(dns.rcode.to_text(response.rcode())).inc()
-        return encoded
+        if known is None:
+            self.refused("not_a_query")
+            return None
+        self._answered.labels(known[0]).inc()
+        return wire[:2] + known[1]
+
+    def _answer(
+        self, asked: bytes, faults: tuple[tuple[str, str], ...], withdrawn: frozenset[str], turn: int, *, tcp: bool
+    ) -> tuple[str, bytes] | None:
+        """The answer's code and bytes. Both messages are without their first two bytes, the id (RFC 1035 §4.1.1)."""
+        query = dns.message.from_wire(bytes(2) + asked, ignore_trailing=False)
+        if query.flags & dns.flags.QR:
+            return None
+        response = answer(query, self._names, dict(faults), turn, withdrawn)
+        return dns.rcode.to_text(response.rcode()), self._encoded(query, response, tcp=tcp)[2:]
 
     def _encoded(self, query: dns.message.Message, response: dns.message.Message, *, tcp: bool) -> bytes:
         """As much as fits; what does not is asked again over TCP."""

@@ -4,7 +4,7 @@ import asyncio
 import dataclasses
 import ssl
 from contextlib import AbstractAsyncContextManager
-from itertools import count
+from functools import partial
 from typing import Any, cast
 
 from prometheus_client import CollectorRegistry, Gauge, Metric, generate_latest
@@ -24,6 +24,7 @@ from collector.scrape.exposition import NODE_FAMILY
 from fivenines.simulation.stack.pages import served
 from fivenines.simulation.store.network import Network
 from fivenines.simulation.store.networked_loop import NetworkedLoop
+from fivenines.simulation.store.sockets import Certificates
 from fivenines.simulation.store.stage import Stage
 from fivenines.simulation.store.world import Size, World
 
@@ -64,25 +65,6 @@ class _Certificates:
         return endpoint, self._faults.tls_problem(endpoint)
 
 
-class Names:
-    """The region's DNS server. What it says of a name is remembered: most questions are asked again and again."""
-
-    def __init__(self, topology: Topology, domain: str) -> None:
-        self._responder = Responder(topology, domain)
-        self.admin = self._responder.admin
-        self._turns, self._routers = count(), len(topology.routers)
-        self._said: dict[tuple[object, ...], bytes | None] = {}
-
-    def respond(self, question: bytes) -> bytes | None:
-        """The answer's bytes."""
-        broken = tuple(self.admin.answers().items())
-        known = (question[2:], broken, self.admin.withdrawn, next(self._turns) % self._routers)
-        if known not in self._said:
-            self._said[known] = self._responder.respond(question, tcp=False)
-        said = self._said[known]
-        return None if said is None else question[:2] + said[2:]
-
-
 class Region(World):
     """The store, and everything that listens."""
 
@@ -93,8 +75,8 @@ class Region(World):
         self._registries: dict[str, CollectorRegistry] = {}
         self.sockets = loop.sockets
         self.sockets.note = self.note
-        self.names = Names(self.topology, config.domain)
-        self.sockets.answer(self.topology.dns.host, self.topology.dns.port, self.names.respond)
+        self.names = Responder(self.topology, config.domain)
+        self.sockets.answer(self.topology.dns.host, self.topology.dns.port, partial(self.names.respond, tcp=False))
         self._certificates = cast("ssl.SSLContext", _Certificates(self.topology, self.faults))
 
     def ports(self) -> Ports:
@@ -106,7 +88,16 @@ class Region(World):
         registry = WhatIsRead(self.wall_clock())
         self._registries[router.name] = registry.whole
         await serve_router(
-            router, back, self.config, self.topology, faults=faults, tls=self._certificates, registry=registry
+            router,
+            back,
+            self.config,
+            self.topology,
+            faults=faults,
+            tls=self._certificates,
+            registry=registry,
+            listen_tls=lambda accept, address, tls, _dropped: self.sockets.listen(
+                accept, address.host, address.port, cast("Certificates", tls)
+            ),
         )
 
     def _metrics(self, node: StorageNode, faults: FaultSet, address: Address) -> AbstractAsyncContextManager[None]:
