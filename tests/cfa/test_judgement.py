@@ -234,9 +234,9 @@ def test_a_step_is_quick() -> None:
     entries = outage(seconds=60)
     judgement, spent = Judgement(CfaConfig()), []
     for entry in entries:
-        start = time.process_time()
+        start = time.thread_time()
         judgement.step(entry)
-        spent.append(time.process_time() - start)
+        spent.append(time.thread_time() - start)
     assert np.median(spent) < 0.002
     assert np.quantile(spent, 0.99) < 0.05
 

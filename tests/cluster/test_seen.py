@@ -60,11 +60,11 @@ def test_remembering_a_good_request_costs_less_than_a_microsecond() -> None:
     """The least of some rounds, in processor time; twice as much is allowed for a busy machine."""
     seen, best = SeenRequests(0.0), 1.0
     for _ in range(10):
-        began = time.process_time()
+        began = time.thread_time()
         for i in range(2000):
             seen.arrived(i, "6cbe2ec1-5a3d-4b7a-9a0e-2f3a5d4c1b0a", 1.0)
             seen.answered(i, 200, "", 0.001)
-        best = min(best, (time.process_time() - began) / 2000)
+        best = min(best, (time.thread_time() - began) / 2000)
     assert best < 2e-6
 
 

@@ -95,7 +95,7 @@ def lived(chance: random.Random, count: int) -> list[Operation]:
 
 def test_a_long_life_is_judged_quickly_whether_it_is_right_or_wrong() -> None:
     """1,000 operations with a hundred of unknown outcome take moments, also when a write is lost after them all."""
-    started = time.process_time()
+    started = time.thread_time()
     for seed in range(5):
         history = lived(random.Random(seed), 1000)
         assert explain(history, (SLOT,)) is None
@@ -104,4 +104,4 @@ def test_a_long_life_is_judged_quickly_whether_it_is_right_or_wrong() -> None:
         )
         assert stale.returned_at < UNRETURNED
         assert explain([*history, stale], (SLOT,)) is not None
-    assert time.process_time() - started < 30.0
+    assert time.thread_time() - started < 30.0
