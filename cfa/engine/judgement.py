@@ -134,7 +134,6 @@ class Judgement:
         planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(self.at)}
         snapshots.set_back(self, seconds)
         self.triage.mutes |= planned
-        self.versions = VersionHistory()  # versions bake anew, as after a restart
 
     def tick(self, at: float) -> list[IncidentEvent]:
         """Nothing arrived until ``at``: data grow stale, which is INSUFFICIENT_DATA and never an incident by itself."""

@@ -18,8 +18,8 @@ from collector.contract.series import service_of
 if TYPE_CHECKING:
     from cfa.engine.judgement import Judgement
 
-VERSION = 9
-BEFORE = (5, 6, 7, 8)
+VERSION = 10
+BEFORE = (5, 6, 7, 8, 9)
 """The versions of which a snapshot is read, too."""
 COUNTED = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
 """The detectors of counters until version 7: the key of their incidents, and whose counts they judged."""
@@ -38,7 +38,7 @@ def _parts(judgement: "Judgement") -> dict[str, Any]:
     """What has a ``state`` and a ``load`` of its own, by its name in a snapshot."""
     return {
         **{name: getattr(judgement.intake, name) for name in ("windows", "matrix", "evidence", "attempts")},
-        **{name: getattr(judgement, name) for name in ("servers", "joins", "others")},
+        **{name: getattr(judgement, name) for name in ("servers", "joins", "others", "versions")},
         "durability": judgement.stalled_archive,
         "refused": judgement.refused_canaries,
         "expiring": judgement.expiring_certificates,
@@ -77,10 +77,7 @@ def load(judgement: "Judgement", data: bytes) -> None:
         version = state.get("version") if isinstance(state, dict) else None
         if version not in (VERSION, *BEFORE):
             raise ValueError(f"a snapshot of version {VERSION} is needed, or of {' or '.join(map(str, BEFORE))}")
-        _load(
-            judgement,
-            {"refused": {}, "expiring": {}, "stale": {}} | (state if version == VERSION else _upgraded(state)),
-        )
+        _load(judgement, _upgraded(state))
     except (msgspec.DecodeError, KeyError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
 
@@ -94,10 +91,12 @@ def set_back(judgement: "Judgement", seconds: int) -> None:
         one.fleet.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
     judgement.intake.windows.set_back(seconds)
     judgement.intake.matrix.set_back(seconds)
+    judgement.versions.set_back(seconds)
 
 
 def _upgraded(state: dict[str, Any]) -> dict[str, Any]:
-    """A snapshot of an older version as it would be today. Until version 8 no mute repeats, which is the default."""
+    """A snapshot as it would be today. Parts that came later are empty; until version 8 no mute repeats, which is the default."""
+    state = {"refused": {}, "expiring": {}, "stale": {}, "versions": {}} | state
     state = state if state["version"] > 5 else _with_others(state)
     return state if state["version"] > 6 else _with_services(state)
 

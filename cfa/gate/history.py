@@ -1,16 +1,14 @@
-"""The last half hour of every service, by version, in slots of five seconds (pure).
-
-It is in no snapshot: after a restart, a version bakes anew.
-"""
+"""The last half hour of every service, by version, in slots of five seconds (pure)."""
 
 from array import array
 from bisect import bisect_left
 from collections import defaultdict
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
+from cfa.measuring.packing import pack, unpack
 from collector.contract.counts import BUCKETS
 from collector.contract.observation import BAD, Level, Outcome, Vantage
 from collector.contract.series import FeedEntry, Reading, service_of
@@ -24,6 +22,8 @@ COLUMNS = BUCKETS + 2
 UNNAMED = ""
 """The version of requests that told none."""
 CANARIES, SERVERS, NODES = "canaries", "servers", "storage nodes"
+SAVED_SERVICES = 1000
+"""A snapshot holds the engine up, so it has only so many: they take a tenth of a second."""
 _COUNT_BITS = 30
 _COUNT_MOST = (1 << _COUNT_BITS) - 1
 _SWEEP_SECONDS = 60
@@ -111,6 +111,32 @@ class VersionHistory:
                 counts = found.setdefault(witness.source, defaultdict(no_counts))[witness.version]
                 counts.ravel()[(packed >> _COUNT_BITS) - oldest * COLUMNS] += packed & _COUNT_MOST
         return found
+
+    def set_back(self, seconds: int) -> None:
+        """The clock was set back: all counts move with it, to the same age or up to a slot more."""
+        by = -(-seconds // SLOT_SECONDS) * COLUMNS << _COUNT_BITS
+        for known in self.services.values():
+            for cells in known.values():
+                np.frombuffer(cells, np.int64)[:] -= by
+
+    def state(self) -> dict[str, Any]:
+        """For a snapshot. The cells stand in one array, as differences: most of these are alike."""
+        versioned_first = sorted(self.services.items(), key=lambda item: not any(one.version for one in item[1]))
+        kept = [(service, *item) for service, known in versioned_first[:SAVED_SERVICES] for item in known.items()]
+        joined = np.frombuffer(b"".join(cells for *_, cells in kept), np.int64)
+        return {
+            "witnesses": [(service, *witness, len(cells)) for service, witness, cells in kept],
+            "cells": pack(np.diff(joined, prepend=0)),
+            "swept_at": self._swept_at,
+        }
+
+    def load(self, state: dict[str, Any]) -> None:
+        """From :meth:`state`; empty if the snapshot is older than the gate's history."""
+        if state:
+            joined, self.services, self._swept_at = unpack(state["cells"]).cumsum(), {}, state["swept_at"]
+            for service, *witness, length in state["witnesses"]:
+                self.services.setdefault(service, {})[Witness(*witness)] = array("q", joined[:length].tobytes())
+                joined = joined[length:]
 
 
 def _position(cells: "array[int]", slot: int) -> int:

@@ -12,7 +12,7 @@ from cfa.config import CfaConfig
 from cfa.config.slow import SlowObjective
 from cfa.engine.judgement import Judgement
 from cfa.gate.decision import Answer, Question, Situation, decide
-from cfa.gate.history import FAILED, VersionHistory
+from cfa.gate.history import FAILED, SAVED_SERVICES, VersionHistory
 from collector.contract.observation import Connection, Observation, OperationClass, Outcome, Vantage
 from collector.contract.series import FeedEntry, Health, Reading, Series
 from tests.cfa.test_cfa_server import config_for, get
@@ -83,7 +83,7 @@ CASES: dict[str, tuple[str, dict[str, Any]]] = {
     "an outage that began before": ("hold", {"outage": (-20, 999, 1)}),
     "one burst": ("hold", {"outage": (42, 47, 1), "rate": 100}),
     "monitoring ends": ("hold", {"watched": (-300, 100), "rate": 100}),
-    "the engine has just restarted": ("hold", {"watched": (540, 601), "rate": 100}),
+    "the engine has just begun": ("hold", {"watched": (540, 601), "rate": 100}),
     "never deployed": ("hold", {"part": 0}),
 }
 
@@ -138,6 +138,32 @@ def test_a_recused_canary_takes_back_its_last_minute_and_counts_no_more() -> Non
     judge.step(replace(entry(DEPLOYED + 1, "2", failed), health=(Health(host="a", zone="z", at=0, recused=True),)))
     judge.step(entry(DEPLOYED + 2, "2", failed))
     assert judge.versions.counts("shop", judge.at)["canaries"]["2"].sum() == 3
+
+
+@pytest.mark.parametrize(("outcome", "bucket"), [(Outcome.SUCCESS, SLOW), (Outcome.SERVER_FAULT, FAST)])
+@pytest.mark.parametrize("set_back", [0, 3600])
+def test_the_baseline_outlives_a_restart_and_a_step_of_the_clock(outcome: Outcome, bucket: int, set_back: int) -> None:
+    """Without it, a slow version would be promoted and a failing one held."""
+    judge = Judgement(CfaConfig())
+    for at in range(DEPLOYED - 120, DEPLOYED, 2):
+        judge.step(entry(at, "1", {Outcome.SUCCESS: 2}))
+    judge = Judgement.restore(CfaConfig(), judge.snapshot())
+    for at in range(DEPLOYED - set_back, DEPLOYED - set_back + 130, 2):
+        judge.step(entry(at, "2", {outcome: 2}, bucket))
+    situation = Situation(at=judge.at, sources=judge.versions.counts("shop", judge.at), allowed=0.001)
+    answer = decide(Question(version="2"), situation)
+    assert answer.decision == "roll_back"
+    assert answer.reason.endswith("before: 0 of 116")  # the slot of the switch belongs to neither
+
+
+def test_of_very_many_services_those_with_versions_are_saved_first() -> None:
+    history, loaded = VersionHistory(), VersionHistory()
+    for number in range(SAVED_SERVICES):
+        history.take(entry(DEPLOYED, "", {Outcome.SUCCESS: 1}, series=replace(SHOP, table=f"s{number}")), DEPLOYED)
+    history.take(entry(DEPLOYED, "1", {Outcome.SUCCESS: 1}), DEPLOYED)
+    loaded.load(history.state())
+    assert len(loaded.services) == SAVED_SERVICES
+    assert loaded.services["shop"] == history.services["shop"]
 
 
 def test_throttles_do_not_count() -> None:

@@ -118,6 +118,13 @@ def test_what_two_detectors_had_open_goes_on_in_one(story, at, known, rest):
     goes_on(story, 7, at, known, rest)
 
 
+def test_a_snapshot_without_the_gates_history_goes_on():
+    """Version 9 has none."""
+    router, monitoring = "160022-router-az1-router-1-743485a7fff1", "160045-region-local-monitoring"
+    rest = [("closed", None, monitoring), ("updated", "update", router), ("closed", "resolve", router)]
+    goes_on(canaries, 9, 50, {monitoring: ("ticket", False), router: ("page", True)}, rest)
+
+
 def goes_on(story, version, at, known, rest):
     """A snapshot of this version has these incidents open, and this is what is said of the rest of the story."""
     data = zlib.decompress((SNAPSHOTS / f"{story.__name__}.{version}").read_bytes())
