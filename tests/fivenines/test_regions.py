@@ -89,6 +89,7 @@ async def test_equal_incidents_of_two_regions_stay_two_at_the_receiver(tmp_path:
                 await place.close()
     assert [one["dedup_key"] for one in pagerduty.got] == ["i-one", "west/i-one"]
     assert [one["Idempotency-Key"] for one in hook.headers] == ["i-one/trigger/1", "west/i-one/trigger/1"]
+    assert [one["notice"] for one in hook.got] == ["i-one/trigger/1", "west/i-one/trigger/1"]
 
 
 def test_a_service_of_aws_knows_its_own_region_among_the_replicas() -> None:

@@ -48,7 +48,7 @@ def alert(notification: Notification, console_url: str, ends_at: float) -> dict[
     }
 
 
-def webhook_body(notification: Notification, console_url: str) -> dict[str, Any]:
+def webhook_body(notification: Notification, console_url: str, dedup_prefix: str = "") -> dict[str, Any]:
     """Alertmanager's webhook body, version "4", so that every existing receiver works; ``incident`` is ours beside it."""
     status = "resolved" if notification.is_end else "firing"
     ends_at = rfc3339(notification.incident.closed_at or notification.at) if notification.is_end else NEVER
@@ -67,6 +67,6 @@ def webhook_body(notification: Notification, console_url: str) -> dict[str, Any]
         "externalURL": console_url,
         "alerts": [one],
         "notify": notification.notify,
-        "notice": notification.key,
+        "notice": dedup_prefix + notification.key,
         "incident": notification.incident.to_json(),
     }

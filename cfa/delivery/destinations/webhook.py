@@ -47,8 +47,8 @@ class WebhookDestination:
 
     async def send(self, notification: Notification, now: float) -> None:
         """One POST; raises ``DeliveryFailed``."""
-        body = msgspec.json.encode(webhook_body(notification, self._console_url))
-        headers = {"Idempotency-Key": self._dedup_prefix + notification.key}
+        said = webhook_body(notification, self._console_url, self._dedup_prefix)
+        body, headers = msgspec.json.encode(said), {"Idempotency-Key": said["notice"]}
         if self._secret_file is not None:
             headers[SIGNATURE] = signature(secret(self._secret_file).encode(), body, now)
         await self._poster.post_bytes(body, headers)
