@@ -6,7 +6,7 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from cluster.admission.gate import Gate
+from cluster.admission.admitter import Admitter
 from cluster.admission.meter import Meter
 from cluster.contract.admission import Throttled
 from cluster.contract.store import (
@@ -44,13 +44,13 @@ class AdmittingRouter(RouterBack):
 
     def __init__(self, name: str, *, servers: Sequence[str], **routing: Any) -> None:
         super().__init__(name, **routing)
-        self._gate = Gate(name, config=self._config, hub=self._hub, servers=servers)
+        self._admitter = Admitter(name, config=self._config, hub=self._hub, servers=servers)
 
     @contextmanager
     def _admitted(self, *meters: Meter) -> Iterator[None]:
         """Admit all or none, and give a partition's throttle its reason."""
         for meter in meters:
-            if (refusal := self._gate.refusal(meter)) is not None:
+            if (refusal := self._admitter.refusal(meter)) is not None:
                 raise refusal
         for meter in meters:
             meter.take(DEPOSIT)
@@ -71,7 +71,7 @@ class AdmittingRouter(RouterBack):
 
     def begin_read(self, table: Table, key: ItemKey, *, strong: bool, then: Callable[[_Read], None]) -> None:
         """One item, without a task."""
-        meter = self._gate.meter(table, "Read")
+        meter = self._admitter.meter(table, "Read")
         if not meter.allowances:
             RouterBack.begin_read(self, table, key, strong=strong, then=then)
         elif self._begins(meter, then):
@@ -86,7 +86,7 @@ class AdmittingRouter(RouterBack):
 
     def begin_put(self, table: Table, key: ItemKey, item: Item, *, then: Callable[[_Put], None]) -> None:
         """One put, without a task. It does not see the item that it replaces, which the cost of index entries depends on."""
-        meter = self._gate.meter(table, "Write")
+        meter = self._admitter.meter(table, "Write")
         if not meter.allowances:
             RouterBack.begin_put(self, table, key, item, then=then)
         elif meter.exact and table.indexes:
@@ -102,7 +102,7 @@ class AdmittingRouter(RouterBack):
             RouterBack.begin_put(self, table, key, item, then=charged)
 
     def _begins(self, meter: Meter, refuse: Callable[[StoreError], None]) -> bool:
-        if (refusal := self._gate.refusal(meter)) is not None:
+        if (refusal := self._admitter.refusal(meter)) is not None:
             self._tables.hit(meter.table.name)
             refuse(refusal)
             return False
@@ -111,7 +111,7 @@ class AdmittingRouter(RouterBack):
 
     async def read(self, table: Table, key: ItemKey, *, strong: bool) -> ReadAnswer:
         """One item."""
-        with self._admitted(meter := self._gate.meter(table, "Read")):
+        with self._admitted(meter := self._admitter.meter(table, "Read")):
             answer = await super().read(table, key, strong=strong)
         meter.read([answer.item or {}], strong=strong)
         return answer
@@ -120,28 +120,28 @@ class AdmittingRouter(RouterBack):
         self, table: Table, partition_key: bytes, bounds: Bounds, *, strong: bool, **page: Any
     ) -> RangeAnswer:
         """Items of one partition key."""
-        with self._admitted(meter := self._gate.meter(table, "Read")):
+        with self._admitted(meter := self._admitter.meter(table, "Read")):
             answer = await super().range(table, partition_key, bounds, strong=strong, **page)
         meter.read(answer.items, strong=strong)
         return answer
 
     async def scan(self, table: Table, *, strong: bool, **page: Any) -> RangeAnswer:
         """Items in ring order."""
-        with self._admitted(meter := self._gate.meter(table, "Read")):
+        with self._admitted(meter := self._admitter.meter(table, "Read")):
             answer = await super().scan(table, strong=strong, **page)
         meter.read(answer.items, strong=strong)
         return answer
 
     async def read_index(self, table: Table, index: Index, wanted: IndexRange) -> RangeAnswer:
         """Items in the order of a secondary index."""
-        with self._admitted(meter := self._gate.meter(table, "Read", "" if index.local else index.name)):
+        with self._admitted(meter := self._admitter.meter(table, "Read", "" if index.local else index.name)):
             answer = await super().read_index(table, index, wanted)
         meter.read(answer.items, strong=wanted.strong)
         return answer
 
     async def write(self, table: Table, key: ItemKey, request: WriteRequest) -> WriteAnswer:
         """One write. A false condition costs units too."""
-        with self._admitted(meter := self._gate.meter(table, "Write")):
+        with self._admitted(meter := self._admitter.meter(table, "Write")):
             try:
                 answer = await super().write(table, key, _measurable(request, meter))
             except ConditionFailed as failed:
@@ -152,7 +152,7 @@ class AdmittingRouter(RouterBack):
 
     async def transact_write(self, actions: Sequence[Action], token: str, fingerprint: bytes) -> TransactionAnswer:
         """A table's throttle is no cancellation, because an earlier request with the token may have committed."""
-        meters = [self._gate.meter(action.table, "Write") for action in actions]
+        meters = [self._admitter.meter(action.table, "Write") for action in actions]
         actions = [replace(a, request=_measurable(a.request, meter)) for a, meter in zip(actions, meters, strict=True)]
         with self._admitted(*meters):
             answer = await super().transact_write(actions, token, fingerprint)
@@ -165,7 +165,7 @@ class AdmittingRouter(RouterBack):
 
     async def transact_read(self, items: Sequence[tuple[Table, ItemKey]]) -> list[ReadAnswer]:
         """The items as they all were at one moment."""
-        meters = [self._gate.meter(table, "Read") for table, _ in items]
+        meters = [self._admitter.meter(table, "Read") for table, _ in items]
         with self._admitted(*meters):
             answers = await super().transact_read(items)
         for meter, answer in zip(meters, answers, strict=True):

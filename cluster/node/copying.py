@@ -11,7 +11,7 @@ import msgspec
 
 from cluster.contract.messages import CopyProgress, Position, RowsToCopy
 from cluster.contract.store import ItemKey, Partition
-from cluster.replica.gate import Stage
+from cluster.replica.cutover import Stage
 from cluster.replica.group import HostedGroup
 from cluster.replica.host import Host
 from cluster.replication.messages import Accepted, Ballot
@@ -40,7 +40,7 @@ def offer(items: ItemTable, parent: HostedGroup, child: Partition, progress: Cop
         bodies |= {place_of(row): verified(row).body for row in rows if child.holds(row.hash)}
         sliced_after, after = after, place_of(rows[-1]) if rows and child.holds(rows[-1].hash) else None
     wanted = tuple(row for row in bodies.items() if child.holds(row[0][0]) and split_rows.is_copied(row[0]))
-    final = after is None and lsn == applied and parent.gate.stage() is Stage.SEALED
+    final = after is None and lsn == applied and parent.cutover.stage() is Stage.SEALED
     return RowsToCopy(wanted, sliced_after, CopyProgress(lsn, after), final)
 
 
@@ -91,4 +91,4 @@ async def log_rows(node: Host, group: HostedGroup, bodies: Mapping[Position, byt
             return False
         at = node.wall_clock()
         payload = encode_changes([Change(*place, body, at) for place, body in bodies.items()])
-        return isinstance(await group.propose(payload, gated=False), Accepted)
+        return isinstance(await group.propose(payload, must_serve=False), Accepted)

@@ -7,7 +7,7 @@ from cluster.api.model.capacity import item_bytes
 from cluster.config.topology import key_hash
 from cluster.contract.messages import Counted, Refused
 from cluster.contract.store import ErrorKind, ItemKey
-from cluster.replica.gate import Stage
+from cluster.replica.cutover import Stage
 from cluster.replica.group import HostedGroup
 from cluster.replication.roles import ITEMS
 from cluster.storage.table import ItemTable
@@ -17,7 +17,7 @@ SLICE_ITEMS = 250
 
 def count(stored: ItemTable, group: HostedGroup | None, after: ItemKey | None) -> Counted | Refused:
     """The slice that follows ``after``."""
-    if group is None or group.kept is not ITEMS or not group.is_warm() or group.gate.stage() is Stage.FILLING:
+    if group is None or group.kept is not ITEMS or not group.is_warm() or group.cutover.stage() is Stage.FILLING:
         return Refused(ErrorKind.UNAVAILABLE, "the replica holds no current items")
     page = stored.page(group.name, hash_=key_hash(after.partition_key) if after else 0, after=after, limit=SLICE_ITEMS)
     items = [msgspec.msgpack.decode(body) for body in page.bodies]

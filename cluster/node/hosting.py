@@ -218,7 +218,7 @@ class Replicas:
             )
             items.make_durable()
         if table.version >= known.table.version:
-            known.table, known.gate.clear = table, False
+            known.table, known.cutover.clear = table, False
 
     def take_definitions(self) -> None:
         """Update replicas that a leader founded here with an older definition than the routes have; called now and then."""

@@ -16,7 +16,7 @@ from cluster.contract.store import StoreError, Table
 from cluster.control import lineage
 from cluster.control.catalogue import group_of
 from cluster.node import copying
-from cluster.replica.gate import POLL_SECONDS, Stage
+from cluster.replica.cutover import POLL_SECONDS, Stage
 from cluster.replica.group import HostedGroup
 from cluster.replica.host import Host
 from cluster.routing.leaders import Leaders
@@ -80,7 +80,7 @@ class Splitter:
         async with asyncio.TaskGroup() as tasks:
             while await self._wanted.wait():
                 for name, group in self._groups.items():
-                    if name not in self._busy and self._leads(group) and not group.gate.is_open():
+                    if name not in self._busy and self._leads(group) and not group.cutover.is_open():
                         self._busy.add(name)
                         tasks.create_task(self._advance(group))
                 await asyncio.sleep(RETRY_SECONDS)
@@ -91,9 +91,9 @@ class Splitter:
     async def _advance(self, group: HostedGroup) -> None:
         try:
             with contextlib.suppress(StoreError, apsw.Error):  # the next round tries again
-                while self._leads(group) and group.gate.stage() is Stage.FILLING and await self._fill(group):
+                while self._leads(group) and group.cutover.stage() is Stage.FILLING and await self._fill(group):
                     pass
-                if group.gate.stage() is Stage.SEALED:
+                if group.cutover.stage() is Stage.SEALED:
                     await self._leave(group)
         except TableDamaged as error:
             self._node.condemn(str(error))
@@ -131,7 +131,7 @@ class Splitter:
         if group is None:
             return NotLeader(None, "not_hosted")
         if isinstance(question, WhetherFilled):
-            if group.gate.stage() not in (Stage.FILLING, Stage.UNKNOWN):
+            if group.cutover.stage() not in (Stage.FILLING, Stage.UNKNOWN):
                 return Filled()
         elif group.leads():
             if _has_caught_up(group, question):
@@ -145,20 +145,20 @@ class Splitter:
         waiting, now = self._waiting.setdefault(parent, {}), self._time()
         until = waiting[child] = now + SIBLING_SECONDS
         children = lineage.planned(parent.table, parent.partition.id)
-        if children and all(waiting.get(each.id, now) > now for each in children) and parent.gate.is_open():
+        if children and all(waiting.get(each.id, now) > now for each in children) and parent.cutover.is_open():
             await self._seal(parent)
-        while parent.gate.stage() is not Stage.SEALED and self._time() < until:
+        while parent.cutover.stage() is not Stage.SEALED and self._time() < until:
             await asyncio.sleep(POLL_SECONDS)
 
     async def _seal(self, parent: HostedGroup) -> None:
-        """The gate closes before the seal is proposed, so no write follows it in the log."""
-        parent.gate.sealing, parent.gate.clear = True, False
+        """Requests are held back before the seal is proposed, so no write follows it in the log."""
+        parent.cutover.sealing, parent.cutover.clear = True, False
         seal = {split_rows.place(parent.partition.start, split_rows.SEALED): split_rows.SEALED}
         if await copying.log_rows(self._node, parent, seal, parent.replica.ballot):
             logger.info("%s has sealed %s", self._node.name, parent.name)
             self._node.metrics.splits.labels(parent.table.name).inc()
             parent.requests.forget(split=True)
-        parent.gate.sealing = False
+        parent.cutover.sealing = False
 
     async def _leave(self, parent: HostedGroup) -> None:
         """Route to the children. Later, when they and the archive have everything, have the parent dropped."""

@@ -74,7 +74,7 @@ class HostedGroup:
         self._gathered: list[Propose] = []
         """Proposals that wait for others."""
         self.requests = Requests(self, evaluate=evaluate, node=node, clock=clock)
-        self.gate = self.requests.gate
+        self.cutover = self.requests.cutover
         self._carry: dict[type[Effect], Callable[..., None]] = {
             Append: self._append,
             Send: lambda effect: node.send(effect.to, name, effect.message),
@@ -199,7 +199,7 @@ class HostedGroup:
 
     def serves(self) -> bool:
         """Whether it leads a partition that takes requests: not a split's child that still copies, nor its sealed parent."""
-        return self.leads() and self.gate.is_open()
+        return self.leads() and self.cutover.is_open()
 
     def holds_lease(self) -> bool:
         """Whether this replica leads under a valid lease (it may still be catching up with what earlier leaders committed)."""
@@ -219,13 +219,13 @@ class HostedGroup:
         """Answer a router, and count it. ``deadline``: on the loop's clock; after it nobody listens any more."""
         return await self.requests.answer(body, deadline)
 
-    def propose_then(self, payload: bytes, then: Callable[[Decision], None], *, gated: bool = True) -> None:
+    def propose_then(self, payload: bytes, then: Callable[[Decision], None], *, must_serve: bool = True) -> None:
         """As :meth:`propose`; ``then`` hears the decision.
 
         What is proposed during one turn of the loop, or while the log waits for company, is one input of the replica.
         """
         number = next(self._numbers)
-        if not self.gate.clear and gated and not self.gate.is_open():
+        if not self.cutover.clear and must_serve and not self.cutover.is_open():
             then(Rejected(number, "splitting"))
             return
         self._proposals[number] = then
@@ -241,10 +241,10 @@ class HostedGroup:
         gathered, self._gathered = self._gathered, []
         self.step(ProposeAll(tuple(gathered)))
 
-    async def propose(self, payload: bytes, *, gated: bool = True) -> Decision:
-        """Put ``payload`` in the log, if this replica :meth:`serves`. Splits and scrubs are not ``gated``: it need only lead."""
+    async def propose(self, payload: bytes, *, must_serve: bool = True) -> Decision:
+        """Put ``payload`` in the log, if this replica :meth:`serves`. For splits and scrubs it need only lead: ``must_serve`` is false."""
         future, then = _future()
-        self.propose_then(payload, then, gated=gated)
+        self.propose_then(payload, then, must_serve=must_serve)
         return await future
 
     async def change_members(self, members: Members) -> Decision:

@@ -38,7 +38,7 @@ from cluster.contract.store import (
 from cluster.control.split_point import Heat
 from cluster.replica.buckets import read_units, write_units
 from cluster.replica.changes import changes_for
-from cluster.replica.gate import Gate
+from cluster.replica.cutover import Cutover
 from cluster.replica.global_requests import GlobalRequests
 from cluster.replica.host import Group, Host
 from cluster.replica.index_requests import read_index
@@ -76,26 +76,26 @@ class Requests:
             group, replication, node=node, participant=self.participant, evaluate=evaluate, clock=clock,
             reads=self._reads, writes=self._writes,
         )  # fmt: skip
-        self.gate = Gate(group, node)
+        self.cutover = Cutover(group, node)
         self.read_heat, self.write_heat = Heat(), Heat()
 
     def forget(self, *, split: bool = False) -> None:
         """Drop what is cached of the system rows, because the role has changed or a ``split`` moves them."""
-        self.gate.clear = False
+        self.cutover.clear = False
         self._intents.forget(split=split)
 
     async def answer(self, body: ItemRequest, deadline: float) -> Body:
         """Answer a router, and count it. ``deadline``: on the loop's clock; after it nobody listens any more."""
-        answer = None if self.gate.clear else await self._redirect(body, deadline)
+        answer = None if self.cutover.clear else await self._redirect(body, deadline)
         if answer is None:
             answer = await self._answer(body, deadline)
-            if not self.gate.clear and _did_nothing(body, answer):  # a seal may have overtaken it
+            if not self.cutover.clear and _did_nothing(body, answer):  # a seal may have overtaken it
                 answer = await self._redirect(body, deadline) or answer
         self._note(body, answer)
         return answer
 
     async def _redirect(self, body: ItemRequest, deadline: float) -> Body | None:
-        return await self.gate.redirect(deadline - ANSWER_SECONDS, strong=getattr(body, "strong", True))
+        return await self.cutover.redirect(deadline - ANSWER_SECONDS, strong=getattr(body, "strong", True))
 
     async def _answer(self, body: ItemRequest, deadline: float) -> Body:
         try:
@@ -128,7 +128,7 @@ class Requests:
         """As :meth:`answer`, for a read of one item, which waits for nothing; None when it has to, because it is damaged or locked."""
         if self._global is not None and self._global.takes(body):
             return None
-        if not self.gate.clear:
+        if not self.cutover.clear:
             return None
         try:
             if not self._intents.empty and body.strong and self._group.leads() and self._intents.locks(body.key):
@@ -234,7 +234,7 @@ class Requests:
         """As :meth:`answer`, without a task; False when something is in the way: nothing was done, and :meth:`answer` knows what to do."""
         group, node = self._group, self._node
         free = group.leads() and not node.log.full and not node.sheds_writes() and self._writes.admits(self._clock())
-        if not free or self._global is not None or not self.gate.clear or not self.locks.share_now(body.key):
+        if not free or self._global is not None or not self.cutover.clear or not self.locks.share_now(body.key):
             return False
         try:
             payload = self._overwriting(body)

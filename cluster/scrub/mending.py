@@ -104,7 +104,7 @@ class Mender:
     async def _rewrite(self, group: HostedGroup, place: Position, settlement: Settlement) -> Mending:
         if self._node.log.full or self._node.sheds_writes():
             return Mending.NOT_DONE
-        decision = await group.propose(self._payload(group, place, settlement.row), gated=False)
+        decision = await group.propose(self._payload(group, place, settlement.row), must_serve=False)
         if not isinstance(decision, Accepted):
             return Mending.NOT_DONE
         self._metrics.mismatches.inc()

@@ -81,7 +81,7 @@ class Rounds:
         entries = group.replica.entries(last, last)
         if entries and is_marker(entries[0].payload) and group.replica.last_lsn == last:
             return WhatDigest(group.name, last, anew=True)
-        decision = await group.propose(SCRUB_MARKER, gated=False)
+        decision = await group.propose(SCRUB_MARKER, must_serve=False)
         return WhatDigest(group.name, decision.lsn) if isinstance(decision, Accepted) else None
 
     # --- the archive ----------------------------------------------------------------------------------------------------

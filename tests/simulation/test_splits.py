@@ -19,7 +19,7 @@ from cluster.control import lineage
 from cluster.control.healing import Move
 from cluster.control.split_point import Cause
 from cluster.node import autoadmin, copying, hosting, housekeeping, split_planner, splitter
-from cluster.replica.gate import Stage
+from cluster.replica.cutover import Stage
 from cluster.storage import snapshot
 from cluster.transactions import intents
 from fivenines.simulation.checkers.history import Kind, Outcome
@@ -152,7 +152,7 @@ async def test_the_next_leader_finishes_a_split(s):
     keys = await fill(s, 6)
     node, parent = leader_of(s, "0")
     await plan(s)
-    while parent.gate.stage() is not Stage.SEALED:
+    while parent.cutover.stage() is not Stage.SEALED:
         await s.seconds(0.001)
     back = await s.crash(node.name)
     await settled(s, "0a", "0b")

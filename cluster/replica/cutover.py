@@ -25,7 +25,7 @@ class Stage(Enum):
     """The replica was dropped, or its item table is damaged."""
 
 
-class Gate:
+class Cutover:
     """Of one replica. The stage is in the replica's rows, so it survives whatever they survive."""
 
     def __init__(self, group: Group, node: Host) -> None:

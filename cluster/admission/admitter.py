@@ -16,7 +16,7 @@ from cluster.transport.hub import Hub
 ASK_SECONDS = 0.3
 
 
-class Gate:
+class Admitter:
     """Of one router. ``servers``: all admission control servers of the region."""
 
     def __init__(self, router: str, *, config: ClusterConfig, hub: Hub, servers: Sequence[str]) -> None:
