@@ -16,6 +16,8 @@ CALM_SECONDS = 5.0
 PATIENCE_SECONDS = 180.0
 """A zone that was down catches up, and its lost replicas are built anew, within two minutes."""
 LOOK_SECONDS = 0.5
+TELL_SECONDS = 10.0
+"""An open incident's figures differ at every look; the same kind of trouble is told again only after so long."""
 
 
 class DrillFailed(Exception):
@@ -73,7 +75,8 @@ async def until_calm(zones: Zones, judgement: Judgement, progress: Progress) -> 
     no probe has failed meanwhile, and every replication group has its replicas and one leader.
     Raises :class:`DrillFailed` when patience ends.
     """
-    deadline, calm_since, told, failed = time.monotonic() + PATIENCE_SECONDS, None, "", -1
+    deadline, calm_since, failed = time.monotonic() + PATIENCE_SECONDS, None, -1
+    told, told_at = "", 0.0
     while True:
         trouble, bad = await asyncio.to_thread(_trouble, judgement)
         if trouble is None and bad != failed:
@@ -86,9 +89,10 @@ async def until_calm(zones: Zones, judgement: Judgement, progress: Progress) -> 
             return
         if now > deadline:
             raise DrillFailed(f"the stack is not calm: {trouble}")
-        if trouble and trouble != told:
+        alike = trouble and trouble.partition(":")[0] == told.partition(":")[0]
+        if trouble and trouble != told and (not alike or now - told_at >= TELL_SECONDS):
             progress(f"waiting for a calm stack: {trouble}")
-            told = trouble
+            told, told_at = trouble, now
         await asyncio.sleep(LOOK_SECONDS)
 
 

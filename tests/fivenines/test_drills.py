@@ -1,13 +1,17 @@
 """Scenarios and verdicts."""
 
+import itertools
 from dataclasses import replace
 from typing import Any
 
 import pytest
 
+from fivenines.drills import watch
 from fivenines.drills.scenario import Scenario, ScenarioError, parse
 from fivenines.drills.start import named, names
 from fivenines.drills.verdict import Seen, judge
+from fivenines.simulation.store.clockwork import exchanged
+from fivenines.simulation.store.networked_loop import NetworkedLoop
 
 ZONE = """
 name: zone-power-off
@@ -236,3 +240,14 @@ def test_what_was_done_by_itself_must_have_helped_in_time() -> None:
     assert judge(shifted, replace(seen(), actions=(action,)), seed=0).to_json()["mitigated_seconds"] == 8.0
     for wrong in (action | {"dry_run": True}, action | {"hook": "roll-back"}, action | {"recovered_at": None}):
         assert "never well again" in judge(shifted, replace(seen(), actions=(wrong,)), seed=0).reason
+
+
+def test_waiting_for_calm_tells_an_open_incident_every_ten_seconds(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its figures change with every look, which would fill the terminal."""
+    looks, lines = itertools.count(), []
+    monkeypatch.setattr(watch, "_trouble", lambda _judgement: (f"open: az1 fails {next(looks)} attempts", 0))
+    loop = NetworkedLoop()
+    with exchanged(loop.time, loop.time), pytest.raises(watch.DrillFailed, match="not calm: open: az1 fails"):
+        loop.run_until_complete(watch.until_calm(None, None, lines.append))
+    loop.close()
+    assert len(lines) == watch.PATIENCE_SECONDS / 10 + 1
