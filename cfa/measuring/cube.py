@@ -126,6 +126,9 @@ class Cube:
         self._node_index: dict[Node, int] = {}
         self._place_index: dict[Path, int] = {}
         self.membership: NDArray[np.int32] = np.full((256, self._width), NOWHERE, np.int32)
+        self.witnesses: dict[tuple[str, str], int] = {}
+        """The number of each canary host, by its name and zone."""
+        self.witness: NDArray[np.int32] = np.zeros(256, np.int32)
         self.side: NDArray[np.int8] = np.zeros(256, np.int8)
         self.fresh: NDArray[np.bool_] = np.zeros(256, np.bool_)
         self.spans: NDArray[np.bool_] = np.zeros(256, np.bool_)
@@ -156,6 +159,7 @@ class Cube:
             self._grow()
         indices = [self._node(node) for node in nodes_of(path, self.region, self._via)]
         self.membership[index, : len(indices)] = indices
+        self.witness[index] = self.witnesses.setdefault((path.host, path.observer_zone), len(self.witnesses))
         self.side[index] = path.side
         self.fresh[index] = path.connection == Connection.FRESH
         self.spans[index] = path.operation in SPANNING and path.partition is None
@@ -164,6 +168,7 @@ class Cube:
     def _grow(self) -> None:
         more = len(self.side)
         self.membership = np.concatenate([self.membership, np.full((more, self._width), NOWHERE, np.int32)])
+        self.witness = np.concatenate([self.witness, np.zeros(more, np.int32)])
         self.side = np.concatenate([self.side, np.zeros(more, np.int8)])
         self.fresh = np.concatenate([self.fresh, np.zeros(more, np.bool_)])
         self.spans = np.concatenate([self.spans, np.zeros(more, np.bool_)])

@@ -129,16 +129,18 @@ class Evidence:
 
         ``at`` is one time, or one for each of ``nodes``.
         """
-        flags = self._failed[nodes, side]
-        was = ((flags.any(axis=1) if self.shared else flags[:, host]) | again)[:, None]
-        factor = np.where(was, self._again[nodes], self._first[nodes])
-        r = np.minimum((1 + self._r[nodes, side]) * factor, CEILING)
+        rows, failed = 2 * nodes + side, _by_row(self._failed)
+        flags, again_by = failed.take(rows, axis=0), self._again.take(nodes, axis=0)
+        was = np.asarray((flags.any(axis=1) if self.shared else flags[:, host]) | again)[:, None]
+        factor = np.where(was, again_by, self._first.take(nodes, axis=0))
+        r = np.minimum((1 + _by_row(self._r).take(rows, axis=0)) * factor, CEILING)
+        rise = np.log(factor)
         if count > 1:
-            r = np.minimum(_run(r, self._again[nodes], min(count - 1, 100)), CEILING)
-        self._r[nodes, side] = r
-        self._failed[nodes, side, host] = True
-        rise = np.log(factor) + (count - 1) * np.log(self._again[nodes])
-        self._move(nodes, side, rise, bad=count, good=0, at=at)
+            r = np.minimum(_run(r, again_by, min(count - 1, 100)), CEILING)
+            rise += (count - 1) * np.log(again_by)
+        _by_row(self._r)[rows] = r
+        failed[rows, host] = True
+        self._move(rows, rise, bad=count, good=0, at=at)
 
     def successes(self, counts: NDArray[np.int64], host: int, at: Any, *, asked: float | None = None) -> None:
         """``counts[node, side]`` successful attempts of one host, in closed form; ``at`` one time or ``at[node, side]``.
@@ -146,41 +148,42 @@ class Evidence:
         ``asked``: the second in which they were asked. Failures are told at once, successes when their second is over: a
         few of the second in which a total failure began do not speak against it.
         """
-        nodes, sides = np.nonzero(counts)
-        if not len(nodes):
+        flat = counts.ravel()
+        (rows,) = flat.nonzero()
+        if not len(rows):
             return
-        at = at if np.ndim(at) == 0 else at[nodes, sides]
-        n = counts[nodes, sides].astype(np.float64)[:, None]
-        was = self._failed[nodes, sides, host][:, None]
-        good, r = self._good[nodes], self._r[nodes, sides]
-        if not was.any() and not self._path[nodes, sides].any():  # calm: no path can fall, and no success is late
-            self._r[nodes, sides] = _run(r, good, n)
+        nodes, states, failed = rows // 2, _by_row(self._r), _by_row(self._failed)[:, host]
+        n, was = flat.take(rows).astype(np.float64)[:, None], failed.take(rows)[:, None]
+        good, before = self._good.take(nodes, axis=0), states.take(rows, axis=0)
+        if was.any():
+            r, left = np.where(was, (1 + before) * self._good_after.take(nodes, axis=0), before), n - was
+            states[rows], failed[rows] = np.where(left > 0, _run(r, good, left), r), False
+        else:
+            states[rows] = _run(before, good, n)
+        path = _by_row(self._path).take(rows, axis=0)
+        if not path.any():  # calm: no path can fall, and no success is late
             return
-        r = np.where(was, (1 + r) * self._good_after[nodes], r)
-        left = n - was
-        r = np.where(left > 0, _run(r, good, left), r)
-        late = self._late(nodes, sides, n, asked)
-        # Only what began before the change is multiplied; q/(1 − q) stands for that, so its part of R is q.
-        self._r[nodes, sides] = np.where(late, self._r[nodes, sides] * (1 - good + good ** (n + 1)), r)
-        self._failed[nodes, sides, host] = False
-        self._move(nodes, sides, np.where(late, 0, n * np.log(good)), bad=0, good=np.where(late, 0, n), at=at)
+        if asked is not None and (late := self._late(rows, path, n, asked)).any():
+            # Only what began before the change is multiplied; q/(1 − q) stands for that, so its part of R is q.
+            states[rows] = np.where(late, before * (1 - good + good ** (n + 1)), states[rows])
+            n = np.where(late, 0, n)
+        self._move(rows, n * np.log(good), bad=0, good=n, at=at if np.ndim(at) == 0 else at.ravel().take(rows))
 
-    def _late(self, nodes: Any, sides: Any, n: Floats, asked: float | None) -> NDArray[np.bool_]:
+    def _late(self, rows: Any, path: Floats, n: Floats, asked: float) -> NDArray[np.bool_]:
         """Which alternatives of a greater part failing began in the second of these ``n`` successes, or after it."""
-        if asked is None:
-            return np.zeros((1, 1), np.bool_)
-        began = np.floor(self._since[nodes, sides, :, 0]) >= asked
-        return np.asarray(began & (self._path[nodes, sides] > 0) & (self._pk[nodes] >= self.c) & (n <= LATE_MOST))
+        began = np.floor(_by_row(self._since).take(rows, axis=0)[:, :, 0]) >= asked
+        return np.asarray(began & (path > 0) & (self._pk.take(rows // 2, axis=0) >= self.c) & (n <= LATE_MOST))
 
-    def _move(self, nodes: Any, sides: Any, rise: Floats, *, bad: int, good: Any, at: Any) -> None:
+    def _move(self, rows: Any, rise: Floats, *, bad: int, good: Any, at: Any) -> None:
         """Moves the CUSUM paths; one that falls to 0 starts anew: the change, if any, is later than ``at``."""
-        since, when = self._since[nodes, sides], np.asarray(at, np.float64).reshape(-1, 1)
-        since[:, :, 0] = np.where(self._path[nodes, sides] <= 0, when, since[:, :, 0])
+        paths, dates = _by_row(self._path), _by_row(self._since)
+        path, since = paths.take(rows, axis=0), dates.take(rows, axis=0)
+        np.copyto(since[:, :, 0], np.asarray(at, np.float64).reshape(-1, 1), where=path <= 0)
         since[:, :, 1] += bad
         since[:, :, 2] += good
-        path = np.maximum(self._path[nodes, sides] + rise, 0)
-        since[path <= 0] = 0
-        self._path[nodes, sides], self._since[nodes, sides] = path, since
+        path = np.maximum(path + rise, 0)
+        since *= (path > 0)[:, :, None]
+        paths[rows], dates[rows] = path, since
 
     def log_evidence(self) -> Floats:
         """The logarithm of M of every node × side."""
@@ -235,9 +238,16 @@ class Evidence:
         self._derive()
 
 
+def _by_row(array: NDArray[Any]) -> NDArray[Any]:
+    """A view whose row ``2 · node + side`` is ``array[node, side]``: one index is much quicker than two."""
+    return array.reshape(-1, *array.shape[2:], copy=False)
+
+
 def _run(r: Floats, factor: Floats, n: Any) -> Floats:
     """``n`` times ``r ← (1 + r) · factor`` in closed form: ``qⁿ r + q (1 − qⁿ) / (1 − q)``; factor 1 adds 1 each time."""
     power = factor**n
     near = np.abs(1 - factor) < 1e-12
+    if not near.any():
+        return np.asarray(power * r + factor * (1 - power) / (1 - factor))
     safe = np.where(near, 0.5, factor)
     return np.asarray(np.where(near, r + n, power * r + safe * (1 - power) / (1 - safe)))

@@ -1,9 +1,10 @@
 """What an entry's readings mean for windows, matrix, evidence and attempts: one pass, integers only (pure)."""
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
 
+import msgspec
 import numpy as np
+from msgspec.structs import replace
 from numpy.typing import NDArray
 
 from cfa.config import CfaConfig
@@ -13,16 +14,14 @@ from cfa.measuring.cube import NOWHERE, Cube, path_of
 from cfa.measuring.evidence import Evidence
 from cfa.measuring.matrix import Matrix
 from cfa.measuring.objective import Objective
-from cfa.measuring.windows import GOOD, KINDS, Windows
-from collector.contract.observation import BAD as BAD_OUTCOMES
+from cfa.measuring.windows import GOOD, KINDS, Windows, by_kind
 from collector.contract.observation import Connection, Level, Observation, Outcome
 from collector.contract.series import FeedEntry, Reading
 
 Counts = NDArray[np.int64]
 
 
-@dataclass(frozen=True, slots=True)
-class Part:
+class Part(msgspec.Struct, frozen=True):
     """Some attempts of one place within a reading."""
 
     place: int
@@ -100,9 +99,7 @@ class Intake:
                 bad, excluded = int(f.outcome.is_bad), int(f.outcome.is_excluded)
                 wrong = int(f.outcome is Outcome.WRONG_ANSWER)
                 parts.append(Part(place, f.at, int(f.outcome is Outcome.SUCCESS), bad, excluded, wrong, f))
-        good = counts.get(Outcome.SUCCESS, 0)
-        bad = sum(counts.get(o, 0) for o in BAD_OUTCOMES)
-        excluded = counts.get(Outcome.THROTTLED, 0) + counts.get(Outcome.CUSTOMER_FAULT, 0)
+        good, bad, excluded = by_kind(counts)
         if good or bad or excluded:
             wrong = counts.get(Outcome.WRONG_ANSWER, 0)
             parts.append(Part(self.cube.place(path_of(reading.series)), at, good, bad, excluded, wrong))
@@ -159,22 +156,19 @@ class Intake:
     def _counts(self, parts: list[Part]) -> Counts:
         """Counts per node, side and kind."""
         counts = np.zeros((len(self.cube.nodes) + 1, 2, KINDS), np.int64)
-        places = [p.place for p in parts]
-        values = np.array([(p.good, p.bad, p.excluded) for p in parts], np.int64)
-        members = self.cube.membership[places]
-        cells = (2 * members + self.cube.side[places][:, None]).ravel()
-        for kind, column in enumerate(counts.reshape(-1, KINDS).T):  # add.at is fast only in one dimension
-            if values[:, kind].any():
-                np.add.at(column, cells, values[:, kind].repeat(members.shape[1]))
+        places, *kinds = zip(*[(p.place, p.good, p.bad, p.excluded) for p in parts], strict=True)
+        members = self.cube.membership.take(places, axis=0)
+        cells = (2 * members + self.cube.side.take(places)[:, None]).ravel()
+        for kind, values in enumerate(kinds):
+            if any(values):  # add.at is fast only in one dimension
+                np.add.at(counts.reshape(-1, KINDS)[:, kind], cells, np.array(values).repeat(members.shape[1]))
         return counts[:-1]  # NOWHERE is the last row
 
     def _to_matrix(self, entry: FeedEntry, readings: list[Reading]) -> None:
         for reading in readings:
-            s, counts = reading.series, reading.counts
+            s = reading.series
             cell = self._cell(s.zone, s.endpoint, str(s.operation), s.connection)
-            bad = sum(counts.get(o, 0) for o in BAD_OUTCOMES)
-            excluded = counts.get(Outcome.THROTTLED, 0) + counts.get(Outcome.CUSTOMER_FAULT, 0)
-            self.matrix.add(cell, reading.at, (counts.get(Outcome.SUCCESS, 0), bad, excluded, 0), reading.latency)
+            self.matrix.add(cell, reading.at, (*by_kind(reading.counts), 0), reading.latency)
         for u in entry.unobserved:
             cell = self._cell(entry.zone, u.endpoint, str(u.operation), u.connection)
             self.matrix.add(cell, u.at, (0, 0, 0, u.count))

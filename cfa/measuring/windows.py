@@ -5,6 +5,7 @@ adding and moving on cost O(nodes), asking costs O(1). A window's edge is as fin
 """
 
 import datetime as dt
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -14,11 +15,21 @@ from numpy.typing import NDArray
 from cfa.config.policy import WINDOWS
 from cfa.measuring.packing import pack, unpack
 from collector.contract.interval import INTERVAL_SECONDS
+from collector.contract.observation import Outcome
 
 Counts = NDArray[np.int64]
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)
 ALL = slice(None)
+_KIND = {one: BAD if one.is_bad else EXCLUDED if one.is_excluded else GOOD for one in Outcome}
+
+
+def by_kind(counts: Mapping[Outcome, int]) -> tuple[int, int, int]:
+    """The good, the bad and the excluded."""
+    kinds = [0] * KINDS
+    for outcome, count in counts.items():
+        kinds[_KIND[outcome]] += count
+    return kinds[GOOD], kinds[BAD], kinds[EXCLUDED]
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,6 +1,6 @@
 """What one evaluation looks at, gathered once: believed rows, evidence, servers and rates at one moment (pure)."""
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 from math import log
 
@@ -159,27 +159,24 @@ class Scene:
         began = float(rows["at"][rows["bad"] > 0].min())
         if self.at - began < HEARD_SECONDS:
             return ()
-        hosts = self._still_heard(rows, began)
-        if len(set(hosts.values())) > 1:
-            return ()
-        return ("observer_zone",) if len(hosts) > 1 else ("observer_zone", "observer")
+        zones: list[str] = []
+        for zone in self._still_heard(rows, began):
+            if zones and zone != zones[0]:
+                return ()
+            zones.append(zone)
+        return ("observer_zone",) if len(zones) > 1 else ("observer_zone", "observer")
 
-    def _still_heard(self, rows: Rows, began: float) -> dict[str, str]:
-        """Hosts that told of the time since ``began`` and were there for most of what failed, and their zones.
+    def _still_heard(self, rows: Rows, began: float) -> Iterator[str]:
+        """The zone of each host that told of the time since ``began`` and was there for most of what failed.
 
         The power of two zones does not go in the same instant, nor come back in one: canaries that told of the first moment
         or of the last have not seen what lies between.
         """
-        places, inverse = np.unique(rows["place"], return_inverse=True)
-        paths = [self.cube.paths[place] for place in places]
-        zones = {path.host: path.observer_zone for path in paths}
-        names = sorted(zones)
-        numbers = {host: number for number, host in enumerate(names)}
-        hosts = np.array([numbers[path.host] for path in paths])[inverse]
+        hosts, known = self.cube.witness.take(rows["place"]), list(self.cube.witnesses)
         failed = rows["at"][rows["bad"] > 0]
         # Successes are dated by their second, and told when it is over: whoever tells of that second was there at its end.
-        told = np.unique(hosts[rows["at"] >= int(began)]).tolist()
-        return {names[n]: zones[names[n]] for n in told if not self._missed_most(rows.compress(hosts == n), failed)}
+        told = np.flatnonzero(np.bincount(hosts[rows["at"] >= int(began)])).tolist()
+        return (known[n][1] for n in told if not self._missed_most(rows.compress(hosts == n), failed))
 
     def _missed_most(self, told: Rows, failed: NDArray[np.float64]) -> bool:
         """Whether most of what ``failed`` lies where chance would hardly make a host so quiet that has ``told`` so much."""

@@ -17,10 +17,11 @@ from cfa.incident.incident import Incident, IncidentEvent
 from cfa.incident.triage import Triage
 from cfa.measuring.cube import SIDES
 from cfa.measuring.objective import Objective, jeffreys
+from cfa.measuring.windows import by_kind
 from cfa.tables.case import Case
 from cfa.tables.causes import causes_of
 from cfa.tables.describe import Word
-from cfa.tables.fleet import KIND_OF, Fleet
+from cfa.tables.fleet import Fleet
 from cfa.tables.incidents import TableIncidents
 from cfa.tables.rings import BAD, EXCLUDED, GOOD
 from cfa.tables.roster import VANTAGES
@@ -84,7 +85,7 @@ class Counters:
                     self._asked.add(series.table.rpartition("/")[2])
             return
         for reading in entry.readings:
-            series, (good, bad, excluded) = reading.series, _by_outcome(reading)
+            series, (good, bad, excluded) = reading.series, by_kind(reading.counts)
             if series.node is not None or series.table in self._asked:
                 continue
             if self._is_new(series):
@@ -214,10 +215,3 @@ def _name(series: Series) -> str:
     """What has no part is the whole service: ``shop/``."""
     is_service = "/" not in series.table and service_of(series.table, series.operation)
     return f"{series.table}/" if is_service else series.table
-
-
-def _by_outcome(reading: Reading) -> tuple[int, int, int]:
-    counts = [0, 0, 0]
-    for outcome, count in reading.counts.items():
-        counts[KIND_OF[outcome]] += count
-    return counts[GOOD], counts[BAD], counts[EXCLUDED]

@@ -31,22 +31,29 @@ def outage(name: str = "power_off", seconds: float = 70, **words: str) -> list[F
     return list(world.run(seconds))
 
 
-def test_same_entries_same_events() -> None:
-    """Two judgements that read the same feed say the same, with the same incident ids."""
+@pytest.fixture(scope="module")
+def unbroken() -> tuple[list[FeedEntry], list[Told], bytes]:
+    """An outage, what a judgement that never stops tells of it, and its last snapshot."""
     entries = outage()
-    assert fed(entries)[1] == fed(entries)[1]
+    judgement, told = fed(entries)
+    return entries, told, judgement.snapshot()
+
+
+def test_same_entries_same_events(unbroken: tuple[list[FeedEntry], list[Told], bytes]) -> None:
+    """Two judgements that read the same feed say the same, with the same incident ids."""
+    entries, told, _ = unbroken
+    assert fed(entries)[1] == told
 
 
 @pytest.mark.parametrize("at", [19, 21, 22, 30, 41, 47])
-def test_restart_at_any_moment(at: int) -> None:
+def test_restart_at_any_moment(at: int, unbroken: tuple[list[FeedEntry], list[Told], bytes]) -> None:
     """A judgement restored from a snapshot in mid-incident tells the rest exactly as if it had never stopped."""
-    entries = outage()
-    whole = fed(entries)[1]
+    entries, whole, last = unbroken
     before = [e for e in entries if e.received_at < START + at]
     first, told = fed(before)
     second, rest = fed(entries[len(before) :], Judgement.restore(CfaConfig(), first.snapshot()))
     assert told + rest == whole
-    assert second.snapshot() == fed(entries)[0].snapshot()
+    assert second.snapshot() == last
 
 
 def test_restart_with_every_kind_of_state() -> None:

@@ -134,7 +134,7 @@ def goes_on(story, version, at, known, rest):
     assert found == known
     again = Judgement.restore(CfaConfig(), judgement.snapshot())
     assert again.incidents() == judgement.incidents()
+    entries = [entry for entry in story() if entry.received_at > START + at]
     for one in (judgement, again):
-        entries = [entry for entry in story() if entry.received_at > START + at]
         events = [event for entry in entries for event in one.step(entry) if event.reason != "figures"]
         assert [(event.event, event.notify, event.incident.id[name:]) for event in events] == rest
