@@ -129,7 +129,10 @@ def _servers(case: Case, scope: Mapping[str, str], scene: Scene) -> Servers:
     asked = {scene.cube.paths[place].operation for place in case.tally.failed_places}
     if asked == {"check"}:
         return Servers(detail="none that this service runs on is scraped")
-    return scene.servers.about(scope, case.tally.first_failure_at, _failures_lately(case, scene))
+    # Every router serves every endpoint: one that has an incident of its own says nothing of the endpoint.
+    others = [scene.cube.nodes[node] for node in scene.blamed] if case.kind == "endpoint" else []
+    beside = [scope_of(node) for node in others if node[0] in ("router", "zone", "version")]
+    return scene.servers.about(scope, case.tally.first_failure_at, _failures_lately(case, scene), beside)
 
 
 def recovery_of(case: Case, scene: Scene) -> Recovery:

@@ -45,7 +45,7 @@ from cfa.measuring.burn_rate import severities
 from cfa.measuring.evidence import lent
 from cfa.measuring.intake import Intake
 from cfa.scope.joins import Joins
-from cfa.scope.quadrant import ServersView
+from cfa.scope.quadrant import REMEMBERED_SECONDS, ServersView
 from cfa.scope.scene import Scene
 from cfa.scope.scope import Explanation, Scan
 from cfa.scope.witnesses import Witnesses
@@ -299,6 +299,11 @@ class Judgement:
             joins=self.joins,
             recused=tuple(sorted(self.witnesses.recused)),
             silent=self._silent_zones(),
+            blamed=tuple(
+                case.node
+                for case in (*self.canaries.open, *self.canaries.closed)
+                if case.tally.last_failure_at > self.at - REMEMBERED_SECONDS
+            ),
         )
 
     def _burning(self) -> NDArray[np.int8] | None:

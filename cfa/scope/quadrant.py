@@ -9,7 +9,7 @@
 """
 
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -86,8 +86,10 @@ class ServersView:
         while self.counted and self.counted[0].at < at - REMEMBERED_SECONDS:
             self.counted.popleft()
 
-    def about(self, scope: Mapping[str, str], since: float, client_failures: int) -> Servers:
-        """What the servers within ``scope`` say of the time after ``since``; old words say nothing."""
+    def about(
+        self, scope: Mapping[str, str], since: float, client_failures: int, beside: Sequence[Mapping[str, str]] = ()
+    ) -> Servers:
+        """What the servers within ``scope`` say of the time after ``since``; old words say nothing, nor do counts ``beside`` it."""
         members = [t for t in self._latest() if _is_asked(t, scope)]
         asked = [t for t in members if t.at > since]
         if not asked:
@@ -98,7 +100,7 @@ class ServersView:
             return Servers(
                 verdict="silent", detail=f"{_some(silent)} {'does' if len(silent) == 1 else 'do'} not answer"
             )
-        bad, valid = self._counts(scope, since)
+        bad, valid = self._counts(scope, since, beside)
         detail = (
             f"{len(asked) - len(silent)} of {len(asked)} answer; by their own count {bad} of {valid} requests failed"
         )
@@ -107,11 +109,13 @@ class ServersView:
         known = any(t.at >= since + WELL_AFTER_SECONDS for t in asked)
         return Servers(verdict="ok" if known else "unknown", detail=detail)
 
-    def _counts(self, scope: Mapping[str, str], since: float) -> tuple[int, int]:
+    def _counts(self, scope: Mapping[str, str], since: float, beside: Sequence[Mapping[str, str]]) -> tuple[int, int]:
         """Failed and valid requests by routers' or by nodes' count, whichever knows of more failures: never their sum."""
-        views = []
+        views, within = [], [c for c in self.counted if c.at > since and _matches(c, scope)]
+        for other in beside:
+            within = [c for c in within if not (_matches(c, other) and other.get("zone") in (None, c.zone))]
         for by_router in (True, False):
-            mine = [c for c in self.counted if c.by_router is by_router and c.at > since and _matches(c, scope)]
+            mine = [c for c in within if c.by_router is by_router]
             views.append((sum(c.bad for c in mine), sum(c.bad + c.good for c in mine)))
         return max(views)
 

@@ -54,6 +54,8 @@ class Scene:
     joins: Joins
     recused: tuple[str, ...]
     silent: tuple[str, ...]
+    blamed: tuple[int, ...]
+    """The nodes of the incidents whose failures are so recent that they are among the servers' counts."""
 
     def received_since(self, at: float) -> Rows:
         """Rows that arrived at or after ``at``: they are in the order of arrival."""
