@@ -152,6 +152,8 @@ canary:
   cadence_seconds: 2.0
   # Operations with a cadence of their own.
   operation_cadence_seconds: {"query": 20.0, "transaction": 20.0, "batch": 20.0, "control": 30.0}
+  # Cells on fresh connections are asked no more often than this; up sets 6 for its store.
+  fresh_cadence_seconds: null
   # An attempt without an answer by then is a timeout.
   deadline_seconds: 2.0
   # An eventually consistent read that is further behind is a stale_read.

@@ -97,6 +97,9 @@ class CanaryConfig(Frozen):
         {"query": 20.0, "transaction": 20.0, "batch": 20.0, "control": 30.0},
         description="operations with a cadence of their own",
     )
+    fresh_cadence_seconds: Seconds | None = Field(
+        None, description="cells on fresh connections are asked no more often than this; up sets 6 for its store"
+    )
     deadline_seconds: float = Field(2.0, gt=0, description="an attempt without an answer by then is a timeout")
     eventual_age_seconds: float = Field(
         60.0, gt=0, description="an eventually consistent read that is further behind is a stale_read"

@@ -89,7 +89,8 @@ def groups(config: CanaryConfig) -> tuple[Group, ...]:
             check = checks[cell.endpoint]
             cadence = (check.cadence_seconds or config.cadence_seconds) / check.places
         else:
-            cadence = config.cadence_of(cell.operation)
+            least = config.fresh_cadence_seconds if cell.connection is Connection.FRESH else None
+            cadence = max(config.cadence_of(cell.operation), least or 0.0)
         by_cadence.setdefault(cadence, []).append(cell)
     return tuple(Group(cadence, tuple(by_cadence[cadence])) for cadence in sorted(by_cadence))
 

@@ -21,6 +21,11 @@ Section = TypeVar("Section", bound=BaseModel)
 
 ACCESS_KEY_ID = "fivenines"
 """The access key of the embedded store; its secret is in ``<state_dir>/secrets/store_key``."""
+FRESH_CADENCE_SECONDS = 6.0
+"""One machine pays for both ends of every TLS handshake, and must have room for the extra probes of an outage.
+
+With three quick operations, each host still opens a connection to each endpoint every two seconds.
+"""
 
 
 def secrets_dir(state_dir: Path) -> Path:
@@ -144,7 +149,9 @@ def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[
     )
     regional = [EndpointConfig(name=name, host=host, port=port) for name, host in topology.endpoint_hosts.items()]
     canary_table = next((table for table in cluster.tables if table.name == config.canary.table), None)
+    as_usual = not config.canary.endpoints and config.canary.cadence_seconds == CanaryConfig().cadence_seconds
     return {
+        "fresh_cadence_seconds": FRESH_CADENCE_SECONDS if as_usual else None,
         "region": cluster.region,
         "zones": cluster.zones,
         "endpoints": (*regional, *global_canaries.endpoints(cluster, regional[0])),

@@ -3,6 +3,9 @@
 import json
 from pathlib import Path
 
+import pytest
+
+from canary.schedule.plan import groups
 from cluster.config.topology import build
 from fivenines.config import Config, parse
 from fivenines.embedded.parts import parts_of
@@ -30,6 +33,22 @@ def test_the_bundled_name_server_is_asked_for_the_bundled_names_only() -> None:
     canary = resolved("canary: {resolver: '192.0.2.1:53', domain_resolvers: {corp.example: '192.0.2.2:53'}}").canary
     assert canary.resolver == "192.0.2.1:53"
     assert canary.domain_resolvers == {"fivenines.test": "127.0.0.1:10053", "corp.example": "192.0.2.2:53"}
+
+
+@pytest.mark.parametrize(
+    ("canary", "fresh", "pooled"),
+    [
+        ("{}", {6, 20, 30}, {2, 20, 30}),
+        ("{fresh_cadence_seconds: 25}", {25, 30}, {2, 20, 30}),
+        ("{cadence_seconds: 1}", {1, 20, 30}, {1, 20, 30}),
+        ("{endpoints: [{name: mine, host: db.example}]}", {2, 20, 30}, {2, 20, 30}),
+    ],
+)
+def test_the_bundled_store_gets_fewer_fresh_connections(canary: str, fresh: set[int], pooled: set[int]) -> None:
+    """Not where the user has chosen a cadence, or watches a store of their own."""
+    planned = groups(resolved(f"canary: {canary}").canary)
+    for connection, cadences in (("fresh", fresh), ("pooled", pooled)):
+        assert {one.cadence_seconds for one in planned for c in one.cells if c.connection == connection} == cadences
 
 
 def test_every_server_is_scraped_and_every_cell_expected() -> None:
