@@ -144,9 +144,13 @@ def side_of(servers: Servers, phases: Mapping[str | None, int]) -> Side:
         return "both"
     if servers.verdict == "ok":
         return "client"
+    return "client" if is_before_servers(phases) else "both"
+
+
+def is_before_servers(phases: Mapping[str | None, int]) -> bool:
+    """Whether nearly all failures came before a server could count a request."""
     total = sum(phases.values())
-    before = sum(n for phase, n in phases.items() if phase in BEFORE_SERVERS)
-    return "client" if total and before >= 0.9 * total else "both"
+    return total > 0 and sum(n for phase, n in phases.items() if phase in BEFORE_SERVERS) >= 0.9 * total
 
 
 def _is_asked(target: TargetState, scope: Mapping[str, str]) -> bool:
