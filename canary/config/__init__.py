@@ -98,7 +98,9 @@ class CanaryConfig(Frozen):
         description="operations with a cadence of their own",
     )
     fresh_cadence_seconds: Seconds | None = Field(
-        None, description="cells on fresh connections are asked no more often than this; up sets 6 for its store"
+        None,
+        le=30,  # the alarm engine misses a quick operation's cell that has not answered for a minute
+        description="cells on fresh connections are asked no more often than this; up sets 6 for its store",
     )
     deadline_seconds: float = Field(2.0, gt=0, description="an attempt without an answer by then is a timeout")
     eventual_age_seconds: float = Field(
