@@ -131,7 +131,8 @@ def test_no_process_changes_if_another_refuses(tmp_path: Path) -> None:
 @pytest.mark.parametrize("nohup", [[], ["nohup"]])
 def test_a_closed_terminal_stops_it_except_under_nohup(tmp_path: Path, nohup: list[str]) -> None:
     setup, (window, terminal) = Setup(tmp_path), os.openpty()
-    login = (sys.executable, "-c", "import os, sys; os.login_tty(0); os.execvp(sys.argv[1], sys.argv[1:])")
+    hears = "import signal; signal.signal(signal.SIGHUP, signal.SIG_DFL)"  # the tests may run under nohup themselves
+    login = (sys.executable, "-c", f"{hears}; import os, sys; os.login_tty(0); os.execvp(sys.argv[1], sys.argv[1:])")
     with setup.running(*login, *nohup, FIVENINES, "collector", "run", stdin=terminal) as process:
         setup.write(collector={"prot": 1})
         process.send_signal(signal.SIGHUP)
