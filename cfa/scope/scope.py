@@ -131,13 +131,16 @@ class Scan:
         self._penalty = self._costs()
 
     def explain(self) -> Peel:
-        """The set of explanations with the largest total gain, best explanation first."""
+        """The set of explanations with the largest total gain, best explanation first. Each node is named once: it is one incident."""
         peels = [self._peel(), self._peel(contrast=True)]
         if peels[0]:
             peels += self._alternatives(peels[0][0].node)
         peels += [self._settled(peel) for peel in peels if len(peel) > 1]
         best = max(peels, key=self._total)
-        return tuple(self._plainly(e) for e in best if not self._follows(e, best))
+        named: dict[int, Explanation] = {}
+        for plain in (self._plainly(e) for e in best if not self._follows(e, best)):
+            named.setdefault(plain.node, plain)
+        return tuple(named.values())
 
     def _total(self, peel: Peel) -> float:
         """What a set is worth. The last verdict is favoured once, and only as a whole: five services that fail are then one region."""
