@@ -21,14 +21,14 @@ Counts = NDArray[np.int64]
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)
 ALL = slice(None)
-_KIND = {one: BAD if one.is_bad else EXCLUDED if one.is_excluded else GOOD for one in Outcome}
+KIND_OF: dict[str, int] = {one: BAD if one.is_bad else EXCLUDED if one.is_excluded else GOOD for one in Outcome}
 
 
 def by_kind(counts: Mapping[Outcome, int]) -> tuple[int, int, int]:
     """The good, the bad and the excluded."""
     kinds = [0] * KINDS
     for outcome, count in counts.items():
-        kinds[_KIND[outcome]] += count
+        kinds[KIND_OF[outcome]] += count
     return kinds[GOOD], kinds[BAD], kinds[EXCLUDED]
 
 

@@ -14,19 +14,14 @@ from numpy.typing import NDArray
 
 from cfa.measuring.objective import Objective
 from cfa.measuring.packing import pack, unpack
+from cfa.measuring.windows import KIND_OF
 from cfa.tables.block import Block, Gathered, Weighed, total
 from cfa.tables.columns import Counts, Rows
 from cfa.tables.policy import TICK_SECONDS
-from cfa.tables.rings import BAD, EXCLUDED, GOOD, KINDS
+from cfa.tables.rings import BAD, GOOD, KINDS
 from cfa.tables.roster import VANTAGES, Roster
 from collector.contract.column_batch import Frame, Increments, Told
-from collector.contract.observation import BAD as BAD_OUTCOMES
-from collector.contract.observation import Outcome
 
-KIND_OF: dict[str, int] = {
-    str(o): GOOD if o is Outcome.SUCCESS else BAD if o in BAD_OUTCOMES else EXCLUDED for o in Outcome
-}
-"""Latency buckets are not counted here."""
 SERVICE_ROWS = 2 * len(VANTAGES)
 """The roll-ups begin with the service by vantage and side; then come two rows for each group."""
 
@@ -119,7 +114,7 @@ class Fleet:
             return
         self.cursor, slot = told.cursor, self._slot(told.received_at, told.at)
         for one in increments:
-            kind = KIND_OF.get(one.place)
+            kind = KIND_OF.get(one.place)  # None for a latency bucket
             if kind is not None and len(one.numbers):
                 rows = self.roster.row_of_series[one.numbers]
                 # what is not judged has row -1: the place behind the last row
