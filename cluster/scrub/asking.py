@@ -25,7 +25,7 @@ from cluster.transport.hub import Hub, NoAnswer, Unreachable
 T = TypeVar("T")
 
 SILENT_SECONDS = 2.0
-"""A member that was not heard for so long is not asked."""
+"""A member that was last heard so long before the others is not asked. If nobody was heard, the leader itself stood still."""
 PRINTS_SECONDS = 5.0
 ASK_SECONDS = 3.0
 
@@ -42,8 +42,9 @@ class Replicas:
 
     def _hearable(self, group: HostedGroup) -> list[str]:
         health = group.replica.health(self._clock())
-        silent = {n for n, p in health.peers.items() if p.silent_seconds > SILENT_SECONDS} if health else set()
-        return [node for node in self.of(group) if node not in silent]
+        silences = {node: peer.silent_seconds for node, peer in health.peers.items()} if health else {}
+        longest = min(silences.values(), default=0.0) + SILENT_SECONDS
+        return [node for node in self.of(group) if silences.get(node, 0.0) <= longest]
 
     async def digests(self, group: HostedGroup, question: WhatDigest, seconds: float) -> dict[str, DigestIs]:
         """The digest of every one that has it within ``seconds``."""

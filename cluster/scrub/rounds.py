@@ -45,7 +45,7 @@ class Rounds:
         self.mender = Mender(node, replicas, metrics, self._reference_or_none)
 
     async def scrub(self, group: HostedGroup, *, with_archive: bool) -> GroupScrub | None:
-        """Compare, and repair what differs; None when this node cannot mark the log (any more)."""
+        """Compare, and repair what differs; None when this node cannot write the marker, or a repair, to the log."""
         started = self._clock()
         question = await self._mark(group)
         if question is None:
@@ -53,16 +53,18 @@ class Rounds:
         digests = await self._replicas.digests(group, question, DIGEST_SECONDS)
         asked = self._replicas.of(group)
         reference, told = await self._reference(group, question.lsn) if with_archive else (None, NOT_ASKED)
-        outcomes = await self._compare(group, question.lsn, digests, reference)
+        outcomes, compared = await self._compare(group, question.lsn, digests, reference)
+        if Mending.NOT_DONE in outcomes.values():
+            return None
         seconds = self._clock() - started
         self._metrics.seconds.observe(seconds)
-        wrong = [outcome for outcome in outcomes.values() if outcome not in (Mending.AGREED, Mending.NOT_DONE)]
+        wrong = [outcome for outcome in outcomes.values() if outcome is not Mending.AGREED]
         found = GroupScrub(
             lsn=question.lsn,
             at=self._node.wall_clock(),
             seconds=round(seconds, 3),
-            replicas=tuple(node for node in asked if node in digests),
-            complete=all(node in digests for node in asked) and len(asked) > 1,
+            replicas=tuple(node for node in asked if node in compared),
+            complete=compared.issuperset(asked) and len(asked) > 1,
             reference=told,
             mismatches=len(wrong) + told.startswith("damaged"),
             repaired=wrong.count(Mending.REPAIRED),
@@ -117,16 +119,19 @@ class Rounds:
 
     async def _compare(
         self, group: HostedGroup, lsn: int, digests: dict[str, DigestIs], reference: Reference | None
-    ) -> dict[Position, Mending]:
+    ) -> tuple[dict[Position, Mending], set[str]]:
+        """What came of each suspected row, and who has shown all that was asked for."""
+        compared = set(digests)
         if reference is not None:
             digests = {**digests, ARCHIVE: await self._digest(reference)}
         outcomes: dict[Position, Mending] = {}
         for finding in compare(digests):
             prints = await self._prints(group, finding, tuple(n for n in digests if n != ARCHIVE), reference)
+            compared &= prints.keys()
             places = suspicious(prints, lsn)
             logger.info("%s: %s: %s, %d rows to look at", self._node.name, group.name, finding, len(places))
             outcomes |= await self.mender.mend_all(group, places, reference)
-        return outcomes
+        return outcomes, compared
 
     async def _prints(
         self, group: HostedGroup, finding: Finding, nodes: tuple[str, ...], reference: Reference | None

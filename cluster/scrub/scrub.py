@@ -126,7 +126,7 @@ class Scrub:
         return hosted is not None and _sound(await self._rounds.mender.mend_held(hosted, place))
 
     async def group(self, name: str, *, with_archive: bool = False) -> GroupScrub | None:
-        """Scrub one group, and its archive too if it is its turn; None when it is not led here (any more), or its log takes no marker."""
+        """Scrub one group, and its archive too if it is its turn; None when it is not led here (any more), or its log takes no writes."""
         async with self._turn:
             self._led()
             with_archive = self._schedule.begins(name, self._clock()) or with_archive

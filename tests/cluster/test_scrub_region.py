@@ -2,6 +2,7 @@
 
 import asyncio
 import time
+from unittest.mock import AsyncMock
 
 import aiohttp
 import pytest
@@ -10,7 +11,7 @@ from prometheus_client import generate_latest
 from cluster.archive import segment
 from cluster.config import ArchiveConfig, ScrubConfig
 from cluster.config.topology import key_hash
-from cluster.contract.messages import Row
+from cluster.contract.messages import Refused, Row
 from cluster.contract.store import Bounds, ErrorKind, ItemKey, StoreError
 from cluster.control import catalogue
 from cluster.faults.fault import Fault
@@ -118,7 +119,7 @@ async def damage_a_page(region, node, path):
 
 def strike(node, group, kind, pk):
     """Damage a row (or add one) behind the table's back."""
-    number, place = node.items._ids[group], "grp = ? AND pk = ?"
+    number, place = node.items._ids[group], "grp = ? AND hash = ? AND pk = ?"
     node.items._recent.clear()  # what is in memory is right, and would be served
     if kind == "extra":
         body = b"\x80"
@@ -132,7 +133,7 @@ def strike(node, group, kind, pk):
         "lsn": f"UPDATE items SET lsn = -lsn WHERE {place}",
         "gone": f"DELETE FROM items WHERE {place}",
     }[kind]
-    return node.items._do(sql, (number, pk))
+    return node.items._do(sql, (number, key_hash(pk) - HALF_RING, pk))
 
 
 async def test_whatever_is_wrong_with_a_row_is_found_and_mended_within_one_scrub(region):
@@ -422,6 +423,49 @@ async def test_a_replica_that_is_away_makes_a_scrub_incomplete_not_wrong(region)
     await region.zones[follower.name[:3]].components.start(follower.name)
     await eventually(lambda: alike_and_sound(region, group))
     assert (await scrubbed(region, group)).clean
+
+
+async def test_a_leader_that_stood_still_does_not_take_the_others_for_silent(region, monkeypatch):
+    """When it has heard nobody for a while, the pause was its own: the next scrub compares all replicas."""
+    monkeypatch.setattr("cluster.scrub.asking.SILENT_SECONDS", 0.6)
+    await region.put("k", "1")
+    group = await group_of(region, "k")
+    await scrubbed(region, group)  # the next one needs no marker, whose answers would break the silence
+    leader = holders(region, group)[0]
+    time.sleep(0.7)  # noqa: ASYNC251 - the pause of the whole process
+    assert (await leader.scrub.group(group)).complete
+
+
+async def test_a_scrub_that_cannot_mend_what_it_found_is_not_called_clean(region, monkeypatch):
+    """When the log stops taking writes after the marker, the scrub has no result; the next one mends the row."""
+    await region.put("k", "1")
+    group = await group_of(region, "k")
+    await eventually(lambda: alike_and_sound(region, group))
+    leader = holders(region, group)[0]
+    strike(leader, group, "body", b"k")
+    compare = rounds.compare
+
+    def compare_and_shed(digests):
+        monkeypatch.setattr(leader, "sheds_writes", lambda: True)
+        return compare(digests)
+
+    monkeypatch.setattr(rounds, "compare", compare_and_shed)
+    assert await leader.scrub.group(group) is None
+    monkeypatch.undo()
+    assert (await scrubbed(region, group)).repaired == 1
+
+
+async def test_a_replica_that_differs_and_then_shows_no_rows_was_not_compared(region, monkeypatch):
+    """Its digest alone does not make the scrub complete: what it lacks is still to be found."""
+    await region.put("k", "1")
+    group = await group_of(region, "k")
+    await eventually(lambda: alike_and_sound(region, group))
+    follower = holders(region, group)[1]
+    strike(follower, group, "gone", b"k")
+    monkeypatch.setattr(follower.scrub._digests, "prints", AsyncMock(return_value=Refused(ErrorKind.UNAVAILABLE, "")))
+    view = await scrubbed(region, group)
+    assert not view.complete
+    assert follower.name not in view.replicas
 
 
 async def test_scrub_over_http(region):
