@@ -27,7 +27,7 @@ Configure = Callable[..., CollectorConfig]
 
 
 class Authority:
-    """Issues certificates into a folder."""
+    """Issues certificates into a folder, with the extensions of RFC 5280 that Python asks for from 3.13 on."""
 
     def __init__(self, folder: Path, name: str) -> None:
         self._folder = folder
@@ -38,6 +38,8 @@ class Authority:
 
     def _sign(self, subject: x509.Name, key: ec.EllipticCurvePrivateKey, *, ca: bool) -> x509.Certificate:
         now = dt.datetime.now(dt.UTC)
+        others = ("content_commitment", "key_encipherment", "data_encipherment", "key_agreement")
+        unused = dict.fromkeys((*others, "encipher_only", "decipher_only"), False)
         return (
             x509.CertificateBuilder()
             .subject_name(subject)
@@ -48,6 +50,11 @@ class Authority:
             .not_valid_after(now + dt.timedelta(hours=1))
             .add_extension(x509.BasicConstraints(ca=ca, path_length=None), critical=True)
             .add_extension(x509.SubjectAlternativeName([x509.IPAddress(IPv4Address("127.0.0.1"))]), critical=False)
+            .add_extension(
+                x509.KeyUsage(digital_signature=True, key_cert_sign=ca, crl_sign=ca, **unused), critical=True
+            )
+            .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
+            .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key()), critical=False)
             .sign(self._key, hashes.SHA256())
         )
 

@@ -171,9 +171,11 @@ async def nats(port: int, token: str, folder: Path, *more: str) -> AsyncIterator
     arguments = ("-a", "127.0.0.1", "-p", str(port), "-js", "-sd", str(folder), "--auth", token, *more)
     quiet = asyncio.subprocess.DEVNULL
     process = await asyncio.create_subprocess_exec(binary, *arguments, stdout=quiet, stderr=quiet)
-    yield
-    process.terminate()
-    await process.wait()
+    try:
+        yield
+    finally:
+        process.terminate()
+        await process.wait()
 
 
 async def offered(port: int, token: str, sequence: int, tls: ssl.SSLContext | None = None) -> None:
