@@ -26,7 +26,7 @@ from cfa.measuring.attempts import Failure, Rows
 from cfa.measuring.cube import NOWHERE, SIDES, scope_of
 from cfa.measuring.objective import jeffreys
 from cfa.scope.finding import Failed, fates_text, finding_of
-from cfa.scope.quadrant import is_before_servers, side_of
+from cfa.scope.quadrant import is_unanswered, side_of, to_be_counted
 from cfa.scope.scene import Scene
 from cfa.scope.scope import mask_of
 
@@ -129,11 +129,12 @@ def _servers(case: Case, scope: Mapping[str, str], scene: Scene) -> Servers:
     asked = {scene.cube.paths[place].operation for place in case.tally.failed_places}
     if asked == {"check"}:
         return Servers(detail="none that this service runs on is scraped")
-    # Every router serves every endpoint: the errors of its own incident say nothing of an endpoint's name or certificate.
-    unreached = case.kind == "endpoint" and is_before_servers(case.tally.phases)
-    others = [scene.cube.nodes[node] for node in scene.blamed] if unreached else []
+    # Every router serves all of these: the errors of its own incident say nothing of requests that get no answer.
+    apart = case.kind in ("endpoint", "table", "partition") and is_unanswered(case.tally.phases)
+    others = [scene.cube.nodes[node] for node in scene.blamed] if apart else []
     beside = [scope_of(node) for node in others if node[0] in ("router", "zone", "version")]
-    return scene.servers.about(scope, case.tally.first_failure_at, _failures_lately(case, scene), beside)
+    failures = to_be_counted(_failures_lately(case, scene), case.tally.phases)
+    return scene.servers.about(scope, case.tally.first_failure_at, failures, beside)
 
 
 def recovery_of(case: Case, scene: Scene) -> Recovery:

@@ -30,6 +30,9 @@ WELL_AFTER_SECONDS = 2.5
 BEFORE_SERVERS = frozenset({str(Phase.DNS), str(Phase.TLS)})
 """Phases that fail before a server can count a request."""
 
+BEFORE_AN_ANSWER = BEFORE_SERVERS | {str(Phase.TCP), str(Phase.SEND), str(Phase.WAIT)}
+NEARLY_ALL = 0.9
+
 
 @dataclass(frozen=True, slots=True)
 class Counted:
@@ -87,7 +90,7 @@ class ServersView:
             self.counted.popleft()
 
     def about(
-        self, scope: Mapping[str, str], since: float, client_failures: int, beside: Sequence[Mapping[str, str]] = ()
+        self, scope: Mapping[str, str], since: float, client_failures: float, beside: Sequence[Mapping[str, str]] = ()
     ) -> Servers:
         """What the servers within ``scope`` say of the time after ``since``; old words say nothing, nor do counts ``beside`` it."""
         members = [t for t in self._latest() if _is_asked(t, scope)]
@@ -106,7 +109,7 @@ class ServersView:
         )
         if bad >= max(BAD_COUNT_AT_LEAST, BAD_PART_OF_CLIENTS * client_failures):
             return Servers(verdict="bad", detail=detail)
-        known = any(t.at >= since + WELL_AFTER_SECONDS for t in asked)
+        known = any(t.at >= since + WELL_AFTER_SECONDS for t in asked) and (valid > 0 or not beside)
         return Servers(verdict="ok" if known else "unknown", detail=detail)
 
     def _counts(self, scope: Mapping[str, str], since: float, beside: Sequence[Mapping[str, str]]) -> tuple[int, int]:
@@ -144,13 +147,25 @@ def side_of(servers: Servers, phases: Mapping[str | None, int]) -> Side:
         return "both"
     if servers.verdict == "ok":
         return "client"
-    return "client" if is_before_servers(phases) else "both"
+    return "client" if _share(phases, BEFORE_SERVERS) >= NEARLY_ALL else "both"
 
 
-def is_before_servers(phases: Mapping[str | None, int]) -> bool:
-    """Whether nearly all failures came before a server could count a request."""
-    total = sum(phases.values())
-    return total > 0 and sum(n for phase, n in phases.items() if phase in BEFORE_SERVERS) >= 0.9 * total
+def to_be_counted(failures: int, phases: Mapping[str | None, int]) -> float:
+    """The canaries' failures that the servers' count is compared with: those that reached a server.
+
+    If hardly any did, all of them: else a few stray errors would make the servers bad.
+    """
+    before = _share(phases, BEFORE_SERVERS)
+    return failures if before >= NEARLY_ALL else failures * (1 - before)
+
+
+def is_unanswered(phases: Mapping[str | None, int]) -> bool:
+    """Whether nearly all failures are requests without an answer."""
+    return _share(phases, BEFORE_AN_ANSWER) >= NEARLY_ALL
+
+
+def _share(phases: Mapping[str | None, int], among: frozenset[str]) -> float:
+    return sum(n for phase, n in phases.items() if phase in among) / max(1, sum(phases.values()))
 
 
 def _is_asked(target: TargetState, scope: Mapping[str, str]) -> bool:

@@ -275,6 +275,11 @@ def endpoint_errors(world: World, start: float, seconds: float, endpoint: str, s
     world.during(start, seconds, lambda _, a: HTTP_500 if a.endpoint == endpoint and rng.random() < part else None)
 
 
+def endpoint_write_errors(world: World, start: float, seconds: float, endpoint: str) -> None:
+    """An endpoint's writes are answered 500."""
+    world.during(start, seconds, lambda _, a: HTTP_500 if (a.endpoint, a.operation) == (endpoint, "write") else None)
+
+
 def path_errors(world: World, start: float, seconds: float, zone: str, endpoint: str) -> None:
     """An endpoint's requests through the routers of one zone are answered 500."""
     answer = HTTP_500._replace(node=False)
@@ -290,6 +295,12 @@ def no_quorum(world: World, start: float, seconds: float, partition: str) -> Non
     """A partition has lost two replicas: no writes, no strong reads."""
     answer = HTTP_500._replace(node=False)
     world.during(start, seconds, lambda _, a: answer if a.is_led and a.partition == int(partition) else None)
+
+
+def partition_unanswered(world: World, start: float, seconds: float, partition: str) -> None:
+    """A partition's requests run into the deadline, and no router counts them."""
+    answer = TIMEOUT._replace(seconds=0.5, router=False)
+    world.during(start, seconds, lambda _, a: answer if a.partition == int(partition) else None)
 
 
 def host_sick(world: World, start: float, seconds: float, host: str, knows: str = "no") -> None:
@@ -348,9 +359,11 @@ FAULTS = {
         tls_expired,
         router_errors,
         endpoint_errors,
+        endpoint_write_errors,
         path_errors,
         leader_stuck,
         no_quorum,
+        partition_unanswered,
         host_sick,
         zone_of_observers_sick,
         throttled,
