@@ -12,7 +12,7 @@ SECONDS ?= 600
 # Images for containers often forbid it; then each of the stack's processes would compile every module anew.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help install up test wheel prove prove-simulated prove-live simulate fuzz lint bench pictures lock clean check-python
+.PHONY: help install up test wheel prove prove-simulated prove-live simulate fuzz lint lint-source bench pictures lock clean check-python
 .DEFAULT_GOAL := help
 
 help:  ## this list
@@ -52,11 +52,14 @@ simulate: .venv/dev.ok  ## SEEDS=100 worlds in virtual time, each twice, every p
 fuzz: .venv/dev.ok  ## SECONDS=600 of hostile input at a collector's doors: typed refusals, counts that add up, flat memory
 	@exec $(BIN)/python -m tests.fuzz --seconds $(SECONDS) $(ARGS)
 
-lint: .venv/dev.ok  ## style, types, house rules
+lint: lint-source  ## style, types, house rules
+	$(BIN)/python -m pytest -q tests/architecture
+
+# Without the house rules, which `make test` checks too.
+lint-source: .venv/dev.ok
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
-	$(BIN)/python -m pytest -q tests/architecture
 
 bench: .venv/dev.ok  ## benchmarks against the alternative (NAME=… for one)
 	@exec $(BIN)/python -m benchmarks $(NAME)
