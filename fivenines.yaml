@@ -5,11 +5,11 @@
 # Where `fivenines up` keeps data, logs, certificates and secrets.
 state_dir: .fivenines
 
-# What is watched: name → its URLs, or its checks and their objective (docs/services.md).
+# What is watched: name → its URLs, or its checks and their objective (docs/guide/services.md).
 services: {}
 # Who is told of pages and tickets, in a few words, e.g. {mail: ops@example.org}; cfa.destinations has every setting.
 notify: []
-# The weekly report (docs/report.md), e.g. {every: monday 08:00, time_zone: Europe/Berlin, to: [boss@example.org, ./reports]}.
+# The weekly report (docs/guide/report.md), e.g. {every: monday 08:00, time_zone: Europe/Berlin, to: [boss@example.org, ./reports]}.
 report: null
 
 # One region: zones, routers, storage nodes, names, tables.
@@ -84,7 +84,7 @@ cluster:
     rebuild_after_seconds: 5.0
     # A zone without any node is waited for so long, before another zone gets its log replicas.
     zone_after_seconds: 600.0
-  # Where committed log entries are kept for restores: docs/archive.md.
+  # Where committed log entries are kept for restores: docs/dynamodb/archive.md.
   archive:
     # directory, s3, or off: nothing is archived, no point-in-time restore.
     store: directory
@@ -117,7 +117,7 @@ cluster:
     reference_every: 10
     # Every page of a node's item table is looked at so often.
     pages_every_seconds: 300.0
-  # When a partition is split in two (docs/partitions.md).
+  # When a partition is split in two (docs/dynamodb/partitions.md).
   splits:
     # false: no new split begins. The first split rules out a downgrade to format 3.
     enabled: true
@@ -173,7 +173,7 @@ canary:
     retry_mode: standard
     # None: the mode's default, 4 or 10 for DynamoDB.
     max_attempts: null
-  # Probes of anything else: docs/canary.md.
+  # Probes of anything else: docs/reference/canary.md.
   checks: []
   access_key_id: fivenines
   secret_access_key_file: null
@@ -188,7 +188,7 @@ canary:
     certificate_file: null
     # The certificate's key.
     key_file: null
-  # A NATS stream in place of collectors: docs/collectors.md.
+  # A NATS stream in place of collectors: docs/reference/collectors.md.
   jetstream: null
   # Where reports wait that no collector has taken yet.
   spool:
@@ -228,7 +228,7 @@ collector:
   client_ca_file: null
   # Servers' /metrics pages; the embedded stack fills this in.
   scrape: []
-  # What the servers of your own services count; `services` fills this in (docs/servers.md).
+  # What the servers of your own services count; `services` fills this in (docs/reference/servers.md).
   service_counters: []
   # With several collectors and the same list: which part is this one's, e.g. {of: 2, mine: 0}; null: all of it.
   scrape_share: null
@@ -242,7 +242,7 @@ collector:
   late_seconds: 604800.0
   # How long failed attempts are kept whole; counts stay.
   failure_retention_seconds: 2592000.0
-  # Batches from a NATS stream as well as over HTTP: docs/collectors.md.
+  # Batches from a NATS stream as well as over HTTP: docs/reference/collectors.md.
   jetstream: null
   # How long counts, unobserved probes and health statements are kept.
   interval_retention_seconds: 34560000.0
@@ -261,7 +261,7 @@ collector:
   counters_series_max: 4000000
   # How much of the log of counters by columns is kept for readers of its feed.
   counters_feed_bytes: 1073741824
-  # Who the customers are, and how much they may say: docs/customers.md.
+  # Who the customers are, and how much they may say: docs/dynamodb/customers.md.
   customers:
     # Customers by name (name, ids, table, zone); others are named by what they say.
     known: []
@@ -296,7 +296,7 @@ collector:
   request_seconds: 10.0
   # Show the merged observations on /metrics, to those who may read.
   expose_merged: true
-  # Receivers of Prometheus remote write 1.0 that the merged observations are pushed to (docs/deploy.md).
+  # Receivers of Prometheus remote write 1.0 that the merged observations are pushed to (docs/guide/deploy.md).
   remote_write: []
 
 # What is judged, how rarely a page may be false, and where pages go.
@@ -325,17 +325,17 @@ cfa:
     tables: {}
     # Table or service → within how many milliseconds what share of good answers must come, e.g. {shop: {limit_ms: 500, objective: 0.99}}.
     slow: {}
-    # OpenSLO v1 files with objectives (docs/alarms.md); values in this file win.
+    # OpenSLO v1 files with objectives (docs/internals/alarms.md); values in this file win.
     openslo: []
-  # dynamodb: reports also show uptime and service credits by the letter of DynamoDB's SLA (docs/sla.md); null: what customers had.
+  # dynamodb: reports also show uptime and service credits by the letter of DynamoDB's SLA (docs/reference/sla.md); null: what customers had.
   sla: null
-  # For the whole fleet; the thresholds follow from it (docs/alarms.md).
+  # For the whole fleet; the thresholds follow from it (docs/internals/alarms.md).
   false_pages_per_year: 1.0
   # true: a service that meets its objective has bursts of failures that all canary hosts see.
   shared_bursts: false
   # Burn-rate rules beside the detector: none, builtin, or a file like cfa/config/burn_rates.yaml that replaces the built-in ones.
   burn_rate_rules: none
-  # URL of the collector whose counters of single tables are judged; none: no tables (docs/tables.md).
+  # URL of the collector whose counters of single tables are judged; none: no tables (docs/dynamodb/tables.md).
   counters_feed: null
   # A regular expression whose first group, found in a table's name, is the group it is added up in.
   table_groups: null
@@ -344,7 +344,7 @@ cfa:
     unarchived_seconds: 60.0
     # A page when so much of a node's log budget is spent; at 0.95 it refuses writes.
     wal_budget_ratio: 0.5
-  # Where pages and tickets go beside the log: pagerduty, alertmanager, slack, webhook, smtp, apprise (docs/delivery.md).
+  # Where pages and tickets go beside the log: pagerduty, alertmanager, slack, webhook, smtp, apprise (docs/guide/delivery.md).
   destinations: []
   # Put before PagerDuty's dedup_key and a webhook's Idempotency-Key, where regions share a receiver.
   dedup_prefix: ""
@@ -354,7 +354,7 @@ cfa:
   escalations: []
   # A sign of life to a dead-man's switch outside.
   heartbeat: null
-  # Hooks that act on a page, such as shifting traffic: docs/mitigation.md.
+  # Hooks that act on a page, such as shifting traffic: docs/reference/mitigation.md.
   mitigation: {mode: dry_run, hooks: [], after_seconds: 3.0, most_per_hour: 3, zones_out_at_most: 1, undo_after_seconds: 30.0}
   # A test page on a schedule, e.g. {at: "10:00", days: [tue]}; null: only on request.
   fire_drill: null

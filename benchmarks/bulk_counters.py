@@ -23,7 +23,7 @@ from benchmarks.figures import Result
 from benchmarks.processes import memory_bytes, running
 from benchmarks.target_files import free_port
 from collector.config import CollectorConfig
-from collector.contract.column_batch import decode_told
+from fivenines_core.wire.column_batch import decode_told
 
 SERIES = int(os.environ.get("BENCH_SERIES", "1000000"))
 TICKS = int(os.environ.get("BENCH_TICKS", "5"))

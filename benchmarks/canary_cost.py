@@ -27,7 +27,7 @@ from benchmarks.figures import Result
 from benchmarks.processes import cpu_seconds, running
 from benchmarks.target_files import certificate, free_port
 from canary.client.connection import HttpConnection, open_http, open_tcp
-from collector.contract.wire import decode_batch
+from fivenines_core.wire.codec import decode_batch
 
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "3"))
 SECONDS = float(os.environ.get("BENCH_SECONDS", "5"))

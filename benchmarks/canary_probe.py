@@ -16,7 +16,7 @@ from canary.client.path import Map
 from canary.client.pool import Pool
 from canary.client.resolver import Resolver
 from canary.config import CanaryConfig, EndpointConfig
-from collector.contract.observation import Connection
+from fivenines_core.wire.observation import Connection
 
 ATTEMPTS, ROUNDS = 1500, 3
 ANSWER = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\nx-amz-crc32: 2745614147\r\n\r\n{}"

@@ -3,7 +3,7 @@
 Twenty tables, four reads and four writes a second each. Requests fail by chance, one by one or in bursts, and once a week each table's
 leader dies: then all its writes of 3 to 5 seconds fail. Both together are what the objective allows.
 
-The detector goes through all failures. Wherever it comes near its threshold, :class:`cfa.tables.counters.Counters` lives through the time with
+The detector goes through all failures. Wherever it comes near its threshold, :class:`cfa.detectors.counters.counters.Counters` lives through the time with
 all gates, ten seconds by ten seconds, from five minutes before until nothing is open.
 """
 
@@ -14,13 +14,13 @@ import numpy as np
 
 from benchmarks.probe_streams import Chain, Ints
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import IncidentEvent
-from cfa.tables.detector import Detector, log_threshold
-from cfa.tables.policy import TICK_SECONDS
-from cfa.tables.roster import VANTAGES
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
+from cfa.detectors.counters.detector import Detector, log_threshold
+from cfa.detectors.counters.policy import TICK_SECONDS
+from cfa.detectors.counters.roster import VANTAGES
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import IncidentEvent
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 BEGIN = 1_795_000_200
 TABLES = 20

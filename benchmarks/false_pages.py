@@ -2,8 +2,8 @@
 
 Half of it is the canaries', half the counters' (:mod:`benchmarks.counted_year`).
 
-Canaries: 10,000 series with the real detector's arrays (:class:`cfa.measuring.evidence.Evidence`) and the real gates
-(:func:`cfa.detectors.materiality.decide`), one probe a second of each. Independent failures, and bursts: a failure is followed by a failure
+Canaries: 10,000 series with the real detector's arrays (:class:`cfa.statistics.evidence.Evidence`) and the real gates
+(:func:`cfa.statistics.impact.decide`), one probe a second of each. Independent failures, and bursts: a failure is followed by a failure
 with probability 0.3 while the share of failures stays that of the objective. Only failures are simulated one by one: the k-th of all series
 at once; successes between them go in closed form.
 """
@@ -21,7 +21,9 @@ from benchmarks.figures import Result
 from benchmarks.probe_streams import Chain, Ints
 from cfa.config import CfaConfig
 from cfa.config.policy import RETENTION_SECONDS, SECONDS_PER_YEAR
-from cfa.detectors.materiality import (
+from cfa.detectors.store.recovery import successes_needed
+from cfa.statistics.evidence import Evidence, lent
+from cfa.statistics.impact import (
     Course,
     Decision,
     Weight,
@@ -31,8 +33,6 @@ from cfa.detectors.materiality import (
     failing_run,
     worst_stretch,
 )
-from cfa.detectors.recovery import successes_needed
-from cfa.measuring.evidence import Evidence, lent
 
 SERIES = 10_000
 SEEDS = {1e-4: (1, 2, 3), 1e-5: tuple(range(1, 10))}

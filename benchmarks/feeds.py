@@ -1,7 +1,7 @@
 """Synthetic feed entries of the embedded region."""
 
-from collector.contract.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
-from collector.contract.series import FeedEntry, Health, Reading, Series
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 
 START = 1_795_000_000
 HOSTS = tuple(f"az{zone}-canary-{host}" for zone in (1, 2, 3) for host in (1, 2))

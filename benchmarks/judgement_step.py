@@ -3,8 +3,8 @@
 from benchmarks.feeds import calm_minute, dark_minute
 from benchmarks.figures import Result, cpu_of
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from collector.contract.series import FeedEntry
+from cfa.engine.evaluator import Judgement
+from fivenines_core.wire.series import FeedEntry
 
 SECONDS = 60
 

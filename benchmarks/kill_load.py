@@ -23,9 +23,9 @@ from canary.reporting.port import Answer, Transport
 from canary.reporting.reporter import Reporter
 from canary.reporting.tally import Tally
 from canary.schedule.plan import Host
-from collector.contract.interval import interval_of
-from collector.contract.observation import Connection, Observation, OperationClass, Outcome, Vantage
-from collector.contract.series import Health, Series
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Health, Series
 
 STEP_SECONDS = 0.02
 FAILURE_SHARE = 0.004

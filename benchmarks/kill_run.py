@@ -18,7 +18,7 @@ from benchmarks.kill_load import Account, Order
 from benchmarks.target_files import free_port
 from collector.config import CollectorConfig, HistoryConfig
 from collector.config.jetstream import JetStreamIntakeConfig
-from collector.contract.wire import UnobservedRow, decode_intervals
+from fivenines_core.wire.codec import UnobservedRow, decode_intervals
 
 ROOT = Path(__file__).resolve().parents[1]
 COLLECTOR = """

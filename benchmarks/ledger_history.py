@@ -14,8 +14,8 @@ from benchmarks import ledger_asked
 from benchmarks.figures import Result
 from benchmarks.ledger_week import DAY_SECONDS, LEDGER, START, TABLES, Week
 from cfa.config import CfaConfig
-from cfa.report.compute import week_report
-from cfa.report.period import Period
+from cfa.reports.compute import week_report
+from cfa.reports.period import Period
 from collector.history.index import Index
 from collector.history.reading import History
 from collector.history.store import open_store

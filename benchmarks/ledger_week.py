@@ -6,16 +6,16 @@ from pathlib import Path
 
 import numpy as np
 
-from collector.contract.counts import OUTCOMES
-from collector.contract.interval import INTERVAL_SECONDS
-from collector.contract.observation import Connection, OperationClass, Outcome, Vantage
-from collector.contract.series import Series
 from collector.history.arrow import Dimensions
 from collector.history.layout import DAY_SECONDS, HOUR_SECONDS
 from collector.history.reading import History
 from collector.history.store import open_store
 from collector.history.writing import HistoryWriter, Place, SealedTable
 from collector.ledger.columns import COLUMNS, Table
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Series
 
 START = 1_795_392_000
 """A Monday, 00:00 UTC: 2026-W48."""

@@ -11,8 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from benchmarks.localization_cases import BACKGROUND, CELLS, SIZES, TYPES, VALUES, Bools, Ints, Scope, covered
-from cfa.measuring.cube import Cube, Path, scope_of
-from cfa.scope.scope import Explanation, Scan
+from cfa.detectors.store.scan import Explanation, Scan
+from cfa.statistics.cube import Cube, Path, scope_of
 
 Answer = frozenset[Scope]
 Localizer = Callable[[Ints, Ints], Answer]
@@ -25,7 +25,7 @@ _NAMES = {"zone": "az"}
 
 
 class Ours:
-    """:class:`cfa.scope.scope.Scan`, as the judgement calls it, with an objective that the background just meets."""
+    """:class:`cfa.detectors.store.scan.Scan`, as the judgement calls it, with an objective that the background just meets."""
 
     def __init__(self, allowed: float = BACKGROUND) -> None:
         self._allowed = allowed

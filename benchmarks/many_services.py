@@ -18,8 +18,8 @@ import aiohttp
 from cfa import process
 from cfa.config import CfaConfig
 from cfa.feeds.port import Feed
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.services import failure
 from tests.ports import free_port
 

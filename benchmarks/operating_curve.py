@@ -17,8 +17,8 @@ from numpy.typing import NDArray
 
 from benchmarks.figures import Result
 from cfa.config.policy import SECONDS_PER_YEAR
-from cfa.detectors.materiality import Course, Weight, budget_burned, budget_foreseen, decide, failing_run, worst_stretch
-from cfa.measuring.evidence import Evidence
+from cfa.statistics.evidence import Evidence
+from cfa.statistics.impact import Course, Weight, budget_burned, budget_foreseen, decide, failing_run, worst_stretch
 
 HOSTS = 3
 NODES = 10_000

@@ -14,11 +14,11 @@ from canary.schedule.extra_probes import CloseWatch
 from canary.schedule.plan import Cell
 from cfa.config import CfaConfig
 from cfa.config.policy import SECONDS_PER_YEAR
-from cfa.engine.judgement import Judgement
+from cfa.engine.evaluator import Judgement
 from collector.api.confirmation_requests import Board
-from collector.contract.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
-from collector.contract.wire import Batch
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 START = 1_795_000_000.0
 ZONES = ("az1", "az2", "az3")

@@ -15,8 +15,8 @@ import numpy as np
 from benchmarks.figures import Result
 from cfa.config import CfaConfig
 from cfa.config.report import FORMATS, ReportConfig
-from cfa.report.period import Period
-from cfa.weekly.child import in_child
+from cfa.reports.job_process import in_child
+from cfa.reports.period import Period
 from collector import process
 from collector.bulk.admission import Limits
 from collector.bulk.dictionary import DIMENSIONS, keys_of

@@ -1,6 +1,6 @@
 """The bundled store beside dynalite and moto, under one load generator in the same run.
 
-A rate per core is the requests answered for each CPU second of all processes of a store. docs/performance.md describes the loads.
+A rate per core is the requests answered for each CPU second of all processes of a store. docs/reference/performance.md describes the loads.
 """
 
 import asyncio

@@ -1,7 +1,7 @@
 """A million tables: a tick's CPU and memory from ten thousand to a million, against Prometheus and VictoriaMetrics on the same windows.
 
 ``BENCH_TABLES`` (10000,100000,1000000) and ``BENCH_TICKS`` (16) change the sizes; ``BENCH_PROMETHEUS_TABLES`` (100) and
-``BENCH_VICTORIA_TABLES`` (500) how many tables the peers hold. Their cost is linear in tables (``docs/performance.md``), a month of
+``BENCH_VICTORIA_TABLES`` (500) how many tables the peers hold. Their cost is linear in tables (``docs/reference/performance.md``), a month of
 history for 10,000 would take them an hour to load: what is compared is CPU per table, at our size of 10,000.
 """
 

@@ -13,14 +13,14 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.bulk_frames import BOOT, HOST, OPERATIONS, ZONE, table
-from cfa.measuring.objective import Objective
-from cfa.tables.fleet import Fleet
-from cfa.tables.incidents import TableIncidents
-from cfa.tables.policy import SEGMENTS, TICK_SECONDS
+from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.incidents import TableIncidents
+from cfa.detectors.counters.policy import SEGMENTS, TICK_SECONDS
+from cfa.statistics.objective import Objective
 from collector.bulk.admission import Limits
 from collector.bulk.store import CounterStore
-from collector.contract.column_batch import Counts, Increments, decode, decode_told, encode, encode_names, sections_of
 from collector.queries.counters import names_page
+from fivenines_core.wire.column_batch import Counts, Increments, decode, decode_told, encode, encode_names, sections_of
 
 NAMES_AT_ONCE = 50_000
 SAMPLES = 50_000

@@ -20,7 +20,7 @@ from benchmarks.figures import Result
 from cfa.config.destinations import Destination
 from cfa.delivery.time_to_page import summary
 from cluster.faults.fault import Fault
-from fivenines.clients.judgement import JudgementClient
+from fivenines.clients.alarm_engine import JudgementClient
 from fivenines.config import Config
 from fivenines.drills.watch import until_calm
 from fivenines.embedded.fault_control import FaultControl

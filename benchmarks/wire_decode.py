@@ -3,9 +3,9 @@
 from pydantic import TypeAdapter
 
 from benchmarks.figures import Result, cpu_of
-from collector.contract.observation import Connection, OperationClass, Outcome, Vantage
-from collector.contract.series import Reading, Series
-from collector.contract.wire import Batch, decode_batch, encode
+from fivenines_core.wire.codec import Batch, decode_batch, encode
+from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Series
 
 READINGS = 200
 TURNS = 50

@@ -12,9 +12,9 @@ from pydantic import ValidationError
 from canary.client.faults import Fault, Installation
 from canary.config import CanaryConfig
 from canary.reporting.metrics import Metrics
-from collector.contract.access import Access, Token
-from collector.contract.answers import Refused
-from collector.contract.listener import Options, listening
+from fivenines_core.io.access import Access, Token
+from fivenines_core.io.listener import Options, listening
+from fivenines_core.io.responses import Refused
 
 MAX_BODY_BYTES = 64 * 1024
 MAX_FAULTS = 1000

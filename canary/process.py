@@ -20,12 +20,12 @@ from canary.client.pool import Pool
 from canary.client.resolver import Resolver
 from canary.config import CanaryConfig
 from canary.config.tables import tables
-from canary.probes.checks import Checks
-from canary.probes.heartbeats import exchange_heartbeats
-from canary.probes.history import History
-from canary.probes.host_parts import HostParts
-from canary.probes.sdk_stream import SdkStream
-from canary.probes.store import open_store, renewed_secret
+from canary.kinds.checks import Checks
+from canary.kinds.dynamodb.history import History
+from canary.kinds.dynamodb.host_parts import HostParts
+from canary.kinds.dynamodb.replication_lag import exchange_heartbeats
+from canary.kinds.dynamodb.sdk_stream import SdkStream
+from canary.kinds.dynamodb.store import open_store, renewed_secret
 from canary.reporting.choice import Secret, Way, confirmation_sources, way_of
 from canary.reporting.confirmation_requests import ConfirmationSource
 from canary.reporting.metrics import Metrics
@@ -99,6 +99,9 @@ class Process:
         """Of all hosts: any of them may look for keys."""
         self._stores = tuple(open_store(table, config, askers) for table in tables(config))
         self._hosts = [self._host(host) for host in self._everyone if host.zone == zone]
+        self._checks = {
+            parts.host.name: Checks(config.checks, parts.host, parts.network, parts.resolver) for parts in self._hosts
+        }
         askers += [parts.asker for parts in self._hosts]
         self._metrics.show_asks([parts.confirmer.counts for parts in self._hosts])
 
@@ -136,7 +139,7 @@ class Process:
             asker=Asker(resolver, network, pool, tls_context(str(config.ca_file) if config.ca_file else None)),
             clock=clock,
             stores=self._stores,
-            checks=Checks(config.checks, host, network, resolver),
+            network=network,
             recorder=recorder,
             quarantine=Quarantine(config.extra_probes_per_second),
             confirmer=Confirmer(host.zone, cells(config), config.confirm_probes_per_minute),
@@ -196,7 +199,7 @@ class Process:
             for parts in self._hosts:
                 group.create_task(parts.selfcheck.run())
                 group.create_task(parts.reporter.run())
-                group.create_task(Worker(parts).run())
+                group.create_task(Worker(parts, self._checks[parts.host.name]).run())
             group.create_task(self._report_absence())
             group.create_task(self._gauge())
             group.create_task(self._announce(ready))
@@ -247,7 +250,7 @@ class Process:
         self._loopback.close()
         for parts in self._hosts:
             parts.pool.close()
-            parts.checks.close()
+            self._checks[parts.host.name].close()
             parts.resolver.close()
 
 

@@ -19,11 +19,11 @@ from canary.client.resolver import Resolver
 from canary.client.signature import Signer
 from canary.config import CanaryConfig
 from canary.config.tables import Table
-from canary.probes import dynamodb
-from canary.probes.dynamodb import Question
-from canary.probes.store import signer_of
-from collector.contract.observation import Connection
-from collector.contract.own_faults import OWN_FAULTS
+from canary.kinds.dynamodb import requests
+from canary.kinds.dynamodb.requests import Question
+from canary.kinds.dynamodb.store import signer_of
+from fivenines_core.wire.observation import Connection
+from fivenines_core.wire.own_faults import OWN_FAULTS
 
 ANSWER_SECONDS = 30.0
 """A change of the schema takes some stores many seconds."""
@@ -101,12 +101,12 @@ class TableMaker:
             self._resolver.close()
 
     async def _create(self) -> bool:
-        name, _ = await self._ask(dynamodb.create_table(self._table.name), but="ResourceInUseException")
+        name, _ = await self._ask(requests.create_table(self._table.name), but="ResourceInUseException")
         return not name
 
     async def _until_active(self, deadline: float) -> str | None:
         while True:
-            name, body = await self._ask(dynamodb.describe_table(self._table.name), but="ResourceNotFoundException")
+            name, body = await self._ask(requests.describe_table(self._table.name), but="ResourceNotFoundException")
             found = {} if name else msgspec.json.decode(body)["Table"]
             if found.get("TableStatus") == "ACTIVE":
                 self._check_keys(found)
@@ -127,7 +127,7 @@ class TableMaker:
     async def _ask(self, question: Question, but: str) -> tuple[str, bytes]:
         """The answer; or the name of the one error that is expected."""
         endpoint, signer = self._table.endpoints[0], self._signer
-        build = lambda host: dynamodb.request(question, host, signer, time(), call_id="table")  # noqa: E731
+        build = lambda host: requests.request(question, host, signer, time(), call_id="table")  # noqa: E731
         trace = await self._asker.attempt(Request(endpoint, Connection.FRESH, 0, build, monotonic() + ANSWER_SECONDS))
         if trace.verdict is not None:
             raise TableFailed(

@@ -7,18 +7,19 @@ from collections.abc import Callable, Container, Coroutine
 from time import monotonic
 from typing import Any
 
+from canary.kinds.checks import Checks
+from canary.kinds.dynamodb.host_parts import HostParts
+from canary.kinds.dynamodb.old_items import remove_old_items
+from canary.kinds.dynamodb.store import Store
+from canary.kinds.dynamodb.table_probes import StoreProbes
 from canary.open_loop import OpenLoop
-from canary.probes.host_parts import HostParts
-from canary.probes.old_items import remove_old_items
-from canary.probes.store import Store
-from canary.probes.store_probes import StoreProbes
 from canary.reporting.recorder import Seen
 from canary.schedule.extra_probes import CloseWatch, Confirmation
 from canary.schedule.plan import groups, phases
 from canary.schedule.rechecks import Rechecks
 from canary.schedule.schedule import Missed, Schedule, Tick
-from collector.contract.confirmation import Ask
-from collector.contract.observation import Level, OperationClass
+from fivenines_core.wire.confirmation import Ask
+from fivenines_core.wire.observation import Level, OperationClass
 
 logger = logging.getLogger("canary")
 
@@ -31,8 +32,9 @@ Spawn = Callable[[Coroutine[Any, Any, None]], object]
 class Worker:
     """See above."""
 
-    def __init__(self, parts: HostParts) -> None:
+    def __init__(self, parts: HostParts, runner: Checks) -> None:
         self._parts = parts
+        self._runner = runner
         self._checks = {check.name: check for check in parts.config.checks}
         self._ill = asyncio.Event()
         self._suspicious = asyncio.Event()
@@ -99,7 +101,7 @@ class Worker:
         while True:
             await asyncio.sleep(REFRESH_SECONDS)
             stores = (parts.asker.refresh(endpoint, seconds) for endpoint in parts.config.endpoints)
-            await asyncio.gather(*stores, parts.checks.refresh(seconds))
+            await asyncio.gather(*stores, self._runner.refresh(seconds))
 
     async def _ask_again(self) -> None:
         """The quarantine's extra probes; asleep while nothing has failed."""
@@ -161,7 +163,7 @@ class Worker:
         parts, check = self._parts, self._checks[tick.cell.endpoint]
         started = parts.recorder.started(tick.intended)
         deadline = tick.intended + (check.deadline_seconds or parts.config.deadline_seconds)
-        trace, verdict = await parts.checks.run(check, tick.number + parts.host.rank, deadline, address)
+        trace, verdict = await self._runner.run(check, tick.number + parts.host.rank, deadline, address)
         seen = Seen(
             cell=tick.cell,
             table=check.service or check.name,

@@ -1,6 +1,6 @@
 """What another policy would have done with the same feed: pages, delays, misses, false pages (pure).
 
-A :class:`Trial` is the real judgement (:class:`cfa.engine.judgement.Judgement`) over recorded entries, in their own time. Nobody knows the
+A :class:`Trial` is the real judgement (:class:`cfa.engine.evaluator.Judgement`) over recorded entries, in their own time. Nobody knows the
 truth about the past better than its record does, so pages are held against the incidents that were recorded, and what the policy
 of today makes of the same entries stands beside it.
 """
@@ -12,9 +12,9 @@ import msgspec
 
 from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import Incident, IncidentEvent
-from collector.contract.series import FeedEntry
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import Incident, IncidentEvent
+from fivenines_core.wire.series import FeedEntry
 
 WARM_SECONDS = 1800.0
 """Entries before the span from which a judgement learns what is usual; what it says meanwhile is not counted."""

@@ -16,37 +16,37 @@ from prometheus_client import CollectorRegistry
 
 from cfa.api.history import HistoryApi
 from cfa.api.metrics import CfaMetrics
+from cfa.api.reports import ReportsApi
 from cfa.api.routes import Api, access_of
+from cfa.api.tables import TablesApi
 from cfa.config import CfaConfig
 from cfa.delivery.build import destinations, paces
 from cfa.delivery.commit import Committer, machinery_plan
 from cfa.delivery.destinations.port import Destination
 from cfa.delivery.dispatch import Dispatch
+from cfa.delivery.fire_drill_runner import FireDrills
 from cfa.delivery.heartbeat import Heartbeat
 from cfa.delivery.metrics import DeliveryMetrics
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.routes import Routes
+from cfa.deployments.mitigation import hooks
+from cfa.deployments.mitigation.mitigator import CallHook, Journal, Mitigator
 from cfa.engine.background import BackgroundTasks, Work
+from cfa.engine.counters.runner import TableLane
+from cfa.engine.counters.source import CountersSource
 from cfa.engine.engine import Engine
-from cfa.engine.judgement import Judgement
+from cfa.engine.evaluator import Judgement
+from cfa.engine.standby import SideBySide
+from cfa.engine.state.database import StateStore
 from cfa.feeds.feed import CollectorClient
 from cfa.feeds.port import Feed
 from cfa.feeds.several import MergedFeed
-from cfa.fire_drill.runner import FireDrills
-from cfa.incident.actions import Action
-from cfa.mitigation import hooks
-from cfa.mitigation.mitigator import CallHook, Journal, Mitigator
-from cfa.standby.side import SideBySide
-from cfa.store.state import StateStore
-from cfa.tables.api import TablesApi
-from cfa.tables.judge import TableLane
-from cfa.tables.source import CountersSource
-from cfa.weekly.api import ReportsApi
-from cfa.weekly.runner import WeeklyReports
-from collector.contract.client_tls import client_tls
-from collector.contract.data_folder import data_folder
-from collector.contract.listener import listening
-from collector.contract.process_metrics import PROCESS
+from cfa.incidents.actions import Action
+from cfa.reports.weekly import WeeklyReports
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.data_folder import data_folder
+from fivenines_core.io.listener import listening
+from fivenines_core.io.process_metrics import PROCESS
 
 logger = logging.getLogger("cfa")
 

@@ -1,1 +1,1 @@
-"""MERGE: three vantages (canaries, customers, servers), one ledger. Other rooms import only :mod:`collector.contract`."""
+"""MERGE: three vantages (canaries, customers, servers), one ledger. Other rooms import only :mod:`fivenines_core.wire`."""

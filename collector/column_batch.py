@@ -1,3 +1,3 @@
-"""The documented import of :mod:`collector.contract.column_batch` (pure)."""
+"""The documented import of :mod:`fivenines_core.wire.column_batch` (pure)."""
 
-from collector.contract.column_batch import *  # noqa: F403
+from fivenines_core.wire.column_batch import *  # noqa: F403

@@ -1,3 +1,3 @@
-"""The documented import of :mod:`collector.contract.observation` (pure)."""
+"""The documented import of :mod:`fivenines_core.wire.observation` (pure)."""
 
-from collector.contract.observation import *  # noqa: F403
+from fivenines_core.wire.observation import *  # noqa: F403

@@ -113,7 +113,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     housekeeper = Housekeeper(config, writer, metrics, clock=clock)
     tasks = [counters.run, scraper.run, joiner.run, customers.run, housekeeper.run]
     if history is not None:
-        from collector.history.keeping import Keeper  # noqa: PLC0415 (loaded with the history)
+        from collector.history.retention import Keeper  # noqa: PLC0415 (loaded with the history)
 
         tasks.append(Keeper(config, history, writer, metrics, clock=clock).run)
     if config.jetstream is not None:
@@ -145,7 +145,7 @@ def _opened_history(config: CollectorConfig) -> "History | None":
     if not config.history.enabled:
         return None
     from collector.history.index import Index  # noqa: PLC0415
-    from collector.history.keeping import open_history  # noqa: PLC0415
+    from collector.history.retention import open_history  # noqa: PLC0415
 
     return open_history(config, Index(config.data_dir))
 

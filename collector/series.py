@@ -1,3 +1,3 @@
-"""The documented import of :mod:`collector.contract.series` (pure)."""
+"""The documented import of :mod:`fivenines_core.wire.series` (pure)."""
 
-from collector.contract.series import *  # noqa: F403
+from fivenines_core.wire.series import *  # noqa: F403

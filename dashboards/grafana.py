@@ -14,10 +14,10 @@ import requests
 from grafana_api.grafana_api import GrafanaClientError, GrafanaException, GrafanaServerError, GrafanaUnauthorizedError
 from grafana_api.grafana_face import GrafanaFace
 
-from collector.contract.secret_file import token_in
 from dashboards.boards.board import Json
 from dashboards.build import BOARDS
 from dashboards.config import GrafanaConfig
+from fivenines_core.io.secret_file import token_in
 
 PATIENCE_SECONDS = 10.0
 GRAFANAS_OWN = ("id", "version")

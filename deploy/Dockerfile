@@ -11,6 +11,7 @@ COPY cluster cluster
 COPY collector collector
 COPY dashboards dashboards
 COPY fivenines fivenines
+COPY fivenines_core fivenines_core
 RUN python -m pip install --no-cache-dir --no-build-isolation --no-deps . \
     && useradd --system --uid 10001 --home-dir /var/lib/fivenines --create-home fivenines
 

@@ -1,6 +1,6 @@
 # One file for every part, as the examples of this folder use it: /etc/fivenines/fivenines.yaml.
 # Change every line that is marked `change`. `fivenines config check --config deploy/fivenines.yaml --files-of none` names mistakes.
-# docs/deploy.md says how to make the files in /etc/fivenines/secrets.
+# docs/guide/deploy.md says how to make the files in /etc/fivenines/secrets.
 state_dir: /var/lib/fivenines
 
 canary:
@@ -11,7 +11,7 @@ canary:
     - {name: fips, host: dynamodb-fips.eu-west-1.amazonaws.com, port: 443}
   table: canary                                      # change: a table for the canaries alone
   signing_region: eu-west-1                          # change
-  access_key_id: AKIAEXAMPLE                         # change; or leave both out: docs/watch-dynamodb.md#keys
+  access_key_id: AKIAEXAMPLE                         # change; or leave both out: docs/dynamodb/watch-dynamodb.md#keys
   secret_access_key_file: /etc/fivenines/secrets/store_key
   collectors: ["http://collector:8081"]              # change: where the collector is; https:// with a certificate
   collector_token_file: /etc/fivenines/secrets/write_token
@@ -46,7 +46,7 @@ cfa:
   operator_token_file: /etc/fivenines/secrets/operator_token
   data_dir: /var/lib/fivenines/cfa
   console_url: http://console.example.org:8080       # change: what links in pages begin with
-  destinations:                                      # change: add where pages go (docs/delivery.md); log wakes nobody
+  destinations:                                      # change: add where pages go (docs/guide/delivery.md); log wakes nobody
     - {kind: log}
     # - {kind: alertmanager, url: "http://alertmanager:9093"}
 

@@ -1,11 +1,11 @@
-# Two machines, each with every part: either can fail, and the other pages. docs/deploy.md has the commands.
+# Two machines, each with every part: either can fail, and the other pages. docs/guide/deploy.md has the commands.
 # Change the lines marked `change`. The commands fill in the words between @ signs, for each machine.
 state_dir: /var/lib/fivenines
 
 services:
-  shop: https://shop.example/health                  # change: what to watch (docs/services.md)
+  shop: https://shop.example/health                  # change: what to watch (docs/guide/services.md)
 notify:
-  - webhook: https://hooks.example/pages             # change: where pages go (docs/delivery.md)
+  - webhook: https://hooks.example/pages             # change: where pages go (docs/guide/delivery.md)
 
 canary:
   zones: [a, b]

@@ -20,9 +20,9 @@ from canary.client.pooled_attempt import PooledAttempt, Ways, address_of, explai
 from canary.client.resolver import Places, Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
-from collector.contract.certificates import verifying
-from collector.contract.observation import Connection, Phase
-from collector.contract.renewal import Renewed
+from fivenines_core.io.certificates import verifying
+from fivenines_core.io.renewal import Renewed
+from fivenines_core.wire.observation import Connection, Phase
 
 logger = logging.getLogger("canary")
 

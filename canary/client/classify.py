@@ -9,7 +9,7 @@ import zlib
 
 import msgspec
 
-from collector.contract.observation import Outcome, Phase
+from fivenines_core.wire.observation import Outcome, Phase
 
 DETAIL_LENGTH = 200
 
@@ -44,7 +44,7 @@ OUTCOMES: dict[str, Outcome] = {
     "http_5xx": Outcome.SERVER_FAULT,
     "http_unexpected": Outcome.SERVER_FAULT,
     "unexpected_4xx": Outcome.SERVER_FAULT,
-    # Of the store, if it takes the same key elsewhere (canary/probes/refusals.py).
+    # Of the store, if it takes the same key elsewhere (canary/kinds/dynamodb/refusals.py).
     "key_expired": Outcome.SERVER_FAULT,
     "key_refused": Outcome.SERVER_FAULT,
     "clock_refused": Outcome.SERVER_FAULT,

@@ -5,7 +5,7 @@ import msgspec
 from canary.client.faults import Component
 from canary.config import CanaryConfig
 from canary.config.checks import HttpCheck
-from collector.contract.versions import GATE_ONLY, Versions, header_text, version_text
+from fivenines_core.wire.versions import GATE_ONLY, Versions, header_text, version_text
 
 KNOWN_MAX = 10_000
 """Ways that are remembered: there are few, and each is gone again and again."""

@@ -14,7 +14,7 @@ from canary.client.network import Network
 from canary.client.own_network import has_network
 from canary.client.pool import Pool, Slot
 from canary.client.trace import AttemptFailed, Trace
-from collector.contract.observation import Phase
+from fivenines_core.wire.observation import Phase
 
 
 class Ways(msgspec.Struct, frozen=True):

@@ -3,7 +3,7 @@
 import msgspec
 
 from canary.client.classify import Verdict, failed
-from collector.contract.observation import Phase
+from fivenines_core.wire.observation import Phase
 
 
 class AttemptFailed(Exception):

@@ -122,7 +122,7 @@ class CanaryConfig(Frozen):
         description="budget of a host for looking again and again at what has failed for anybody lately; 0: none",
     )
     sdk: SdkConfig = SdkConfig()
-    checks: tuple[AnyCheck, ...] = Field((), description="probes of anything else: docs/canary.md")
+    checks: tuple[AnyCheck, ...] = Field((), description="probes of anything else: docs/reference/canary.md")
     access_key_id: str = "fivenines"
     secret_access_key_file: Path | None = None
     signing_region: str = "local"
@@ -130,7 +130,7 @@ class CanaryConfig(Frozen):
     collector_token_file: Path | None = None
     collector_tls: CollectorTlsConfig = CollectorTlsConfig()
     jetstream: JetStreamConfig | None = Field(
-        None, description="a NATS stream in place of collectors: docs/collectors.md"
+        None, description="a NATS stream in place of collectors: docs/reference/collectors.md"
     )
     spool: SpoolConfig = SpoolConfig()
     admin_host: str = "127.0.0.1"

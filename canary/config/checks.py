@@ -1,4 +1,4 @@
-"""The generic probes' part of ``fivenines.yaml``: ``canary.checks`` (docs/canary.md has an example of each kind)."""
+"""The generic probes' part of ``fivenines.yaml``: ``canary.checks`` (docs/reference/canary.md has an example of each kind)."""
 
 import ipaddress
 import re

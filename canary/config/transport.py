@@ -5,7 +5,7 @@ from typing import Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
-from collector.contract.nats_access import NatsAccess
+from fivenines_core.io.nats_access import NatsAccess
 
 
 class SpoolConfig(BaseModel):

@@ -1,1 +1,1 @@
-"""How to ask each kind of target, and how to read its answer."""
+"""Keeps the documented import path ``canary.probes.python``; the code is in :mod:`canary.kinds`."""

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from canary.config import CanaryConfig
 from canary.reporting.tally import as_unobserved
 from canary.schedule.plan import Cell, Host, groups, phases
-from collector.contract.interval import INTERVAL_SECONDS
-from collector.contract.observation import Connection, OperationClass
-from collector.contract.series import Unobserved
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.series import Unobserved
 
 CANARY_DOWN = "canary_down"
 TELL_MOST_SECONDS = 6 * 86400.0

@@ -10,9 +10,9 @@ from dataclasses import dataclass, replace
 from typing import Protocol
 
 from canary.reporting.tally import Content, given_up
-from collector.contract.interval import INTERVAL_SECONDS
-from collector.contract.series import Reading, Unobserved
-from collector.contract.wire import Batch
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.series import Reading, Unobserved
 
 MAX_BATCH_COST = 900 * 1024
 """Below the megabyte that a NATS server takes by default, headers included."""

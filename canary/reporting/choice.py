@@ -21,9 +21,9 @@ from canary.reporting.spool import Spool
 from canary.reporting.spool_files import DiskStore
 from canary.reporting.tally import Content
 from canary.schedule.plan import Host
-from collector.contract.client_tls import client_tls
-from collector.contract.nats_access import need_packages
-from collector.contract.renewal import Renewed
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.nats_access import need_packages
+from fivenines_core.io.renewal import Renewed
 
 logger = logging.getLogger("canary")
 

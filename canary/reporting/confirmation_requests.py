@@ -11,8 +11,8 @@ from urllib.parse import urlsplit
 from canary.client.connection import HttpConnection, MalformedHttp, Response, open_http, open_tcp
 from canary.config.transport import JetStreamConfig
 from canary.reporting.http import bearer
-from collector.contract.confirmation import SUBJECT, Ask, decode_asks
-from collector.contract.nats_access import connect
+from fivenines_core.io.nats_access import connect
+from fivenines_core.wire.confirmation import SUBJECT, Ask, decode_asks
 
 if TYPE_CHECKING:
     from nats.aio.msg import Msg

@@ -7,7 +7,7 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from itertools import accumulate
 
-from collector.contract.observation import Outcome
+from fivenines_core.wire.observation import Outcome
 
 
 class Delays:

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from canary.client.connection import HttpConnection, MalformedHttp, Response, open_http, open_tcp
 from canary.reporting.backlog import Bound
 from canary.reporting.port import Answer
-from collector.contract.mistakes import without_secrets
+from fivenines_core.io.validation_errors import without_secrets
 
 logger = logging.getLogger("canary")
 

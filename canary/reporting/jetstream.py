@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from canary.config.transport import JetStreamConfig
 from canary.reporting.backlog import Bound
 from canary.reporting.port import Answer
-from collector.contract.nats_access import connect
+from fivenines_core.io.nats_access import connect
 
 if TYPE_CHECKING:
     from nats.aio.client import Client

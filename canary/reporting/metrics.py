@@ -10,9 +10,9 @@ from prometheus_client.registry import Collector
 
 from canary.reporting.figures import Delays, Figures
 from canary.schedule.plan import Cell
-from collector.contract.observation import Level
-from collector.contract.process_metrics import PROCESS
-from collector.contract.series import LATENCY_BOUNDS_MS
+from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.wire.observation import Level
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 _CELL = ("endpoint", "operation", "connection")
 _SECONDS = tuple(bound / 1000 for bound in LATENCY_BOUNDS_MS)

@@ -14,8 +14,8 @@ from canary.reporting.metrics import Metrics
 from canary.reporting.tally import Account, Tally, bucket_of
 from canary.schedule.plan import Cell, Host
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner
-from collector.contract.observation import Level, Observation, OperationClass, Outcome, Vantage
-from collector.contract.series import Series
+from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Series
 
 STOOD_STILL_SECONDS = 5.0
 """After so long (a suspended machine, a stopped process) a peer has hung up and an answer is out of date: no failure of theirs at all."""

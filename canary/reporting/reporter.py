@@ -10,7 +10,7 @@ from canary.client.clock import Clock
 from canary.reporting.port import Answer, Transport
 from canary.reporting.spool import HESITATION_SECONDS, Spool
 from canary.reporting.tally import Tally
-from collector.contract.series import Health
+from fivenines_core.wire.series import Health
 
 logger = logging.getLogger("canary")
 

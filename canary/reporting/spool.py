@@ -3,7 +3,7 @@
 A host has one *stream* per collector: a numbering of its own (boot id and sequence), so that every collector sees one
 without holes. A batch belongs to the stream where it was first offered. While its fate is in doubt (it was sent and no
 answer came) it is offered there again and nowhere else: that collector recognises what it has. What surely was not
-taken, and what was never offered, may go to any stream. The reasons are in ``docs/decisions/0016-lanes-and-the-spool.md``.
+taken, and what was never offered, may go to any stream. The reasons are in ``docs/internals/decisions/0016-lanes-and-the-spool.md``.
 """
 
 from collections import deque
@@ -14,8 +14,8 @@ import msgspec
 
 from canary.reporting.backlog import MAX_BATCH_COST, Bound, MemoryStore, Store, dropped, folded, pieces
 from canary.reporting.tally import Content, given_up
-from collector.contract.series import Health, Reading, Unobserved
-from collector.contract.wire import Batch, encode
+from fivenines_core.wire.codec import Batch, encode
+from fivenines_core.wire.series import Health, Reading, Unobserved
 
 HESITATION_SECONDS = 0.3
 """A stream that has not answered for so long is passed over: what is new goes through the next one."""

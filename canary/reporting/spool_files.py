@@ -19,8 +19,8 @@ from typing import IO
 from canary.reporting.backlog import MAX_MEMORY_COST, SPOOL_FULL, Bound, cost, dropped
 from canary.reporting.spool_frames import HEAD_BYTES, Frame, Slot, frames, length_of, pack, pack_slot, read_slot
 from canary.reporting.tally import Content
-from collector.contract.durable_files import make_folder, sync_folder
-from collector.contract.wire import WireError, decode_batch
+from fivenines_core.io.durable_files import make_folder, sync_folder
+from fivenines_core.wire.codec import WireError, decode_batch
 
 logger = logging.getLogger("canary")
 

@@ -5,8 +5,8 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 
 from canary.schedule.plan import Cell
-from collector.contract.observation import Connection, Observation, OperationClass, Outcome
-from collector.contract.series import LATENCY_BOUNDS_MS, Reading, Series, Unobserved
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Series, Unobserved
 
 BUCKETS = len(LATENCY_BOUNDS_MS) + 1
 FULL = 128
@@ -34,7 +34,7 @@ class Content:
 
 
 def bucket_of(total_ms: float) -> int:
-    """Where a latency belongs in the histogram of :data:`~collector.contract.series.LATENCY_BOUNDS_MS`."""
+    """Where a latency belongs in the histogram of :data:`~fivenines_core.wire.series.LATENCY_BOUNDS_MS`."""
     return bisect_left(LATENCY_BOUNDS_MS, total_ms)
 
 

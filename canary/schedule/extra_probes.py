@@ -5,7 +5,7 @@
 - :class:`CloseWatch`: cells that failed, here or in another zone, are asked often for a minute or so.
 
 The attempts of the last two are evidence, and no sample of what customers get: they are counted at a level of their own
-(:attr:`~collector.contract.observation.Level.CONFIRM`). The reasons: ``docs/decisions/0025-confirm-burst.md``.
+(:attr:`~fivenines_core.wire.observation.Level.CONFIRM`). The reasons: ``docs/internals/decisions/0025-confirm-burst.md``.
 """
 
 from collections import deque
@@ -16,7 +16,7 @@ from typing import TypeVar
 import msgspec
 
 from canary.schedule.plan import Cell, Key
-from collector.contract.confirmation import Ask
+from fivenines_core.wire.confirmation import Ask
 
 QUARANTINE_GAP_SECONDS = 0.5
 CALM_SECONDS = 10.0

@@ -17,7 +17,7 @@ from enum import StrEnum
 import msgspec
 
 from canary.config import CanaryConfig
-from collector.contract.observation import Connection, OperationClass
+from fivenines_core.wire.observation import Connection, OperationClass
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from canary.client.network import Network
 from canary.client.resolver import is_address, machine_addresses
 from canary.client.trace import AttemptFailed
 from canary.self_check.host_health import Echo, HostHealth, LagLog, SelfCheck
-from collector.contract.series import Health
+from fivenines_core.wire.series import Health
 
 logger = logging.getLogger("canary")
 

@@ -1,4 +1,4 @@
-"""``GET /v1/gate``: the deployment gate over HTTP, as ``docs/gate.md`` says (shell)."""
+"""``GET /v1/gate``: the deployment gate over HTTP, as ``docs/reference/gate.md`` says (shell)."""
 
 from dataclasses import asdict, fields, replace
 from difflib import get_close_matches
@@ -8,11 +8,11 @@ import msgspec
 from aiohttp import web
 
 from cfa.config.policy import BLIND_SECONDS
+from cfa.deployments.gate.decision import STALE_SECONDS, Question, Situation, decide
+from cfa.deployments.gate.history import CANARIES
 from cfa.engine.engine import Engine
-from cfa.gate.decision import STALE_SECONDS, Question, Situation, decide
-from cfa.gate.history import CANARIES
-from collector.contract.answers import json_answer
-from collector.contract.versions import version_text
+from fivenines_core.io.responses import json_answer
+from fivenines_core.wire.versions import version_text
 
 PARAMETERS = [field.name for field in fields(Question)]
 

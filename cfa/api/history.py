@@ -12,14 +12,14 @@ import msgspec
 from aiohttp import web
 
 from cfa.api.parameters import choice
-from cfa.api.services import ServicesApi
+from cfa.api.service_routes import ServicesApi
+from cfa.api.services.history import RANGES, graph, spans, starts_of
 from cfa.engine.engine import Engine
 from cfa.feeds.feed import CollectorClient
 from cfa.feeds.port import FeedUnavailable
-from cfa.services.history import RANGES, graph, spans, starts_of
-from collector.contract.answers import json_answer
-from collector.contract.mistakes import without_secrets
-from collector.contract.service_points import SERVICES_MOST, STORE, Point
+from fivenines_core.io.responses import json_answer
+from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.wire.service_points import SERVICES_MOST, STORE, Point
 
 KEPT_SECONDS = 10.0
 LEDGER_SECONDS = 30.0

@@ -1,4 +1,4 @@
-"""The judgement's own ``/metrics``: computed when asked, from what is true then (shell). Names and labels: ``docs/metrics.md``."""
+"""The judgement's own ``/metrics``: computed when asked, from what is true then (shell). Names and labels: ``docs/reference/metrics.md``."""
 
 import asyncio
 from collections import Counter
@@ -14,8 +14,8 @@ from prometheus_client.registry import Collector
 from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.views import as_tables
-from cfa.measuring.metric_families import counter, gauge, pieces, quantiles
-from collector.contract.mistakes import without_secrets
+from cfa.statistics.metric_families import counter, gauge, pieces, quantiles
+from fivenines_core.io.validation_errors import without_secrets
 
 SCOPE_KINDS = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table")
 """Partitions are left out: their number has no bound. The API has them."""

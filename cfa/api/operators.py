@@ -1,4 +1,4 @@
-"""What operators do, over HTTP: acknowledge, note, resolve, silences and maintenance windows, as ``docs/api.md`` says (shell)."""
+"""What operators do, over HTTP: acknowledge, note, resolve, silences and maintenance windows, as ``docs/reference/api.md`` says (shell)."""
 
 import secrets
 import time
@@ -10,12 +10,12 @@ import msgspec
 from aiohttp import web
 
 from cfa.engine.engine import Engine
-from cfa.incident.actions import Action, ActionKind, Recorded, Refusal
-from cfa.incident.incident import Severity
-from cfa.incident.recurrence import Repeat, zone_named
-from cfa.incident.silence import Mute, MuteKind
-from cfa.store.state import StateStore
-from collector.contract.answers import Refused, json_answer, json_body
+from cfa.engine.state.database import StateStore
+from cfa.incidents.actions import Action, ActionKind, Recorded, Refusal
+from cfa.incidents.incident import Severity
+from cfa.incidents.recurrence import Repeat, zone_named
+from cfa.incidents.silence import Mute, MuteKind
+from fivenines_core.io.responses import Refused, json_answer, json_body
 
 ACTIONS_A_MINUTE_MOST = 120
 STATUS = {

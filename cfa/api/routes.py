@@ -1,4 +1,4 @@
-"""The judgement over HTTP, as ``docs/api.md`` says (shell)."""
+"""The judgement over HTTP, as ``docs/reference/api.md`` says (shell)."""
 
 import dataclasses
 import logging
@@ -15,16 +15,16 @@ from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 from cfa.api.gate import GateApi
 from cfa.api.metrics import SCOPES_PER_KIND_MOST, CfaMetrics, in_turns, matrix_metrics
 from cfa.api.operators import OperatorApi
-from cfa.api.services import SEARCH, ServicesApi
+from cfa.api.service_routes import SEARCH, ServicesApi
+from cfa.api.services.metrics import service_metrics
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
+from cfa.engine.state.database import StateStore
 from cfa.engine.views import of_kind
-from cfa.incident.incident import Incident
-from cfa.services.metrics import service_metrics
-from cfa.store.state import StateStore
-from collector.contract.access import READING, Access, Token
-from collector.contract.answers import Refused, json_answer
-from collector.contract.mistakes import without_secrets
+from cfa.incidents.incident import Incident
+from fivenines_core.io.access import READING, Access, Token
+from fivenines_core.io.responses import Refused, json_answer
+from fivenines_core.io.validation_errors import without_secrets
 
 logger = logging.getLogger("cfa.api")
 

@@ -13,7 +13,7 @@ from cfa.config.mitigation import MitigationConfig
 from cfa.config.openslo import targets
 from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
-from collector.contract.text_file import text_in
+from fivenines_core.io.text_file import text_in
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
 
@@ -112,7 +112,7 @@ class CfaConfig(Frozen):
     )
     counters_feed: str | None = Field(
         None,
-        description="URL of the collector whose counters of single tables are judged; none: no tables (docs/tables.md)",
+        description="URL of the collector whose counters of single tables are judged; none: no tables (docs/dynamodb/tables.md)",
     )
     table_groups: str | None = Field(
         None,

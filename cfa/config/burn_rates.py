@@ -5,10 +5,10 @@ from typing import Annotated, Literal
 from pydantic import BeforeValidator, Field, ValidationError, model_validator
 
 from cfa.config.destinations import Frozen
-from collector.contract.mistakes import explained
-from collector.contract.quantities import seconds_of
-from collector.contract.yaml_tree import document
-from collector.contract.yaml_values import shape_of, values_of
+from fivenines_core.io.quantities import seconds_of
+from fivenines_core.io.validation_errors import explained
+from fivenines_core.io.yaml_tree import document
+from fivenines_core.io.yaml_values import shape_of, values_of
 
 LONGEST_SECONDS = 30 * 86_400
 

@@ -11,9 +11,9 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from cfa.config.slow import SlowObjective, counted
-from collector.contract.encodings import FileError
-from collector.contract.quantities import share_of
-from collector.contract.yaml_tree import Node, documents
+from fivenines_core.io.encodings import FileError
+from fivenines_core.io.quantities import share_of
+from fivenines_core.io.yaml_tree import Node, documents
 
 TABLE_LABEL = "fivenines/table"
 MEASURES_LABEL = "fivenines/measures"

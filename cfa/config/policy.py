@@ -143,7 +143,7 @@ CLEAR_CONFIDENCE_PER_RETURN = 0.1
 
 CLEAR_FLOOR = 1 / 30
 """p_clear is at least this (or the share itself, if that is smaller), else a tenth of the share that failed: 138 successes
-for a tenth failing, 46 s at three attempts a second. [alarms] says 0.01, which takes 153 s (docs/incidents.md)."""
+for a tenth failing, 46 s at three attempts a second. [alarms] says 0.01, which takes 153 s (docs/guide/incidents.md)."""
 
 QUIET_SECONDS: tuple[float, ...] = (8.0, 15.0, 25.0, 60.0, 120.0)
 """Shortest time without failure before an incident closes; longer each time the same scope fails again soon after its

@@ -6,7 +6,7 @@ from typing import Annotated
 from pydantic import AfterValidator, Field
 
 from cfa.config.destinations import Frozen
-from collector.contract.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 
 def counted(limit_ms: float) -> float:

@@ -15,9 +15,9 @@ from functools import partial
 
 from cfa.delivery.planning import alert_labels, notification, title_of
 from cfa.delivery.routes import Routes
-from cfa.incident.incident import Incident, IncidentEvent
-from cfa.incident.notification import Kind, Notification
-from cfa.store.state import Commit, StateStore
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.notification import Kind, Notification
 
 logger = logging.getLogger("cfa.incidents")
 

@@ -15,10 +15,10 @@ from cfa.delivery.commit import Committer, machinery_plan
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.routes import Routes, escalated, rescued
 from cfa.delivery.time_to_page import summary
-from cfa.detectors.pager_path import broken, evaluate, resolved_by_hand
-from cfa.incident.incident import Incident, IncidentEvent
-from cfa.incident.notification import ABANDON_AFTER_SECONDS, Standing
-from cfa.store.state import StateStore
+from cfa.detectors.rules.failing_destinations import broken, evaluate, resolved_by_hand
+from cfa.engine.state.database import StateStore
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Standing
 
 logger = logging.getLogger("cfa.delivery.dispatch")
 

@@ -8,7 +8,7 @@ from prometheus_client.registry import Collector
 from cfa.delivery.dispatch import Dispatch
 from cfa.delivery.heartbeat import Heartbeat
 from cfa.delivery.outbox import Outbox
-from cfa.measuring.metric_families import counter, gauge, quantiles
+from cfa.statistics.metric_families import counter, gauge, quantiles
 
 ACTIVE = ("cfa_active", "1 while this alarm engine is the one that tells people")
 

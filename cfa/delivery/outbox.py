@@ -15,8 +15,8 @@ from cfa.delivery.destinations.port import WAIT_SECONDS_MOST, DeliveryFailed, De
 from cfa.delivery.pacing import LOOK_SECONDS_MOST, Batch, Pace
 from cfa.delivery.planning import retry_at
 from cfa.delivery.time_to_page import TimeToPage
-from cfa.incident.notification import LOG, UNANSWERED_SECONDS, Notification
-from cfa.store.state import StateStore
+from cfa.engine.state.database import StateStore
+from cfa.incidents.notification import LOG, UNANSWERED_SECONDS, Notification
 
 logger = logging.getLogger("cfa.delivery.outbox")
 

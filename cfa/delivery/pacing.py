@@ -9,7 +9,7 @@ from collections import deque
 from collections.abc import Collection, Sequence
 from itertools import takewhile
 
-from cfa.incident.notification import Pending
+from cfa.incidents.notification import Pending
 
 LOOK_SECONDS_MOST = 5.0
 MINUTE = 60.0

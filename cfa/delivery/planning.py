@@ -10,8 +10,8 @@ from typing import Self
 import msgspec
 
 from cfa.delivery.routes import Routes
-from cfa.incident.incident import Incident, IncidentEvent, both_spellings
-from cfa.incident.notification import Kind, Notification
+from cfa.incidents.incident import Incident, IncidentEvent, both_spellings
+from cfa.incidents.notification import Kind, Notification
 
 REMEMBERED = 1000
 """Far more than can be open at a time."""

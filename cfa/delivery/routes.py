@@ -8,8 +8,8 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
 from cfa.config.destinations import LOG_NAME, Destination, Escalation, Route, Told, named
-from cfa.incident.incident import Incident, both_spellings
-from cfa.incident.notification import Notification, Pending
+from cfa.incidents.incident import Incident, both_spellings
+from cfa.incidents.notification import Notification, Pending
 
 
 class Routes:

@@ -15,8 +15,8 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from cfa.delivery.commit import Committer
-from cfa.detectors.tasks import WELL_SECONDS, Task, evaluate
-from cfa.measuring.metric_families import counter, gauge
+from cfa.detectors.rules.tasks import WELL_SECONDS, Task, evaluate
+from cfa.statistics.metric_families import counter, gauge
 
 logger = logging.getLogger("cfa.upkeep")
 

@@ -19,16 +19,16 @@ from cfa.config import CfaConfig
 from cfa.delivery.commit import Committer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
-from cfa.engine.judgement import Judgement
+from cfa.engine.evaluator import Judgement
 from cfa.engine.operator_actions import Actions, Answer
 from cfa.engine.recovery import Cell, answered_cells, orphans
+from cfa.engine.state.database import Commit, Snapshot, StateStore
 from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
 from cfa.feeds.several import MergedFeed
-from cfa.incident.actions import Action, Recorded, Refusal, about_incident, on_record
-from cfa.incident.incident import Incident, IncidentEvent
-from cfa.store.state import Commit, Snapshot, StateStore
-from collector.contract.feed_time import feed_time
-from collector.contract.series import FeedEntry
+from cfa.incidents.actions import Action, Recorded, Refusal, about_incident, on_record
+from cfa.incidents.incident import Incident, IncidentEvent
+from fivenines_core.wire.feed_time import feed_time
+from fivenines_core.wire.series import FeedEntry
 
 logger = logging.getLogger("cfa.engine")
 

@@ -8,9 +8,9 @@ import asyncio
 from collections import deque
 from collections.abc import Iterable
 
-from cfa.engine.judgement import Judgement
-from cfa.incident.actions import Action, Recorded, Refusal
-from cfa.incident.incident import IncidentEvent
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.actions import Action, Recorded, Refusal
+from cfa.incidents.incident import IncidentEvent
 
 WAITING_MOST = 64
 

@@ -2,10 +2,10 @@
 
 from collections.abc import Collection, Iterable
 
-from cfa.incident.incident import Incident, IncidentEvent
-from cfa.incident.lifecycle import ended
-from collector.contract.observation import Level, Outcome, Vantage
-from collector.contract.series import FeedEntry
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.lifecycle import ended
+from fivenines_core.wire.observation import Level, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry
 
 Cell = tuple[str, str, str, str]
 """Zone, endpoint, operation and connection of one cell of the matrix."""

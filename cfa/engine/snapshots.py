@@ -1,22 +1,20 @@
 """The judgement's state as bytes and back: versioned msgpack, arrays as bytes, no pickle (pure)."""
 
 from collections import Counter
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 
-from cfa.detectors import archive, no_canaries
-from cfa.detectors.canary_case import Case
-from cfa.detectors.explanations import Candidate
-from cfa.measuring.cube import Path
-from cfa.measuring.set_back import earlier
-from cfa.scope.witnesses import Recused
-from cfa.tables.policy import TICK_SECONDS
-from collector.contract.observation import Vantage
-from collector.contract.series import service_of
-
-if TYPE_CHECKING:
-    from cfa.engine.judgement import Judgement
+from cfa.detectors.counters.policy import TICK_SECONDS
+from cfa.detectors.rules import archive, no_canaries
+from cfa.detectors.store.alert import Case
+from cfa.detectors.store.candidates import Candidate
+from cfa.detectors.store.observers import Recused
+from cfa.engine.evaluator_state import EvaluatorState
+from cfa.statistics.cube import Path
+from cfa.statistics.set_back import earlier
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import service_of
 
 VERSION = 10
 BEFORE = (5, 6, 7, 8, 9)
@@ -34,7 +32,7 @@ SCALARS = (
 )
 
 
-def _parts(judgement: "Judgement") -> dict[str, Any]:
+def _parts(judgement: EvaluatorState) -> dict[str, Any]:
     """What has a ``state`` and a ``load`` of its own, by its name in a snapshot."""
     return {
         **{name: getattr(judgement.intake, name) for name in ("windows", "matrix", "evidence", "attempts")},
@@ -47,7 +45,7 @@ def _parts(judgement: "Judgement") -> dict[str, Any]:
     }
 
 
-def dump(judgement: "Judgement") -> bytes:
+def dump(judgement: EvaluatorState) -> bytes:
     """All that decides anything later on."""
     intake, canaries, witnesses = judgement.intake, judgement.canaries, judgement.witnesses
     return msgspec.msgpack.encode(
@@ -70,7 +68,7 @@ def dump(judgement: "Judgement") -> bytes:
     )
 
 
-def load(judgement: "Judgement", data: bytes) -> None:
+def load(judgement: EvaluatorState, data: bytes) -> None:
     """Fills a new judgement; raises ``ValueError`` on another version or damaged bytes."""
     try:
         state = msgspec.msgpack.decode(data)
@@ -82,7 +80,7 @@ def load(judgement: "Judgement", data: bytes) -> None:
         raise ValueError(f"damaged snapshot: {error}") from error
 
 
-def set_back(judgement: "Judgement", seconds: int) -> None:
+def set_back(judgement: EvaluatorState, seconds: int) -> None:
     """Makes all that the judgement remembers so much earlier."""
     state = msgspec.msgpack.decode(dump(judgement))
     rings = {name: state.pop(name) for name in ("windows", "matrix")}
@@ -134,7 +132,7 @@ def _with_services(state: dict[str, Any]) -> dict[str, Any]:
     return state | {"cube": state["cube"] | {"nodes": nodes}}
 
 
-def _load(judgement: "Judgement", state: dict[str, Any]) -> None:
+def _load(judgement: EvaluatorState, state: dict[str, Any]) -> None:
     intake, canaries, witnesses = judgement.intake, judgement.canaries, judgement.witnesses
     for name in SCALARS:
         setattr(judgement, name, state["scalars"][name])
@@ -158,7 +156,7 @@ def _load(judgement: "Judgement", state: dict[str, Any]) -> None:
         _adopt(judgement, state)
 
 
-def _adopt(judgement: "Judgement", state: dict[str, Any]) -> None:
+def _adopt(judgement: EvaluatorState, state: dict[str, Any]) -> None:
     """Until version 7 two detectors judged the counters: what they had open goes on."""
     for name, (key, vantage) in COUNTED.items():
         incident = judgement.others.open.pop(key, None)

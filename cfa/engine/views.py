@@ -4,12 +4,12 @@ from itertools import groupby, islice
 from typing import Any
 
 from cfa.config.policy import KINDS, WINDOWS
-from cfa.measuring.cube import SIDES, scope_of
-from cfa.measuring.intake import Intake
-from cfa.measuring.objective import availability, budget_remaining, burn_rate, jeffreys, verdict
-from cfa.measuring.outage import DAY, seen_after, shown
-from cfa.measuring.windows import BAD, EXCLUDED, GOOD, Counts
-from cfa.scope.quadrant import ServersView
+from cfa.detectors.store.server_view import ServersView
+from cfa.statistics.cube import SIDES, scope_of
+from cfa.statistics.intake import Intake
+from cfa.statistics.objective import availability, budget_remaining, burn_rate, jeffreys, verdict
+from cfa.statistics.outage import DAY, seen_after, shown
+from cfa.statistics.windows import BAD, EXCLUDED, GOOD, Counts
 
 SHOWN = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table", "partition")
 """Families in the availability view; routers, nodes and observers are followed for evidence only."""

@@ -12,10 +12,10 @@ import aiohttp
 import msgspec
 
 from cfa.feeds.port import FeedGap, FeedUnavailable
-from collector.contract.secret_file import token_in
-from collector.contract.series import FeedEntry
-from collector.contract.totals import Totals
-from collector.contract.wire import UnobservedRow, WireError, decode_feed
+from fivenines_core.io.secret_file import token_in
+from fivenines_core.wire.codec import UnobservedRow, WireError, decode_feed
+from fivenines_core.wire.series import FeedEntry
+from fivenines_core.wire.totals import Totals
 
 ANSWER_SECONDS = 5.0
 """How long an answer may take beyond the wait that was asked for."""

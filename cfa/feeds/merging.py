@@ -3,15 +3,15 @@
 Entries are taken by their ``received_at``. A feed that is silent is waited for, but only :data:`HOLD_SECONDS`, and one
 that is down not at all: judging goes on. So the order depends on when things arrived, and is not reproducible by itself;
 therefore it is written down, as :class:`Run` s, in the same transaction as what followed from it. After a restart the
-runs since the snapshot are followed first. ``docs/decisions/0016-lanes-and-the-spool.md`` has the argument.
+runs since the snapshot are followed first. ``docs/internals/decisions/0016-lanes-and-the-spool.md`` has the argument.
 """
 
 from collections import deque
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
-from collector.contract.feed_time import feed_time
-from collector.contract.series import FeedEntry
+from fivenines_core.wire.feed_time import feed_time
+from fivenines_core.wire.series import FeedEntry
 
 HOLD_SECONDS = 0.2
 """How long an entry waits for the feeds that have nothing to say."""

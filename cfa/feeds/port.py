@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Protocol
 
-from collector.contract.series import FeedEntry
+from fivenines_core.wire.series import FeedEntry
 
 
 class FeedUnavailable(Exception):

@@ -10,10 +10,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
-from collector.contract.interval import INTERVAL_SECONDS
-from collector.contract.observation import Outcome, Vantage
-from collector.contract.series import FeedEntry, Health, Reading, Series
-from collector.contract.wire import FailureRow, HealthSpan, IntervalRow
+from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 
 STEP_SECONDS = 2
 _STEPS = INTERVAL_SECONDS // STEP_SECONDS

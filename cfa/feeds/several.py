@@ -8,8 +8,8 @@ from collections.abc import Callable, Mapping, Sequence
 
 from cfa.feeds.merging import Merge, Run
 from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
-from collector.contract.mistakes import without_secrets
-from collector.contract.series import FeedEntry
+from fivenines_core.io.validation_errors import without_secrets
+from fivenines_core.wire.series import FeedEntry
 
 logger = logging.getLogger("cfa.feeds")
 

@@ -1,4 +1,4 @@
-"""The DNS server's admin API: ``/ready``, ``/faults``, ``/withdrawn`` and ``/metrics`` as in docs/api.md (shell)."""
+"""The DNS server's admin API: ``/ready``, ``/faults``, ``/withdrawn`` and ``/metrics`` as in docs/reference/api.md (shell)."""
 
 import dataclasses
 from collections.abc import Mapping

@@ -1,6 +1,6 @@
 """Carries out planned splits for the groups that a node leads: fill, seal, publish, retire (shell).
 
-Every step follows from the catalogue and the group's rows, so whoever leads next goes on. docs/partitions.md has the whole sequence.
+Every step follows from the catalogue and the group's rows, so whoever leads next goes on. docs/dynamodb/partitions.md has the whole sequence.
 """
 
 import asyncio

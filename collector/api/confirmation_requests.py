@@ -1,4 +1,4 @@
-"""Which failures other zones are asked to look at, and how often (pure). The reasons: ``docs/decisions/0025-confirm-burst.md``.
+"""Which failures other zones are asked to look at, and how often (pure). The reasons: ``docs/internals/decisions/0025-confirm-burst.md``.
 
 A cell (endpoint × operation × connection) is put on the board with its first failure, and again ``AGAIN_SECONDS`` later if it still fails.
 Nobody is asked about what is old, about what a host that does not believe itself has seen, or about an answer to an ask: no ask begets another.
@@ -7,9 +7,9 @@ Nobody is asked about what is old, about what a host that does not believe itsel
 from collections import deque
 from collections.abc import Iterator
 
-from collector.contract.confirmation import Ask, Asks
-from collector.contract.observation import Connection, Level, Observation, OperationClass, Vantage
-from collector.contract.wire import Batch
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.confirmation import Ask, Asks
+from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Vantage
 
 AGAIN_SECONDS = 10.0
 OLD_SECONDS = 5.0

@@ -12,10 +12,10 @@ from prometheus_client.registry import Collector
 
 from collector.api.confirmation_requests import Board
 from collector.api.parameters import QueryError
-from collector.contract.answers import json_answer
-from collector.contract.confirmation import WAIT_SECONDS_MAX, Ask, Asks
-from collector.contract.wire import Batch
 from collector.ingest.submission import Submission
+from fivenines_core.io.responses import json_answer
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.confirmation import WAIT_SECONDS_MAX, Ask, Asks
 
 Listener = Callable[[Asks], None]
 

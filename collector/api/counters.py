@@ -1,6 +1,6 @@
 """Counters by the million over HTTP (shell). Their writer is opened, and its libraries are loaded, when the first come.
 
-* ``POST /v1/counters``: one frame of :mod:`collector.contract.column_batch` → 200 ``{"status": "accepted" | "duplicate" | "registered"}``, after
+* ``POST /v1/counters``: one frame of :mod:`fivenines_core.wire.column_batch` → 200 ``{"status": "accepted" | "duplicate" | "registered"}``, after
   it is durable; 409 ``unknown_series`` with ``ranges`` of numbers to register first; other refusals by
   :mod:`collector.bulk.refusals`.
 * ``GET /v1/counters/feed?after=CURSOR&wait=SECONDS`` → frames (``Told``) one after another, oldest first; 204 when there is none,
@@ -26,9 +26,9 @@ from collector.api.parameters import QueryError
 from collector.bulk.metrics import BulkMetrics
 from collector.bulk.refusals import STATUS, BulkRefusal, BulkRefusedError
 from collector.config import CollectorConfig
-from collector.contract.answers import json_answer
 from collector.ingest.batch import RefusedError
 from collector.ingest.body import Bodies, refuse_encoded
+from fivenines_core.io.responses import json_answer
 
 if TYPE_CHECKING:
     from collector.bulk.writer import CounterWriter

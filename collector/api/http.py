@@ -14,13 +14,13 @@ from prometheus_client.registry import Collector
 
 from collector.api.parameters import QueryError
 from collector.config import CollectorConfig
-from collector.contract import listener
-from collector.contract.access import Access, Token
-from collector.contract.certificates import identify, trust
-from collector.contract.renewed_tls import RenewedTls
 from collector.ingest.batch import Refusal, RefusedError
 from collector.ingest.body import Bodies
 from collector.ingest.metrics import Metrics
+from fivenines_core.io import listener
+from fivenines_core.io.access import Access, Token
+from fivenines_core.io.certificates import identify, trust
+from fivenines_core.io.renewed_tls import RenewedTls
 
 logger = logging.getLogger("collector")
 

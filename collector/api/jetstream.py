@@ -17,15 +17,15 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from collector.config.jetstream import JetStreamIntakeConfig
-from collector.contract.confirmation import SUBJECT, Asks
-from collector.contract.durable_files import make_folder, replace_durably
-from collector.contract.nats_access import connect, need_packages
-from collector.contract.wire import Batch
 from collector.ingest.batch import LATE_SECONDS, Duplicate, RefusedError
 from collector.ingest.message import admit
 from collector.ingest.metrics import Metrics
 from collector.ingest.submission import Answer
 from collector.ledger.writer import BusyError, StorageUnavailableError, Writer
+from fivenines_core.io.durable_files import make_folder, replace_durably
+from fivenines_core.io.nats_access import connect, need_packages
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.confirmation import SUBJECT, Asks
 
 if TYPE_CHECKING:
     from nats.aio.client import Client

@@ -13,7 +13,7 @@ from aiohttp import web
 
 from collector.api.http import read_json
 from collector.api.lease import SECONDS_MOST, WRITER, Claim, Leases
-from collector.contract.answers import json_answer
+from fivenines_core.io.responses import json_answer
 
 PATH = "/v1/lease"
 _NAME = Annotated[str, msgspec.Meta(min_length=1, max_length=128)]

@@ -1,9 +1,9 @@
 """The ledger over HTTP: sums, availability, exclusions (shell).
 
-* ``GET /v1/totals?kind=tables|cells|latency&start&end[&version][&table|zone|endpoint=…]`` → :class:`collector.contract.totals.Totals`.
+* ``GET /v1/totals?kind=tables|cells|latency&start&end[&version][&table|zone|endpoint=…]`` → :class:`fivenines_core.wire.totals.Totals`.
 * ``GET /v1/availability?start&end&table=…`` (or ``zone``, ``endpoint``, or neither: all) ``[&version]`` → list of
   :class:`collector.ledger.availability.Availability`.
-* ``GET /v1/points?kind=tables|latency&service=…&start&end&step`` → list of :class:`collector.contract.service_points.Point`.
+* ``GET /v1/points?kind=tables|latency&service=…&start&end&step`` → list of :class:`fivenines_core.wire.service_points.Point`.
 * ``GET /v1/exclusions`` → every statement, oldest first, and whether it is in force.
 * ``POST /v1/exclusions`` ``{"start", "end", "where": {…}, "reason", "who"}``, or ``{"undoes": id, "reason", "who"}`` → 201 ``{"id"}``.
 """
@@ -20,12 +20,12 @@ from aiohttp import web
 from collector.api import parameters as query
 from collector.api.http import read_json
 from collector.api.parameters import QueryError
-from collector.contract.answers import json_answer
 from collector.ledger.exclusion import Exclusion, in_force
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import Writer
 from collector.queries.ledger import Reader
 from collector.queries.service_points import ServicePoints
+from fivenines_core.io.responses import json_answer
 
 _TEXT = Annotated[str, msgspec.Meta(min_length=1, max_length=1024)]
 

@@ -4,10 +4,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from math import isfinite
 
-from collector.contract.interval import INTERVAL_SECONDS
-from collector.contract.observation import Vantage
-from collector.contract.totals import KINDS
 from collector.ledger import rollup
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.totals import KINDS
 
 FEED_LIMIT = 500
 FEED_LIMIT_MAX = 5000

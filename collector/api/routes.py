@@ -19,11 +19,6 @@ from collector.api.leases import PATH as LEASE_PATH
 from collector.api.leases import LeaseApi
 from collector.api.ledger import LedgerApi
 from collector.api.parameters import QueryError
-from collector.contract import wire
-from collector.contract.access import Access
-from collector.contract.answers import Refused, json_answer
-from collector.contract.series import TargetState
-from collector.contract.wire import MAX_BODY_BYTES, Batch
 from collector.customers.receivers import CustomerReceivers
 from collector.history.manifest import HistoryUnavailable
 from collector.ingest import batch as ingest
@@ -33,6 +28,11 @@ from collector.ingest.metrics import Metrics
 from collector.ingest.submission import Answer, Stored
 from collector.ledger.writer import BusyError, StorageUnavailableError, Writer
 from collector.queries.ledger import Reader, encode_rows
+from fivenines_core.io.access import Access
+from fivenines_core.io.responses import Refused, json_answer
+from fivenines_core.wire import codec
+from fivenines_core.wire.codec import MAX_BODY_BYTES, Batch
+from fivenines_core.wire.series import TargetState
 
 logger = logging.getLogger("collector")
 
@@ -224,7 +224,7 @@ class Api:
         )
 
     async def _get_targets(self, _request: web.Request) -> web.StreamResponse:
-        return web.Response(body=wire.encode(self._targets()), content_type="application/json")
+        return web.Response(body=codec.encode(self._targets()), content_type="application/json")
 
     async def _get_ready(self, _request: web.Request) -> web.StreamResponse:
         figures = self._writer.figures

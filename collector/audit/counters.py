@@ -18,7 +18,7 @@ from collector.bulk import checkpoint
 from collector.bulk.admission import Admission, Limits
 from collector.bulk.log import RECORD, is_damage, record_at
 from collector.bulk.sealed import COLUMN_OF
-from collector.contract.column_batch import FrameError, decode
+from fivenines_core.wire.column_batch import FrameError, decode
 
 _NAME = re.compile(r"(\d+)-v(\d+)-(\d+)\.parquet")
 TRIES = 3

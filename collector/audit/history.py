@@ -14,7 +14,6 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from collector.audit.report import Audit, holes
-from collector.contract.counts import OUTCOME_COLUMNS
 from collector.history import arrow, layout, manifest
 from collector.history.index import FILE_NAME
 from collector.history.layout import DAY_SECONDS
@@ -22,6 +21,7 @@ from collector.history.manifest import HistoryUnavailable, Manifest, ManifestErr
 from collector.history.plan import Known
 from collector.history.reading import History
 from collector.history.store import Store
+from fivenines_core.wire.counts import OUTCOME_COLUMNS
 
 
 def audit_history(store: Store, audit: Audit, recorded: Mapping[str, str] | None = None) -> None:

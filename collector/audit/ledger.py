@@ -9,9 +9,9 @@ from pathlib import Path
 import numpy as np
 
 from collector.audit.report import Audit, holes, holes_of_ranges
-from collector.contract.interval import INTERVAL_SECONDS
 from collector.ledger import columns
 from collector.ledger.file import database_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Senders = dict[tuple[str, str], list[tuple[int, int]]]
 """Host and boot → the ranges of batch numbers that some collector has."""

@@ -14,7 +14,10 @@ from collector.bulk.dictionary import Dictionary
 from collector.bulk.refusals import BulkRefusal, BulkRefusedError
 from collector.bulk.senders import UNKNOWN, Sender, Senders, note
 from collector.bulk.tally import Tally
-from collector.contract.column_batch import (
+from collector.ingest import sequence
+from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
+from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
+from fivenines_core.wire.column_batch import (
     Counts,
     Frame,
     FrameError,
@@ -25,11 +28,8 @@ from collector.contract.column_batch import (
     encode,
     sections_of,
 )
-from collector.contract.feed_time import feed_time
-from collector.contract.interval import interval_of
-from collector.ingest import sequence
-from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
-from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
+from fivenines_core.wire.feed_time import feed_time
+from fivenines_core.wire.interval import interval_of
 
 OPEN_INTERVALS_MAX = 16
 """Late counts of more different intervals than this wait until some are sealed: each may be tens of megabytes."""

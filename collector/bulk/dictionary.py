@@ -13,14 +13,14 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from collector.contract.observation import Connection, Level, OperationClass, Vantage
-from collector.contract.series import Series
+from fivenines_core.wire.observation import Connection, Level, OperationClass, Vantage
+from fivenines_core.wire.series import Series
 
 DIMENSIONS: tuple[str, ...] = (
     "vantage", "host", "zone", "operation", "endpoint", "connection", "partition", "router", "router_zone", "node",
     "node_zone", "level",
 )  # fmt: skip
-"""The places of a shape: all of :class:`~collector.contract.series.Series` but the table."""
+"""The places of a shape: all of :class:`~fivenines_core.wire.series.Series` but the table."""
 
 Shape = tuple[str | None, ...]
 Ids = NDArray[np.uint32]

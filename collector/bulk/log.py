@@ -14,9 +14,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from collector.contract.column_batch import MAX_HEADER_BYTES, PREFIX, Told, decode_header
-from collector.contract.durable_files import make_folder, sync_folder
 from collector.ledger.file import LedgerError
+from fivenines_core.io.durable_files import make_folder, sync_folder
+from fivenines_core.wire.column_batch import MAX_HEADER_BYTES, PREFIX, Told, decode_header
 
 MAGIC = b"5NL1"
 RECORD = struct.Struct("<4sIQQ")

@@ -7,9 +7,9 @@ from numpy.typing import NDArray
 
 from collector.bulk.dictionary import DIMENSIONS, Dictionary, Shape, is_shape, keys_of
 from collector.bulk.refusals import BulkRefusal, BulkRefusedError
-from collector.contract.column_batch import NUMBER_MAX, Frame, Names, Texts
-from collector.contract.observation import Level, Vantage
 from collector.ingest.shape import TEXT_LENGTH_MAX
+from fivenines_core.wire.column_batch import NUMBER_MAX, Frame, Names, Texts
+from fivenines_core.wire.observation import Level, Vantage
 
 
 @dataclass(frozen=True, slots=True)

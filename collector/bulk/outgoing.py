@@ -14,8 +14,8 @@ from numpy.typing import NDArray
 
 from collector.bulk.dictionary import DIMENSIONS
 from collector.bulk.tally import Tally
-from collector.contract.column_batch import MAX_NAMES, Counts, Increments, encode, encode_names, sections_of
-from collector.contract.series import Series
+from fivenines_core.wire.column_batch import MAX_NAMES, Counts, Increments, encode, encode_names, sections_of
+from fivenines_core.wire.series import Series
 
 KEPT_BYTES_MAX = 256 * 1024 * 1024
 BATCH_SAMPLES_MAX = 500_000

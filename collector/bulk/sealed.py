@@ -19,10 +19,10 @@ from numpy.typing import NDArray
 
 from collector.bulk.dictionary import DIMENSIONS, Dictionary, split
 from collector.bulk.tally import Tally
-from collector.contract.column_batch import PLACES
-from collector.contract.counts import OUTCOMES
-from collector.contract.durable_files import make_folder, sync_folder
-from collector.contract.series import LATENCY_BOUNDS_MS
+from fivenines_core.io.durable_files import make_folder, sync_folder
+from fivenines_core.wire.column_batch import PLACES
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 ROW_GROUP = 32_768
 OPEN_FILES_MAX = 512

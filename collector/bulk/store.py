@@ -16,9 +16,9 @@ from collector.bulk.log import Log
 from collector.bulk.refusals import BulkRefusedError
 from collector.bulk.sealed import Sealed, SealedIntervals
 from collector.bulk.tally import Tally
-from collector.contract.column_batch import decode
-from collector.contract.durable_files import replace_durably
 from collector.ledger.file import LedgerError
+from fivenines_core.io.durable_files import replace_durably
+from fivenines_core.wire.column_batch import decode
 
 logger = logging.getLogger("collector")
 

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from collector.contract.column_batch import PLACES, Increments
+from fivenines_core.wire.column_batch import PLACES, Increments
 
 Column = NDArray[np.int64]
 _ORDER = {place: n for n, place in enumerate(PLACES)}

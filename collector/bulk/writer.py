@@ -12,10 +12,10 @@ from typing import Any, TypeVar, cast
 from collector.bulk.admission import OPEN_INTERVALS_MAX, Decision, Limits
 from collector.bulk.refusals import BulkRefusal, BulkRefusedError
 from collector.bulk.store import CounterStore
-from collector.contract.interval import INTERVAL_SECONDS
 from collector.ledger.age import Age
 from collector.ledger.file import LedgerError
 from collector.ledger.write_thread import WriteFigures, WriteThread
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 logger = logging.getLogger("collector")
 

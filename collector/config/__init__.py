@@ -12,7 +12,7 @@ from collector.config.scrape import ScrapeShare, ScrapeTarget, ServiceCounters
 
 
 class HistoryConfig(BaseModel):
-    """Where sealed hours go as Parquet files (docs/ledger.md)."""
+    """Where sealed hours go as Parquet files (docs/internals/ledger.md)."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 

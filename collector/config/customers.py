@@ -4,7 +4,7 @@ from typing import Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from collector.contract.observation import Outcome
+from fivenines_core.wire.observation import Outcome
 
 
 class CustomerConfig(BaseModel):

@@ -4,11 +4,11 @@ from typing import Self
 
 from pydantic import Field, model_validator
 
-from collector.contract.nats_access import NatsAccess
+from fivenines_core.io.nats_access import NatsAccess
 
 
 class JetStreamIntakeConfig(NatsAccess):
-    """Batches come from a stream as well as over HTTP (needs the extra ``nats``): docs/collectors.md."""
+    """Batches come from a stream as well as over HTTP (needs the extra ``nats``): docs/reference/collectors.md."""
 
     stream: str = Field("FIVENINES", pattern=r"^[A-Za-z0-9_-]{1,64}$", description="made if it is not there")
     shards: int = Field(1, ge=1, le=1024, description="the same number as the canaries'")

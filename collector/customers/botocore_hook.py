@@ -11,9 +11,9 @@ import logging
 import time
 from typing import Any
 
-from collector.contract.observation import Connection, Level, Observation, Outcome, Phase
 from collector.customers.recorder import Key, Recorder
 from collector.customers.vocabulary import operation_of, outcome_of, table_of
+from fivenines_core.wire.observation import Connection, Level, Observation, Outcome, Phase
 
 logger = logging.getLogger("fivenines.customer")
 

@@ -3,11 +3,11 @@
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from collector.contract.counts import BUCKETS
-from collector.contract.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
-from collector.contract.series import Reading, Series, Unobserved
 from collector.customers.directory import Who
 from collector.ingest.submission import LastPoint
+from fivenines_core.wire.counts import BUCKETS
+from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Series, Unobserved
 
 FAILURES_KEPT = 200
 """Whole failures that one customer may hand on at a time; their counts are complete all the same."""

@@ -12,9 +12,9 @@ from math import isfinite
 
 import msgspec
 
-from collector.contract.observation import Connection, Level, Observation, OperationClass, Outcome, Phase
 from collector.customers.vocabulary import bucket_of, operation_of, outcome_of
 from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
+from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase
 
 DATAGRAM_BYTES_MAX = 8 * 1024
 """SDKs do not send more."""

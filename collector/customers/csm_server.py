@@ -12,8 +12,6 @@ import struct
 import sys
 
 from collector.config.customers import CustomersConfig
-from collector.contract.observation import Connection, Level, OperationClass, Vantage
-from collector.contract.series import Reading, Series, Unobserved
 from collector.customers import csm
 from collector.customers.counting import Counting, Portion, series_of
 from collector.customers.csm import Event, Ignored, IgnoredError
@@ -23,6 +21,8 @@ from collector.customers.reception import Reception
 from collector.ingest.batch import RefusedError
 from collector.ingest.unheard import Heard, UnheardTime
 from collector.ledger.writer import BusyError, StorageUnavailableError
+from fivenines_core.wire.observation import Connection, Level, OperationClass, Vantage
+from fivenines_core.wire.series import Reading, Series, Unobserved
 
 logger = logging.getLogger("collector")
 

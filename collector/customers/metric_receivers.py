@@ -12,8 +12,6 @@ from collections.abc import Callable, Iterable
 
 from aiohttp import web
 
-from collector.contract.observation import Outcome
-from collector.contract.wire import MAX_BODY_BYTES
 from collector.customers import otlp, otlp_protobuf, payloads, remote_write
 from collector.customers.counting import Counting, Meaning, Portion, series_of
 from collector.customers.directory import NobodyError
@@ -26,6 +24,8 @@ from collector.ingest.body import Bodies
 from collector.ingest.shape import COUNT_MAX
 from collector.ingest.submission import LastPoint
 from collector.ledger.writer import BusyError, StorageUnavailableError
+from fivenines_core.wire.codec import MAX_BODY_BYTES
+from fivenines_core.wire.observation import Outcome
 
 ARRIVING_BYTES_MAX = 64 * 1024 * 1024
 AT_ONCE = 4

@@ -1,6 +1,6 @@
 """OTLP metrics of a customer's program, and what they mean (pure).
 
-Taken are the client durations of OpenTelemetry's semantic conventions and two counters of our own; see ``docs/customers.md``.
+Taken are the client durations of OpenTelemetry's semantic conventions and two counters of our own; see ``docs/dynamodb/customers.md``.
 Both encodings (:mod:`collector.customers.otlp_protobuf`, :mod:`collector.customers.otlp_json`) make :class:`Metric` values.
 """
 
@@ -8,7 +8,6 @@ from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass
 
 from collector.config.customers import CustomersConfig
-from collector.contract.observation import Level, OperationClass, Outcome
 from collector.customers.counting import Meaning
 from collector.customers.streams import Point, Values
 from collector.customers.vocabulary import (
@@ -20,6 +19,7 @@ from collector.customers.vocabulary import (
     status_of,
     table_of,
 )
+from fivenines_core.wire.observation import Level, OperationClass, Outcome
 
 Value = str | int | float | bool | tuple["Value", ...]
 Attributes = Mapping[str, Value]

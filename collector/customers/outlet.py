@@ -6,12 +6,12 @@ import time
 from collections.abc import Callable
 from functools import partial
 
-from collector.contract.series import Reading, Unobserved
-from collector.contract.wire import Batch
 from collector.ingest.batch import RefusedError
 from collector.ingest.submission import Counted, LastPoint
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import Writer
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.series import Reading, Unobserved
 
 
 class Outlet:

@@ -18,9 +18,9 @@ import weakref
 from dataclasses import dataclass
 from typing import Any
 
-from collector.contract.observation import Level, Observation, OperationClass, Outcome
-from collector.contract.series import LATENCY_BOUNDS_MS
 from collector.customers.vocabulary import bucket_of
+from fivenines_core.wire.observation import Level, Observation, OperationClass, Outcome
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 logger = logging.getLogger("fivenines.customer")
 

@@ -10,11 +10,11 @@ from dataclasses import dataclass
 from math import isfinite
 
 from collector.config.customers import CounterRule, CustomersConfig
-from collector.contract.observation import Level, Outcome
 from collector.customers.counting import Meaning
 from collector.customers.protobuf import ProtobufError, double, fields, message, signed, text
 from collector.customers.streams import Point
 from collector.customers.vocabulary import operation_of_label, outcome_of, outcome_of_code, status_of, table_of
+from fivenines_core.wire.observation import Level, Outcome
 
 SERIES_MAX = 50_000
 LABELS_MAX = 64

@@ -8,8 +8,8 @@ and excluded, as the store's own servers count it.
 import re
 from bisect import bisect_left
 
-from collector.contract.observation import OperationClass, Outcome
-from collector.contract.series import LATENCY_BOUNDS_MS
+from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 OPERATIONS: dict[str, OperationClass] = {
     "GetItem": OperationClass.EVENTUAL_READ,

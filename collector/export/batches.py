@@ -7,10 +7,10 @@ written down before it is sent, so that a collector that starts again sends the 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
-from collector.contract.observation import Vantage
-from collector.contract.series import FeedEntry
 from collector.export import message
 from collector.export.totals import Changed, Sample, Totals, missed_sample, samples
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import FeedEntry
 
 FULL_MS = 60_000
 """All series are told this often, changed or not: a series without a sample for five minutes is stale to Prometheus."""

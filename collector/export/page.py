@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from prometheus_client.core import CounterMetricFamily, Exemplar, HistogramMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from collector.contract.counts import OUTCOMES
-from collector.contract.observation import Outcome, Vantage
-from collector.contract.series import Reading
 from collector.export.totals import BOUNDS, CELL_LABELS, MISSED, MISSED_LABELS, NAMES, Cell, Totals, cell_of
 from collector.ingest.submission import Scraped, Submission
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.series import Reading
 
 _ID_MAX = 100
 """Characters of a request id: an exemplar's labels may have 128 in all."""

@@ -11,9 +11,9 @@ from pathlib import Path
 
 import msgspec
 
-from collector.contract.durable_files import make_folder
 from collector.export.batches import Frame
 from collector.export.totals import Changed, Totals
+from fivenines_core.io.durable_files import make_folder
 
 _TABLES = (
     "CREATE TABLE IF NOT EXISTS position (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL)",

@@ -15,9 +15,6 @@ import aiohttp
 import msgspec
 
 from collector.config.remote_write import RemoteWriteConfig
-from collector.contract.client_tls import client_tls
-from collector.contract.secret_file import secret_in, token_in
-from collector.contract.series import FeedEntry
 from collector.export.answer import Verdict, verdict, wait_seconds
 from collector.export.batches import Frame, Heard, Packer, Parcel, plan
 from collector.export.message import HEADERS
@@ -26,6 +23,9 @@ from collector.export.position import PositionFile
 from collector.export.totals import CELLS_MAX, Changed
 from collector.ledger.writer import Writer
 from collector.queries.ledger import Reader
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.secret_file import secret_in, token_in
+from fivenines_core.wire.series import FeedEntry
 
 logger = logging.getLogger("collector")
 

@@ -8,10 +8,10 @@ counted under ``_other`` and counted as overflow, so that totals stay right.
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
-from collector.contract.counts import BUCKETS, EMPTY, OUTCOMES, Tally, merge, tally_of
-from collector.contract.observation import Level, Vantage
-from collector.contract.series import LATENCY_BOUNDS_MS, Health, Reading, Series, Unobserved
 from collector.ledger.health_spans import GAP_SECONDS
+from fivenines_core.wire.counts import BUCKETS, EMPTY, OUTCOMES, Tally, merge, tally_of
+from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, Reading, Series, Unobserved
 
 CELL_LABELS = ("vantage", "zone", "endpoint", "operation", "connection", "table", "recused")
 MISSED_LABELS = ("vantage", "zone", "endpoint", "operation", "connection", "reason")

@@ -9,11 +9,11 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
-from collector.contract.counts import OUTCOME_COLUMNS
-from collector.contract.observation import Vantage
-from collector.contract.series import Series
 from collector.history.layout import COUNT_COLUMNS, DIMENSIONS, ROLLUPS
 from collector.ledger.columns import COLUMNS, EXCLUDED, RECUSED, Table, regroup
+from fivenines_core.wire.counts import OUTCOME_COLUMNS
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import Series
 
 Ints = NDArray[np.int64]
 

@@ -1,4 +1,4 @@
-"""Where what lies in the history, and what its columns are called; ``docs/ledger.md`` tells it to users (pure).
+"""Where what lies in the history, and what its columns are called; ``docs/internals/ledger.md`` tells it to users (pure).
 
 ::
 
@@ -20,7 +20,7 @@ from collections.abc import Mapping
 
 import msgspec
 
-from collector.contract.counts import LATENCY_COLUMNS, OUTCOME_COLUMNS
+from fivenines_core.wire.counts import LATENCY_COLUMNS, OUTCOME_COLUMNS
 
 HOUR_SECONDS, DAY_SECONDS = 3600, 86400
 NO_ZONE = "_none"
@@ -31,7 +31,7 @@ DIMENSIONS: tuple[str, ...] = (
 )  # fmt: skip
 """A series' dimensions in the order by which the rows of a file are sorted; the zone is in the path."""
 COUNT_COLUMNS = (*OUTCOME_COLUMNS, *LATENCY_COLUMNS)
-"""The places of :data:`collector.contract.counts.Tally`, by name."""
+"""The places of :data:`fivenines_core.wire.counts.Tally`, by name."""
 ROLLUPS: dict[str, tuple[str, ...]] = {
     "tables": ("table", "vantage", "level", "operation", "at_node"),
     "cells": ("zone", "endpoint", "vantage", "level", "operation", "at_node"),

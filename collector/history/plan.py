@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 
-from collector.contract.interval import INTERVAL_SECONDS
 from collector.history.layout import DAY_SECONDS, day_of, hour_of
 from collector.history.manifest import Manifest, SealedVersion
+from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Wanted = dict[int, int]
 """Start of an interval → the version of it that is wanted."""

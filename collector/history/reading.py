@@ -14,9 +14,6 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
-from collector.contract.interval import INTERVAL_SECONDS, interval_of
-from collector.contract.series import Series
-from collector.contract.totals import KINDS, Totals, merged
 from collector.history import arrow, layout, manifest
 from collector.history.footers import Footers
 from collector.history.index import Index
@@ -27,6 +24,9 @@ from collector.history.store import Store
 from collector.history.sums import by_subject, totals_of
 from collector.ledger.availability import Share, shares
 from collector.ledger.columns import Table
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.totals import KINDS, Totals, merged
 
 logger = logging.getLogger("collector.history")
 

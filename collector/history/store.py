@@ -12,8 +12,8 @@ from urllib.parse import urlsplit
 import pyarrow as pa
 from pyarrow import fs
 
-from collector.contract.durable_files import make_folder, sync_folder
 from collector.history.manifest import HistoryUnavailable
+from fivenines_core.io.durable_files import make_folder, sync_folder
 
 
 class Store:

@@ -5,10 +5,10 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from collector.contract.totals import KINDS, TotalKey, Totals
 from collector.history.arrow import codes_of, numbers, starts_of
 from collector.history.layout import SUMMED, subject_of
 from collector.ledger.availability import Share, shares
+from fivenines_core.wire.totals import KINDS, TotalKey, Totals
 
 Ints = NDArray[np.int64]
 

@@ -6,12 +6,12 @@ from math import isfinite
 
 import msgspec
 
-from collector.contract.interval import interval_of
-from collector.contract.observation import Connection, OperationClass, Vantage
-from collector.contract.series import LATENCY_BOUNDS_MS, Reading, Unobserved
-from collector.contract.wire import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, WireError, decode_batch
 from collector.ingest import sequence, shape
 from collector.ingest.sequence import Ranges
+from fivenines_core.wire.codec import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, WireError, decode_batch
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import Connection, OperationClass, Vantage
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Unobserved
 
 FUTURE_SECONDS = 300.0
 """A clock that is further ahead than this is wrong; its readings would sit in intervals that have not begun."""

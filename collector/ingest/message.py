@@ -2,9 +2,9 @@
 
 from dataclasses import dataclass
 
-from collector.contract.wire import Batch
 from collector.ingest import batch as ingest
 from collector.ingest.batch import Refusal, RefusedError
+from fivenines_core.wire.codec import Batch
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,10 +2,10 @@
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
-from collector.contract.process_metrics import PROCESS
-from collector.contract.wire import Batch
 from collector.ingest.batch import Duplicate, Refusal
 from collector.ingest.submission import Stored
+from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.wire.codec import Batch
 
 _COMMIT_BUCKETS = (0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 5.0)
 _GROUP_BUCKETS = (1, 2, 4, 8, 16, 32, 64, 128, 256)

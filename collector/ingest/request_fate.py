@@ -10,8 +10,8 @@ from enum import StrEnum
 
 import msgspec
 
-from collector.contract.observation import Level, Observation, Outcome, Vantage
-from collector.contract.wire import Batch
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.observation import Level, Observation, Outcome, Vantage
 
 CLOCKS_SECONDS = 1.0
 """What a router's memory must reach back beyond the sending, before its silence is believed."""

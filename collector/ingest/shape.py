@@ -11,7 +11,7 @@ from typing import Annotated, Any, Union, get_args, get_origin, get_type_hints
 
 import msgspec
 
-from collector.contract.wire import Batch
+from fivenines_core.wire.codec import Batch
 
 TEXT_LENGTH_MAX = 256
 LONG_TEXT_LENGTH_MAX = 2048

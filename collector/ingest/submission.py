@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass
 
-from collector.contract.observation import Vantage
-from collector.contract.series import FeedEntry, Reading, RequestFate, TargetState, Unobserved
-from collector.contract.wire import Batch
 from collector.ingest.batch import Duplicate, RefusedError
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, RequestFate, TargetState, Unobserved
 
 COLLECTOR = "collector"
 """The host of what the collector itself has seen."""

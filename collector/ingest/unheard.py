@@ -8,9 +8,9 @@ interval that it touches, whatever their number was.
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from collector.contract.interval import INTERVAL_SECONDS, interval_of
-from collector.contract.observation import Connection, OperationClass
-from collector.contract.series import Unobserved
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.series import Unobserved
 
 CSM = "csm"
 """What the receiver of SDK events is called, as a sender and as an endpoint."""

@@ -6,9 +6,9 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from collector.contract.interval import INTERVAL_SECONDS, interval_of
-from collector.contract.observation import BAD, Level, Outcome, Vantage
-from collector.contract.totals import Totals, added, order_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
+from fivenines_core.wire.totals import Totals, added, order_of
 
 _OUTCOMES = tuple(Outcome)
 _BAD = np.array([outcome in BAD for outcome in _OUTCOMES])
@@ -43,7 +43,7 @@ class Availability(msgspec.Struct, frozen=True, kw_only=True):
 class Share(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """What some intervals bring to an :class:`Availability`. Shares of *different* intervals add up; see there for the numbers.
 
-    ``counts`` has a place for each :class:`~collector.contract.observation.Outcome`; ``versions`` are pairs of a version and how many intervals.
+    ``counts`` has a place for each :class:`~fivenines_core.wire.observation.Outcome`; ``versions`` are pairs of a version and how many intervals.
     """
 
     vantage: Vantage

@@ -12,7 +12,7 @@ from typing import TypeAlias
 
 import numpy as np
 
-from collector.contract.counts import WIDTH, Tally
+from fivenines_core.wire.counts import WIDTH, Tally
 
 RowKey = tuple[int, int]
 """``(series id, flags)``: :data:`RECUSED` and :data:`EXCLUDED`, or their sum. Rows of different flags are never added up."""

@@ -9,11 +9,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from collector.contract.counts import counts_of
-from collector.contract.interval import INTERVAL_SECONDS, interval_of
-from collector.contract.observation import Level, Vantage
-from collector.contract.series import Reading, Series, service_of
 from collector.ledger.columns import EXCLUDED, RECUSED, Table, total
+from fivenines_core.wire.counts import counts_of
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.series import Reading, Series, service_of
 
 WHERE: tuple[str, ...] = ("vantage", "zone", "endpoint", "host", "table", "operation", "service")
 """The dimensions that an exclusion may be limited to."""
@@ -88,7 +88,7 @@ def apply(table: Table, ids: Sequence[int]) -> Table:
 
 
 def of_arriving(exclusions: Sequence[Exclusion], readings: Sequence[Reading]) -> tuple[Reading, ...]:
-    """What exclusions in force take out of readings that have just come (:attr:`collector.contract.series.FeedEntry.excluded`)."""
+    """What exclusions in force take out of readings that have just come (:attr:`fivenines_core.wire.series.FeedEntry.excluded`)."""
     starts = {interval_of(one.at) for one in readings} if exclusions else set()
     holding = [one for one in exclusions if any(map(one.touches, starts))]  # of years of them hardly any
     return tuple(

@@ -7,9 +7,9 @@ from typing import IO
 
 import msgspec
 
-from collector.contract import data_folder
-from collector.contract.series import Series
 from collector.ledger import schema
+from fivenines_core.io import data_folder
+from fivenines_core.wire.series import Series
 
 FILE_NAME = "ledger.db"
 

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, replace
 
-from collector.contract.series import Health
+from fivenines_core.wire.series import Health
 
 GAP_SECONDS = 60.0
 """A silence longer than this ends a span: nobody vouched for the host meanwhile."""

@@ -14,13 +14,6 @@ from pathlib import Path
 
 import numpy as np
 
-from collector.contract import wire
-from collector.contract.counts import collect
-from collector.contract.feed_time import feed_time
-from collector.contract.interval import INTERVAL_SECONDS, interval_of
-from collector.contract.observation import Outcome
-from collector.contract.series import Reading, Series, Unobserved
-from collector.contract.wire import MAX_READINGS_PER_BATCH, Batch
 from collector.ingest.batch import Accepted, Duplicate, RefusedError, decide
 from collector.ingest.request_fate import Fate
 from collector.ingest.sequence import Ranges
@@ -43,6 +36,13 @@ from collector.ledger.file import database_of, lock, open_for_writing
 from collector.ledger.health_spans import GAP_SECONDS, Span, fold
 from collector.ledger.sealing import RESTORED, Sealing
 from collector.ledger.series_numbers import Names
+from fivenines_core.wire import codec
+from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH, Batch
+from fivenines_core.wire.counts import collect
+from fivenines_core.wire.feed_time import feed_time
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import Reading, Series, Unobserved
 
 
 class Ledger:
@@ -163,7 +163,7 @@ class Ledger:
         self.newest += 1
         self.received_at = feed_time(self.received_at, at)
         entry = entry_of(one, cursor=self.newest, received_at=self.received_at, excluded=tuple(excluded))
-        body = zlib.compress(wire.encode(entry), 1)
+        body = zlib.compress(codec.encode(entry), 1)
         self._database.execute("INSERT INTO feed VALUES (?, ?, ?)", (entry.cursor, entry.received_at, body))
 
     def _tell_excluded(self, moved: Sequence[Reading], at: float) -> None:
@@ -201,7 +201,7 @@ class Ledger:
 
     def _keep_failures(self, batch: Batch, at: float, *, recused: bool) -> None:
         rows = [
-            (f.at, r.series.host, r.series.zone, r.series.vantage, at, recused, wire.encode(f))
+            (f.at, r.series.host, r.series.zone, r.series.vantage, at, recused, codec.encode(f))
             for r in batch.readings
             for f in r.failures
             if f.outcome is not Outcome.SUCCESS  # a warning

@@ -6,10 +6,10 @@ from typing import Any
 
 import numpy as np
 
-from collector.contract.counts import Tally
-from collector.contract.observation import Vantage
-from collector.contract.series import Series
 from collector.ledger.columns import RowKey, Table, regroup, rows_of
+from fivenines_core.wire.counts import Tally
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import Series
 
 OPTIONAL: tuple[str, ...] = (
     "endpoint",

@@ -7,8 +7,8 @@ each version of an interval (:mod:`collector.ledger.columns`), and its short for
 
 import dataclasses
 
-from collector.contract.counts import WIDTH
-from collector.contract.series import Series
+from fivenines_core.wire.counts import WIDTH
+from fivenines_core.wire.series import Series
 
 VERSION = 5
 """``PRAGMA user_version`` of a file of this schema."""
@@ -16,9 +16,9 @@ VERSION = 5
 SERIES_COLUMNS: tuple[str, ...] = tuple(
     field.name for field in dataclasses.fields(Series) if field.name != "software_version"
 )
-"""All dimensions but the software version, which passes: :func:`collector.contract.counts.collect` leaves it out."""
+"""All dimensions but the software version, which passes: :func:`fivenines_core.wire.counts.collect` leaves it out."""
 TALLY_COLUMNS: tuple[str, ...] = tuple(f"n{i}" for i in range(WIDTH))
-"""The places of :data:`collector.contract.counts.Tally`: outcomes, then latency buckets."""
+"""The places of :data:`fivenines_core.wire.counts.Tally`: outcomes, then latency buckets."""
 
 PRAGMAS: tuple[str, ...] = (
     "PRAGMA journal_mode = WAL",

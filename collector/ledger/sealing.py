@@ -6,12 +6,12 @@ from collections.abc import Iterable, Sequence
 
 import numpy as np
 
-from collector.contract.interval import INTERVAL_SECONDS
-from collector.contract.series import Reading
 from collector.ledger import columns
 from collector.ledger.columns import RECUSED, Table
 from collector.ledger.exclusion import Exclusion, apply, excluded_ids, in_force, moved, of_arriving
 from collector.ledger.series_numbers import Names
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.series import Reading
 
 FIRST, LATE, EMPTY, EXCLUSION, RESTORED = "first", "late", "empty", "exclusion", "restored"
 """Why a version was made."""

@@ -5,10 +5,10 @@ from collections.abc import Iterable, Iterator, Sequence
 
 import numpy as np
 
-from collector.contract.series import Series
 from collector.ledger import schema
 from collector.ledger.file import read_series
 from collector.ledger.rollup import in_summary
+from fivenines_core.wire.series import Series
 
 
 class Names:

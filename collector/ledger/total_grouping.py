@@ -6,10 +6,10 @@ import numpy as np
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from collector.contract.counts import OUTCOMES
-from collector.contract.series import Series
-from collector.contract.totals import KINDS, TotalKey, Totals, key_of
 from collector.ledger.columns import EXCLUDED, FLAGS, RECUSED, Table
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.totals import KINDS, TotalKey, Totals, key_of
 
 
 class TotalGrouping:

@@ -11,11 +11,11 @@ from collector.bulk.dictionary import DIMENSIONS, keys_of, series_of, split
 from collector.bulk.senders import missing
 from collector.bulk.store import CounterStore
 from collector.bulk.tally import Tally
-from collector.contract.column_batch import PLACES, encode_names
-from collector.contract.counts import OUTCOMES
-from collector.contract.interval import interval_of
-from collector.contract.totals import TotalKey, Totals, key_of
-from collector.contract.wire import IntervalRow
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.column_batch import PLACES, encode_names
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.totals import TotalKey, Totals, key_of
 
 PAGE_MAX = 65_536
 

@@ -13,13 +13,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import msgspec
 import numpy as np
 
-from collector.contract import wire
-from collector.contract.counts import counts_of, latency_of
-from collector.contract.interval import interval_of
-from collector.contract.observation import Observation, Vantage
-from collector.contract.series import Series
-from collector.contract.totals import KINDS, Totals, merged
-from collector.contract.wire import FailureRow, HealthSpan, IntervalRow, UnobservedRow
 from collector.history.layout import kind_of
 from collector.history.manifest import HistoryUnavailable, ManifestError
 from collector.ledger import columns, rollup
@@ -30,6 +23,13 @@ from collector.ledger.file import database_of, identity, read_series
 from collector.ledger.rollup import Grouping
 from collector.ledger.sealing import read_exclusions
 from collector.ledger.total_grouping import TotalGrouping
+from fivenines_core.wire import codec
+from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, UnobservedRow
+from fivenines_core.wire.counts import counts_of, latency_of
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import Observation, Vantage
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.totals import KINDS, Totals, merged
 
 if TYPE_CHECKING:
     from collector.history.reading import History
@@ -398,4 +398,4 @@ def _feed(database: sqlite3.Connection, after: int, limit: int) -> tuple[int | N
 
 def encode_rows(rows: list[Any]) -> bytes:
     """Rows as the inside of a JSON list, so that lists can be sent piece by piece."""
-    return wire.encode(rows)[1:-1]
+    return codec.encode(rows)[1:-1]

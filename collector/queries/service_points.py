@@ -6,13 +6,13 @@ from collections.abc import Collection
 
 import numpy as np
 
-from collector.contract.counts import BUCKETS, OUTCOMES
-from collector.contract.observation import Outcome
-from collector.contract.series import service_of
-from collector.contract.service_points import SOURCES, STORE, Point
-from collector.contract.totals import Ints, TotalKey, Totals
 from collector.ledger.columns import total
 from collector.queries.ledger import Reader
+from fivenines_core.wire.counts import BUCKETS, OUTCOMES
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import service_of
+from fivenines_core.wire.service_points import SOURCES, STORE, Point
+from fivenines_core.wire.totals import Ints, TotalKey, Totals
 
 KEPT_MOST = 1_000
 """Steps whose sums are kept; the console's ranges together have about 600."""

@@ -9,11 +9,11 @@ from dataclasses import replace
 from math import isfinite
 
 from collector.config.scrape import ScrapeTarget
-from collector.contract.interval import interval_of
-from collector.contract.observation import Connection, OperationClass, Outcome, Vantage
-from collector.contract.series import Reading, Series, Unobserved
 from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
 from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, SAMPLES_MAX, Page, labels_of
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Series, Unobserved
 
 _OPERATIONS = frozenset(OperationClass)
 _OUTCOMES = frozenset(Outcome)

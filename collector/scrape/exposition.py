@@ -7,8 +7,8 @@ servers are read every two seconds.
 import re
 from dataclasses import dataclass, field
 
-from collector.contract.series import DURABILITY_GAUGES
-from collector.contract.versions import version_text
+from fivenines_core.wire.series import DURABILITY_GAUGES
+from fivenines_core.wire.versions import version_text
 
 ROUTER_FAMILY = "store_requests_total"
 NODE_FAMILY = "store_replica_requests_total"

@@ -2,8 +2,8 @@
 
 from collections.abc import Mapping
 
-from collector.contract.counts import BUCKETS
 from collector.customers.vocabulary import bucket_of
+from fivenines_core.wire.counts import BUCKETS
 
 
 def latency_of(grown: Mapping[float, int]) -> tuple[int, ...]:

@@ -11,13 +11,13 @@ import aiohttp
 from yarl import URL
 
 from collector.config import CollectorConfig
-from collector.contract.observation import Observation
-from collector.contract.series import RequestFate
-from collector.contract.wire import Batch
 from collector.ingest.metrics import Metrics
 from collector.ingest.request_fate import Remembered, decode, fate_of, joinable
 from collector.ingest.submission import Scraped, Submission
 from collector.ledger.writer import BusyError, StorageUnavailableError, Writer
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.observation import Observation
+from fivenines_core.wire.series import RequestFate
 
 logger = logging.getLogger("collector")
 

@@ -10,7 +10,6 @@ import aiohttp
 
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget
-from collector.contract.series import TargetState
 from collector.ingest.metrics import Metrics
 from collector.ingest.submission import Scraped
 from collector.ledger.writer import BusyError, StorageUnavailableError, Writer
@@ -21,6 +20,7 @@ from collector.scrape.parts import Parts
 from collector.scrape.server import Said, Server
 from collector.scrape.service_server import ServiceServer
 from collector.scrape.store_server import StoreServer
+from fivenines_core.wire.series import TargetState
 
 logger = logging.getLogger("collector")
 

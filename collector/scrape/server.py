@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from collector.config.scrape import ScrapeTarget
-from collector.contract.series import Reading
+from fivenines_core.wire.series import Reading
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

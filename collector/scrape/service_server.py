@@ -6,9 +6,6 @@ from functools import partial
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import hold, matchers, selector
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import Reading, Series
-from collector.contract.versions import Versions
 from collector.ingest.shape import COUNT_MAX
 from collector.scrape import deltas, metrics_page, prometheus_answer
 from collector.scrape.exposition import Page, labels_of
@@ -17,6 +14,9 @@ from collector.scrape.metrics_page import number
 from collector.scrape.parts import Parts
 from collector.scrape.processes import Process, Processes
 from collector.scrape.server import Said
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Series
+from fivenines_core.wire.versions import Versions
 
 
 class ServiceServer:

@@ -4,11 +4,11 @@ from collections.abc import Mapping
 from functools import partial
 
 from collector.config.scrape import ScrapeTarget
-from collector.contract.observation import Outcome
-from collector.contract.series import Reading, Series
 from collector.scrape import deltas, exposition
 from collector.scrape.exposition import Page
 from collector.scrape.server import Said
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import Reading, Series
 
 
 class StoreServer:

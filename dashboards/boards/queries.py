@@ -1,6 +1,6 @@
 """PromQL that several boards share (pure).
 
-Metric names are in ``docs/metrics.md``. A query returns 0 for "nothing happened" only while the process that would count it
+Metric names are in ``docs/reference/metrics.md``. A query returns 0 for "nothing happened" only while the process that would count it
 is alive; otherwise it returns nothing. The scrape configuration adds the labels ``region`` and ``zone``.
 """
 

@@ -9,10 +9,10 @@ from urllib.parse import urlencode
 import msgspec
 from aiohttp import web
 
-from collector.contract.answers import Refused, json_body
 from dashboards.console.mute_form import MuteForm, request_of
 from dashboards.console.rendering import segment
 from dashboards.console.upstream import Judgement, Unavailable
+from fivenines_core.io.responses import Refused, json_body
 
 
 class Remark(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -11,9 +11,6 @@ from aiohttp import web
 from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 
-from collector.contract.access import READING, Access, Token
-from collector.contract.answers import Refused
-from collector.contract.listener import Options, listening
 from dashboards.config import ConsoleConfig
 from dashboards.console.actions import Actions
 from dashboards.console.histories import Histories
@@ -23,6 +20,9 @@ from dashboards.console.rendering import Renderer
 from dashboards.console.reports import ReportPages
 from dashboards.console.status_page import StatusPage
 from dashboards.console.upstream import Answer, Judgement
+from fivenines_core.io.access import READING, Access, Token
+from fivenines_core.io.listener import Options, listening
+from fivenines_core.io.responses import Refused
 
 logger = logging.getLogger("dashboards")
 

@@ -13,7 +13,7 @@ PHASES = (
     (("certificate_", "tls_"), "TLS handshake"),
     (("deadline", "connection_"), "waiting for the answer"),
 )
-"""Where an attempt failed, by how its reason begins (``docs/reasons.md``); any other reason is about the answer."""
+"""Where an attempt failed, by how its reason begins (``docs/reference/reasons.md``); any other reason is about the answer."""
 FIGURES = re.compile(r", [^,]*% since .*|: \d+ of \d+ requests .*| since \d\d:\d\d:\d\d UTC$")
 FINDINGS = {
     "outage": "outage: clients fail and the servers fail requests, too",

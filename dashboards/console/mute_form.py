@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import msgspec
 
-from collector.contract.quantities import seconds_of
+from fivenines_core.io.quantities import seconds_of
 
 
 class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -1,7 +1,7 @@
 """The judgement's answers as the console reads them (pure).
 
 Unknown keys are ignored and missing ones have a meaning ("not said"), so that a newer judgement never blinds the
-console; a value of the wrong kind raises ``msgspec.ValidationError``. The contract is ``docs/api.md``.
+console; a value of the wrong kind raises ``msgspec.ValidationError``. The contract is ``docs/reference/api.md``.
 """
 
 import msgspec

@@ -14,9 +14,9 @@ from urllib.parse import unquote
 import aiohttp
 import msgspec
 
-from collector.contract.mistakes import without_secrets
-from collector.contract.secret_file import token_in
 from dashboards.console.payloads import Monitoring, Pair
+from fivenines_core.io.secret_file import token_in
+from fivenines_core.io.validation_errors import without_secrets
 
 logger = logging.getLogger("dashboards")
 Kind = TypeVar("Kind", bound=msgspec.Struct)

@@ -11,7 +11,7 @@ OBJECTIVES = ("99.99", "99.999")
 
 GOOD = ("success",)
 BAD = ("server_fault", "timeout", "unreachable", "wrong_answer")
-"""As in ``collector/contract/observation.py``; ``throttled`` and ``customer_fault`` are neither."""
+"""As in ``fivenines_core/wire/observation.py``; ``throttled`` and ``customer_fault`` are neither."""
 
 SHORT_WINDOWS = ("5m", "30m", "1h")
 STEPS: dict[str, str] = {"6h": "5m", "1d": "1h", "3d": "1h", "7d": "1h", "30d": "1h"}

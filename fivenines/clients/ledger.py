@@ -6,7 +6,7 @@ from typing import Any
 import aiohttp
 import msgspec
 
-from collector.contract.secret_file import token_in
+from fivenines_core.io.secret_file import token_in
 
 SECONDS = 120.0
 

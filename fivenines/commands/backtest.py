@@ -17,14 +17,14 @@ from cfa.backtest import WARM_SECONDS, Finding, Page, Trial
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
 from cfa.feeds.rebuilding import Numbered
-from cfa.incident.incident import Incident
-from collector.contract.text_file import text_in
-from fivenines.clients.judgement import JudgementClient, Unreachable
+from cfa.incidents.incident import Incident
+from fivenines.clients.alarm_engine import JudgementClient, Unreachable
 from fivenines.commands.backtest_policy import policy_of
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.times import moment_of
 from fivenines.config import Config
 from fivenines.config.durations import seconds_of
+from fivenines_core.io.text_file import text_in
 
 PROGRESS_SECONDS = 2.0
 
@@ -120,7 +120,7 @@ async def _replay(settings: Config, trials: Sequence[Trial], since: float, until
 @contextlib.asynccontextmanager
 async def _sources(settings: Config, *, offline: bool) -> AsyncIterator[list[Any]]:
     from cfa.feeds.feed import CollectorClient  # noqa: PLC0415
-    from collector.history.keeping import open_history  # noqa: PLC0415
+    from collector.history.retention import open_history  # noqa: PLC0415
     from collector.ledger.file import database_of  # noqa: PLC0415
     from fivenines.commands.backtest_sources import FolderSource, HttpSource  # noqa: PLC0415
 
@@ -152,7 +152,7 @@ def _tell(findings: Sequence[Finding], since: float, until: float, whole: float,
         return
     out = sys.stdout.write
     out(f"{_shown(since)} – {_shown(until)}: {findings[0].entries:,} entries, {whole:.0%} of them kept whole")
-    out("" if whole == 1.0 else ", the others rebuilt from five-minute intervals (docs/backtest.md)")
+    out("" if whole == 1.0 else ", the others rebuilt from five-minute intervals (docs/reference/backtest.md)")
     out("\n\n")
     head = f"{'recorded incident':<46} {'recorded':>9}"
     out(head + "".join(f" {one.policy:>14}" for one in findings) + "\n")

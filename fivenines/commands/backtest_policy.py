@@ -6,9 +6,9 @@ from typing import Any
 from pydantic import ValidationError
 
 from cfa.config import CfaConfig
-from collector.contract.mistakes import explained
-from collector.contract.yaml_tree import document
-from collector.contract.yaml_values import shape_of, values_of
+from fivenines_core.io.validation_errors import explained
+from fivenines_core.io.yaml_tree import document
+from fivenines_core.io.yaml_values import shape_of, values_of
 
 
 def policy_of(current: CfaConfig, text: str, file: str = "policy") -> CfaConfig:

@@ -12,12 +12,12 @@ from cfa.config import CfaConfig
 from cfa.feeds.feed import CollectorClient, bearer
 from cfa.feeds.port import FeedGap
 from cfa.feeds.rebuilding import rebuilt
-from cfa.incident.incident import Incident
-from collector.contract.interval import INTERVAL_SECONDS, interval_of
-from collector.contract.series import FeedEntry
-from collector.contract.wire import FailureRow, HealthSpan, IntervalRow, decode_feed, decode_intervals
+from cfa.incidents.incident import Incident
 from collector.history.reading import History
 from collector.queries.ledger import Reader
+from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, decode_feed, decode_intervals
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
+from fivenines_core.wire.series import FeedEntry
 
 READ_ENTRIES = 1000
 FAILURES_MAX = 10_000

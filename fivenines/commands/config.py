@@ -7,15 +7,15 @@ from typing import Annotated
 import typer
 
 from cfa.delivery.destinations.by_apprise import MissingPackage
-from collector.contract.mistakes import listed
-from collector.contract.yaml_tree import document
 from fivenines.commands.answers import FAILS
 from fivenines.commands.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json
 from fivenines.commands.options_operators import who
+from fivenines.commands.preflight import Tried, try_once
 from fivenines.commands.progress import working
-from fivenines.commands.trying import Tried, try_once
 from fivenines.config import USUAL_FILES, Config, ConfigError, default_file, json_schema, parse, text_of
 from fivenines.embedded.config_files import SECTIONS, mistakes
+from fivenines_core.io.validation_errors import listed
+from fivenines_core.io.yaml_tree import document
 
 app = typer.Typer(
     help="The configuration file.\n\nExample: fivenines config check --config fivenines.yaml", no_args_is_help=True

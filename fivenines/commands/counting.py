@@ -10,12 +10,12 @@ import msgspec
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.config.selector import selector
-from collector.contract.observation import Outcome
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.fetching import Silent, fetch
 from collector.scrape.metrics_page import counters_on
 from collector.scrape.parts import Parts
 from collector.scrape.service_server import ServiceServer
+from fivenines_core.wire.observation import Outcome
 
 
 class Counted(msgspec.Struct, frozen=True):

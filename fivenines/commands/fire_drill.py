@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 import typer
 
-from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
+from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json
 from fivenines.commands.options_operators import ByOption, CfaOption, judgement, who
 

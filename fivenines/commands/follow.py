@@ -15,7 +15,7 @@ import typer
 from rich.console import Console
 from rich.live import Live
 
-from fivenines.clients.judgement import JudgementClient, Unreachable
+from fivenines.clients.alarm_engine import JudgementClient, Unreachable
 from fivenines.commands.options import configured
 from fivenines.commands.region_status import regions_screen
 from fivenines.commands.status import screen

@@ -6,8 +6,8 @@ from typing import Annotated, Any
 
 import typer
 
-from cfa.gate.decision import BAKE_SECONDS, TOLERANCE, percent
-from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
+from cfa.deployments.gate.decision import BAKE_SECONDS, TOLERANCE, percent
+from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
 from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.options_operators import CfaOption, pasted
 from fivenines.commands.times import duration, moment

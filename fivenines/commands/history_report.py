@@ -5,13 +5,13 @@ import time
 from pathlib import Path
 
 from cfa.config import CfaConfig
-from cfa.report.compute import week_report
-from cfa.report.figures import Report
-from cfa.report.period import Period
-from collector.contract.totals import Totals
-from collector.contract.wire import UnobservedRow
+from cfa.reports.compute import week_report
+from cfa.reports.figures import Report
+from cfa.reports.period import Period
 from collector.history.reading import History
 from collector.history.store import Store
+from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.totals import Totals
 
 
 class HistorySource:

@@ -6,8 +6,8 @@ from typing import Annotated, Any, Literal, NoReturn
 import typer
 from rich.console import Console
 
-from cfa.incident.incident import Severity
-from fivenines.clients.judgement import NotDone, Unreachable
+from cfa.incidents.incident import Severity
+from fivenines.clients.alarm_engine import NotDone, Unreachable
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json
 from fivenines.commands.options_operators import ByOption, CfaOption, judgement, pasted, who
 from fivenines.commands.views import incident_table, incident_text

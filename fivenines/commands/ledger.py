@@ -9,7 +9,6 @@ from typing import Annotated, Any
 
 import typer
 
-from collector.contract.interval import INTERVAL_SECONDS, interval_of
 from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
 from fivenines.commands.names import AnywayOption, check_place
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
@@ -18,6 +17,7 @@ from fivenines.commands.progress import working
 from fivenines.commands.times import duration, from_until, moment
 from fivenines.commands.views import percent, visible
 from fivenines.config import Config
+from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 ledger = typer.Typer(help="The ledger of counts.\n\nExample: fivenines ledger verify", no_args_is_help=True)
 

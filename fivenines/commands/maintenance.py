@@ -8,8 +8,8 @@ from zoneinfo import ZoneInfo
 
 import typer
 
-from cfa.incident.recurrence import Repeat, zone_named
-from fivenines.clients.judgement import NotDone, Unreachable
+from cfa.incidents.recurrence import Repeat, zone_named
+from fivenines.clients.alarm_engine import NotDone, Unreachable
 from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
 from fivenines.commands.names import AnywayOption, check_scope
 from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved

@@ -5,7 +5,7 @@ from typing import Any
 
 import typer
 
-from fivenines.clients.judgement import JudgementClient, Unreachable
+from fivenines.clients.alarm_engine import JudgementClient, Unreachable
 from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 
 

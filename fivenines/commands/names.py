@@ -12,14 +12,14 @@ from typing import Annotated
 
 import typer
 
-from cfa.incident.incident import both_spellings
-from cfa.incident.silence import SCOPE_KEYS
-from collector.contract.observation import OperationClass, Vantage
-from collector.contract.series import service_of
-from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
+from cfa.incidents.incident import both_spellings
+from cfa.incidents.silence import SCOPE_KEYS
+from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
 from fivenines.clients.ledger import LedgerClient, NoCollector
 from fivenines.commands.options import fail
 from fivenines.config import Config
+from fivenines_core.wire.observation import OperationClass, Vantage
+from fivenines_core.wire.series import service_of
 
 AnywayOption = Annotated[bool, typer.Option("--anyway", help="Accept a name that does not exist yet.")]
 

@@ -9,7 +9,7 @@ from typing import Annotated
 
 import typer
 
-from fivenines.clients.judgement import JudgementClient
+from fivenines.clients.alarm_engine import JudgementClient
 from fivenines.commands.options import fail, resolved
 from fivenines.commands.times import duration, moment, next_moment
 from fivenines.embedded import secrets

@@ -7,7 +7,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from cluster.config.loopback import load_topology
-from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
+from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
 from fivenines.commands.overview import overview
 from fivenines.config import Config
 from fivenines.config.regions import is_witness

@@ -1,4 +1,4 @@
-"""The first step against each reason for which a check fails (pure). docs/reasons.md says more."""
+"""The first step against each reason for which a check fails (pure). docs/reference/reasons.md says more."""
 
 from canary.client.trace import Trace
 

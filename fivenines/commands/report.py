@@ -8,9 +8,9 @@ from typing import Annotated
 
 import typer
 
-from cfa.report.figures import Report
-from cfa.report.period import Period
-from fivenines.clients.judgement import JudgementClient
+from cfa.reports.figures import Report
+from cfa.reports.period import Period
+from fivenines.clients.alarm_engine import JudgementClient
 from fivenines.commands.options import REGION, ConfigOption, RegionOption, fail, resolved
 from fivenines.commands.progress import working
 from fivenines.config import Config
@@ -49,7 +49,7 @@ def report(
 
     Example: fivenines report --format html,csv --out reports
     """
-    from cfa.report.files import check_formats  # noqa: PLC0415
+    from cfa.reports.files import check_formats  # noqa: PLC0415
 
     settings = resolved(config)
     wanted = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
@@ -66,7 +66,7 @@ def report(
 
 
 def _read(settings: Config, week: str | None, history: str | None) -> Report:
-    from cfa.report.files import fetch_report  # noqa: PLC0415
+    from cfa.reports.files import fetch_report  # noqa: PLC0415
 
     zone = settings.cfa.report_zone
     period = Period.parse(week, zone) if week is not None else Period.last_week(time.time(), zone)
@@ -82,8 +82,8 @@ def _read(settings: Config, week: str | None, history: str | None) -> Report:
 
 
 def _write(found: Report, formats: list[str], out: Path) -> None:
-    from cfa.report.files import write_report  # noqa: PLC0415
-    from cfa.report.layout import outcome  # noqa: PLC0415
+    from cfa.reports.files import write_report  # noqa: PLC0415
+    from cfa.reports.layout import outcome  # noqa: PLC0415
 
     try:
         with working(f"Writing {', '.join(formats)}"):
@@ -97,8 +97,8 @@ def _write(found: Report, formats: list[str], out: Path) -> None:
 
 async def _send(settings: Config, found: Report) -> bool:
     """Whether every receiver got it. The weekly schedule does not count this delivery."""
-    from cfa.weekly.jobs import keep  # noqa: PLC0415
-    from cfa.weekly.receivers import deliver, receivers  # noqa: PLC0415
+    from cfa.reports.jobs import keep  # noqa: PLC0415
+    from cfa.reports.receivers import deliver, receivers  # noqa: PLC0415
 
     errors: dict[str, Exception | None] = {}
     with tempfile.TemporaryDirectory() as folder, working("Sending"):

@@ -4,7 +4,7 @@ from typing import Annotated, Any, Literal
 
 import typer
 
-from fivenines.clients.judgement import NotDone, Unreachable
+from fivenines.clients.alarm_engine import NotDone, Unreachable
 from fivenines.commands.names import AnywayOption, check_scope
 from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.options_operators import (

@@ -9,7 +9,7 @@ import typer
 from rich.console import Console, RenderableType
 from rich.live import Live
 
-from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
+from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
 from fivenines.commands.options import (
     FINDING,
     ConfigOption,

@@ -9,7 +9,7 @@ from rich.table import Table
 from rich.text import Text
 
 from dashboards.console.wording import duration
-from fivenines.clients.judgement import JudgementClient, NotDone, Unreachable
+from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
 from fivenines.commands.names import table_names, there_are
 from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
 from fivenines.commands.views import percent

@@ -15,7 +15,7 @@ from rich.table import Column, Table
 from rich.text import Text
 
 from cfa.delivery.destinations.page_text import answers
-from cfa.incident.incident import Incident as WholeIncident
+from cfa.incidents.incident import Incident as WholeIncident
 from dashboards.console.banner import judge
 from dashboards.console.budget import late
 from dashboards.console.incident import told

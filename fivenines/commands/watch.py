@@ -8,15 +8,15 @@ import typer
 
 from canary.config import CanaryConfig
 from canary.config.checks import HttpCheck, target
-from collector.contract.versions import header_text, version_text
 from fivenines.commands.answers import Answer, steps
-from fivenines.commands.asking import ask
 from fivenines.commands.options import FINDING, configured, fail
+from fivenines.commands.probe_once import ask
 from fivenines.commands.progress import working
 from fivenines.commands.up import up
 from fivenines.config import USUAL_FILES, Config, ConfigError, default_file, parse, text_of
 from fivenines.config.additions import Check, NotEditable, added
 from fivenines.config.typed_url import candidates, name_of
+from fivenines_core.wire.versions import header_text, version_text
 
 ELSEWHERE = ("dns_", "certificate_")
 """Failures of a name that the other scheme would not mend."""

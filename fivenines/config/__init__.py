@@ -13,13 +13,13 @@ from canary.config import CanaryConfig
 from cfa.config import CfaConfig
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
-from collector.contract.encodings import FileError
-from collector.contract.mistakes import explained
-from collector.contract.text_file import text_in
-from collector.contract.yaml_tree import document
-from collector.contract.yaml_values import shape_of, values_of, with_units
 from dashboards.config import ConsoleConfig, GrafanaConfig
 from fivenines.config.watched import Watched, unfold
+from fivenines_core.io.encodings import FileError
+from fivenines_core.io.text_file import text_in
+from fivenines_core.io.validation_errors import explained
+from fivenines_core.io.yaml_tree import document
+from fivenines_core.io.yaml_values import shape_of, values_of, with_units
 
 USUAL_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
 

@@ -10,8 +10,8 @@ from typing import Any
 
 import yaml
 
-from collector.contract.yaml_tree import document
-from collector.contract.yaml_values import Shape, values_of
+from fivenines_core.io.yaml_tree import document
+from fivenines_core.io.yaml_values import Shape, values_of
 
 Check = str | dict[str, str]
 """A URL, alone or with settings."""

@@ -1,6 +1,6 @@
 """Durations, and spans between two of them: ``5 min``, ``5s..25s`` (pure)."""
 
-from collector.contract.quantities import seconds_of
+from fivenines_core.io.quantities import seconds_of
 
 __all__ = ["seconds_of", "span_of"]
 

@@ -53,7 +53,7 @@ Mail = Annotated[Destination, BeforeValidator(_mail), _of("smtp", "to")]
 
 
 class Notice(BaseModel):
-    """One who is told: the kind, and its address or its settings (docs/delivery.md)."""
+    """One who is told: the kind, and its address or its settings (docs/guide/delivery.md)."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 

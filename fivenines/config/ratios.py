@@ -2,7 +2,7 @@
 
 from contextlib import suppress
 
-from collector.contract.quantities import share_of
+from fivenines_core.io.quantities import share_of
 
 
 def ratio_of(given: object) -> float:

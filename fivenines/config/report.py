@@ -6,8 +6,8 @@ from typing import Annotated, Any
 from pydantic import BeforeValidator, Field
 
 from cfa.config.report import Receiver, Schedule
-from collector.contract.yaml_values import at_home
 from fivenines.config.notify import Mail
+from fivenines_core.io.yaml_values import at_home
 
 
 class To(Receiver):
@@ -42,7 +42,7 @@ _To = Annotated[To, BeforeValidator(_receiver)]
 
 
 class WeeklyReport(Schedule):
-    """The weekly report: docs/report.md."""
+    """The weekly report: docs/guide/report.md."""
 
     to: Annotated[tuple[_To, ...], BeforeValidator(_several, json_schema_input_type=str | To | list[str | To])] = Field(
         (), description="mail addresses, folders, s3://BUCKET/PREFIX; none: only the console lists it"

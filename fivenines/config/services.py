@@ -71,14 +71,14 @@ class Service(BaseModel):
     )
     slow: Slow | None = Field(None, description="500 ms: what takes longer is slow, at most 1 % of the answers")
     zones: _Zones = Field({}, description="zone → the addresses that serve it there; or addresses alone")
-    checks: _Checks = Field((), description="URLs, or checks in a few words: docs/services.md")
+    checks: _Checks = Field((), description="URLs, or checks in a few words: docs/guide/services.md")
     version_header: HeaderName | None = Field(
-        None, description="the response header that names the version: docs/gate.md"
+        None, description="the response header that names the version: docs/reference/gate.md"
     )
-    counters: Counters | None = Field(None, description="what its own servers count: docs/servers.md")
+    counters: Counters | None = Field(None, description="what its own servers count: docs/reference/servers.md")
     notify: Notices = Field((), description="who is told of this service, besides those who are told of everything")
     dynamodb: Annotated[str, AfterValidator(_endpoint)] | None = Field(
-        None, description="the URL of a DynamoDB endpoint or of a store like it: docs/watch-dynamodb.md"
+        None, description="the URL of a DynamoDB endpoint or of a store like it: docs/dynamodb/watch-dynamodb.md"
     )
     table: str = Field("canary", min_length=1, description="with dynamodb: the canaries' own table")
     replicas: Annotated[tuple[RegionName, ...], BeforeValidator(several, json_schema_input_type=str | list[str])] = (

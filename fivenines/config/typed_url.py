@@ -16,7 +16,9 @@ def candidates(typed: str) -> tuple[str, ...]:
     text = typed.strip()
     given = _SCHEME.match(text)
     if given and given[1].lower() not in ("http", "https"):
-        raise ValueError(f"{text}: only http:// and https:// can be watched so; docs/canary.md has the other checks")
+        raise ValueError(
+            f"{text}: only http:// and https:// can be watched so; docs/reference/canary.md has the other checks"
+        )
     rest = text[given.end() :] if given else text
     try:
         url = URL(f"https://{rest}")

@@ -14,7 +14,7 @@ from fivenines.config.services import Services, unfolded
 
 
 class Watched(BaseModel):
-    """What is watched, and who is told: docs/services.md."""
+    """What is watched, and who is told: docs/guide/services.md."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 

@@ -27,7 +27,7 @@ class Control(Protocol):
 
 
 class Judgement(Protocol):
-    """What an on-call engineer can ask; :class:`fivenines.clients.judgement.JudgementClient` does."""
+    """What an on-call engineer can ask; :class:`fivenines.clients.alarm_engine.JudgementClient` does."""
 
     def status(self) -> dict[str, Any]:
         """``GET /v1/status``."""

@@ -3,7 +3,7 @@
 import asyncio
 import contextlib
 
-from fivenines.clients.judgement import Unreachable
+from fivenines.clients.alarm_engine import Unreachable
 from fivenines.drills.ground import Judgement
 from fivenines.drills.watch import Progress
 

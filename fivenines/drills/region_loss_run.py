@@ -4,7 +4,7 @@ import asyncio
 import time
 from typing import Any
 
-from fivenines.clients.judgement import Unreachable
+from fivenines.clients.alarm_engine import Unreachable
 from fivenines.drills.ground import Ground
 from fivenines.drills.region_loss import NEEDS_REGIONS, RegionLoss, agreement
 from fivenines.drills.scenario import Scenario

@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.config.loopback import load_topology
-from fivenines.clients.judgement import JudgementClient
+from fivenines.clients.alarm_engine import JudgementClient
 from fivenines.config import Config
 from fivenines.config.regions import is_witness, regions
 from fivenines.drills.ground import Control, Ground

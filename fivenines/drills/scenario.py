@@ -4,15 +4,15 @@ from typing import Annotated, Literal, Self
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError, model_validator
 
-from cfa.gate.decision import Decision
+from cfa.deployments.gate.decision import Decision
 from cluster.faults.fault import NOT_BUILT_YET, Fault, RolePlace
-from collector.contract.encodings import FileError
-from collector.contract.mistakes import explained
-from collector.contract.yaml_tree import Node, document
-from collector.contract.yaml_values import shape_of, values_of
 from fivenines.drills.figures import Duration, ExpectedFigure, Figure
 from fivenines.drills.power_off import RandomPowerOffs
 from fivenines.drills.region_loss import ExpectedRegionLoss
+from fivenines_core.io.encodings import FileError
+from fivenines_core.io.validation_errors import explained
+from fivenines_core.io.yaml_tree import Node, document
+from fivenines_core.io.yaml_values import shape_of, values_of
 
 MAX_SCENARIO_BYTES = 256 * 1024
 

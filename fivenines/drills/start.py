@@ -2,7 +2,6 @@
 
 from pathlib import Path
 
-from collector.contract.text_file import text_in
 from fivenines.drills import power_off_run, region_loss_run
 from fivenines.drills import run as drill_run
 from fivenines.drills.ground import Ground
@@ -10,6 +9,7 @@ from fivenines.drills.scenario import MAX_SCENARIO_BYTES, Scenario, ScenarioErro
 from fivenines.drills.tables import own_tables
 from fivenines.drills.verdict import Verdict
 from fivenines.drills.watch import Progress, until_calm
+from fivenines_core.io.text_file import text_in
 
 FOLDER = Path(__file__).parent / "scenarios"
 

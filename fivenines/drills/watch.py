@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from fivenines.clients.judgement import Unreachable
+from fivenines.clients.alarm_engine import Unreachable
 from fivenines.drills.ground import Judgement, Zones
 from fivenines.drills.wholeness import not_whole
 

@@ -9,13 +9,13 @@ from urllib.parse import urlsplit
 from pydantic import BaseModel
 
 from canary.config.checks import PythonCheck
-from canary.probes.checks import load_probe
-from collector.contract.certificates import UnusableFile, identify, verifying
-from collector.contract.secret_file import secret_in, token_in
-from collector.contract.yaml_tree import Node
-from collector.contract.yaml_values import at_home
+from canary.kinds.checks import load_probe
 from fivenines.config import Config
 from fivenines.config.watched import Watched
+from fivenines_core.io.certificates import UnusableFile, identify, verifying
+from fivenines_core.io.secret_file import secret_in, token_in
+from fivenines_core.io.yaml_tree import Node
+from fivenines_core.io.yaml_values import at_home
 
 SECTIONS = tuple(name for name in Config.model_fields if name not in (*Watched.model_fields, "state_dir"))
 _URLS = {"url", "endpoint_url", "console_url", "collector", "collectors", "more_ledgers", "feeds", "counters_feed", "cfa", "peer"}  # fmt: skip

@@ -1,6 +1,6 @@
 """What the embedded stack does for a mitigation: routers out of the DNS, a bad version rolled back, and back again (shell).
 
-The bundled store's own answer to the hooks of :mod:`cfa.mitigation.hooks`, on the control socket.
+The bundled store's own answer to the hooks of :mod:`cfa.deployments.mitigation.hooks`, on the control socket.
 """
 
 import asyncio

@@ -18,11 +18,11 @@ from typing import Any
 
 from prometheus_client import CollectorRegistry, disable_created_metrics
 
-from collector.contract.mistakes import without_secrets
-from collector.contract.process_metrics import PROCESS
 from fivenines.config import Config, ConfigError, load
 from fivenines.embedded.reloading import last_reload
 from fivenines.embedded.removed import with_removed
+from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.io.validation_errors import without_secrets
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
 REFUSED = "reload.refused"

@@ -15,14 +15,14 @@ from pathlib import Path
 
 from prometheus_client import Gauge
 
-from collector.contract.process_metrics import PROCESS
-from collector.contract.yaml_tree import document
 from fivenines.config import Config, ConfigError, default_file, parse, text_of
 from fivenines.config.changes import FIXED, changed, renumbered, settings, watched, within
 from fivenines.embedded import preflight
 from fivenines.embedded.hangup import hangups
 from fivenines.embedded.parts import Part
 from fivenines.embedded.reload_socket import Outcome, Request, served
+from fivenines_core.io.process_metrics import PROCESS
+from fivenines_core.io.yaml_tree import document
 
 logger = logging.getLogger("fivenines")
 

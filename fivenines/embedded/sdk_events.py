@@ -11,9 +11,9 @@ import time
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from collector.contract.observation import Connection, Level, Observation, Outcome, Phase
 from collector.customers.recorder import Key, Recorder
 from collector.customers.vocabulary import operation_of, outcome_of
+from fivenines_core.wire.observation import Connection, Level, Observation, Outcome, Phase
 
 REGION = "local"
 

@@ -4,8 +4,8 @@ import os
 import secrets
 from pathlib import Path
 
-from collector.contract.secret_file import token_in
 from fivenines.embedded.wiring import secrets_dir
+from fivenines_core.io.secret_file import token_in
 
 NAMES = ("admin_token", "transport_token", "collector_token", "operator_token", "store_key")
 

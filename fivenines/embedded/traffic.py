@@ -17,15 +17,15 @@ import aiohttp
 from aiohttp import web
 
 from canary.client.signature import CONTENT_TYPE, Signer
-from collector.contract.access import Access, Token
-from collector.contract.answers import Refused
-from collector.contract.listener import listening
-from collector.contract.observation import Outcome
 from collector.customers.recorder import Recorder
 from collector.customers.vocabulary import outcome_of
 from fivenines.config import TrafficConfig
 from fivenines.embedded import secrets
 from fivenines.embedded.sdk_events import Asked, EventSink, HookMonitor, SdkMonitor, ended
+from fivenines_core.io.access import Access, Token
+from fivenines_core.io.listener import listening
+from fivenines_core.io.responses import Refused
+from fivenines_core.wire.observation import Outcome
 
 logger = logging.getLogger("traffic")
 ATTEMPTS = 3

@@ -15,14 +15,15 @@ from fivenines.cli import app
 from fivenines.config import Config, json_schema, load
 
 ROOT = Path(__file__).resolve().parents[2]
-ROOMS = ("canary", "cfa", "cluster", "collector", "dashboards", "fivenines")
-CONTRACT = {"collector.contract"}
+PACKAGES = ("canary", "cfa", "cluster", "collector", "dashboards", "fivenines", "fivenines_core")
 MAY_IMPORT = {
-    "canary": CONTRACT,
-    "cfa": CONTRACT,
+    "canary": {"fivenines_core"},
+    "cfa": {"fivenines_core"},
     "cluster": set[str](),
-    "collector": set[str](),
-    "dashboards": CONTRACT,
+    "collector": {"fivenines_core"},
+    "dashboards": {"fivenines_core"},
+    "fivenines": set(PACKAGES),
+    "fivenines_core": set[str](),
 }
 IO_MODULES = {
     "aiohttp", "asyncio", "httptools", "http", "logging", "multiprocessing", "os", "random", "secrets", "selectors", "shutil",
@@ -32,7 +33,7 @@ CLOCKS = {"time", "monotonic", "perf_counter", "time_ns", "monotonic_ns", "now",
 BANNED_NAMES = {"utils", "util", "common", "helpers", "helper", "base", "manager", "misc"}
 FUNCTION_LINES = 50
 
-FILES = sorted(path for room in ROOMS for path in (ROOT / room).rglob("*.py"))
+FILES = sorted(path for room in PACKAGES for path in (ROOT / room).rglob("*.py"))
 
 
 def module_name(path: Path) -> str:
@@ -80,14 +81,7 @@ def test_rooms_import_only_along_the_arrows() -> None:
         room = module_name(path).split(".")[0]
         for name in imported(tree):
             other = name.split(".")[0]
-            if other in ROOMS and room not in (other, "fivenines"):
-                allowed = MAY_IMPORT[room]
-                if (
-                    not any(name == contract or name.startswith(f"{contract}.") for contract in allowed)
-                    and name != "collector"
-                ):
-                    wrong.append(f"{path.relative_to(ROOT)} imports {name}")
-            if other == "tests":
+            if other == "tests" or (other in PACKAGES and other not in {room, *MAY_IMPORT[room]}):
                 wrong.append(f"{path.relative_to(ROOT)} imports {name}")
     assert wrong == []
 
@@ -171,6 +165,14 @@ def test_two_folders_never_import_each_other() -> None:
     assert wrong == []
 
 
+def test_modules_never_import_each_other() -> None:
+    """No import cycle exists, not even for type checking only."""
+    modules = {module_name(path): imported(tree) for path, tree in trees().items()}
+    packages = {module_name(path) for path in FILES if path.name == "__init__.py"}
+    graph = {module: (names & modules.keys()) - packages for module, names in modules.items()}
+    TopologicalSorter(graph).prepare()
+
+
 def test_functions_fit_in_the_head() -> None:
     """No function has more than 50 lines."""
     wrong = []
@@ -205,9 +207,9 @@ COMMANDS = commands(typer.main.get_command(app), "fivenines")
 
 @pytest.mark.parametrize("name", sorted(COMMANDS))
 def test_every_command_has_help_with_an_example_and_a_line_in_the_docs(name: str) -> None:
-    """Each command explains itself with an example, and docs/commands.md has a line for it."""
+    """Each command explains itself with an example, and docs/reference/commands.md has a line for it."""
     assert "Example:" in COMMANDS[name]
-    assert f"`{name}" in (ROOT / "docs" / "commands.md").read_text(encoding="utf-8")
+    assert f"`{name}" in (ROOT / "docs" / "reference" / "commands.md").read_text(encoding="utf-8")
 
 
 def test_the_command_line_of_the_design_is_complete() -> None:

@@ -5,10 +5,10 @@ from functools import cache
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-LIFECYCLE, COMMIT = "cfa/incident/lifecycle.py", "cfa/delivery/commit.py"
+LIFECYCLE, COMMIT = "cfa/incidents/lifecycle.py", "cfa/delivery/commit.py"
 STATE = {"state", "opened_at", "paged_at", "closed_at", "closed_reason", "earlier"}
 """What only the lifecycle gives an incident; triage shows people their own view of it."""
-VIEW = "cfa/incident/triage.py"
+VIEW = "cfa/incidents/triage.py"
 
 
 @cache

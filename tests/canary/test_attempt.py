@@ -19,8 +19,8 @@ from canary.client.resolver import Resolver
 from canary.client.signature import Signer
 from canary.client.trace import Trace
 from canary.config import EndpointConfig
-from canary.probes import dynamodb
-from collector.contract.observation import Connection, Phase
+from canary.kinds.dynamodb import requests
+from fivenines_core.wire.observation import Connection, Phase
 from tests.canary.world import ADDRESSES, HOST, FakeDns, FakeStore, certificate, config, dns_server, store_server
 from tests.timing import stopwatch
 
@@ -44,9 +44,9 @@ class Bench:
 
     def request(self, connection: Connection = Connection.FRESH, turn: int = 0, seconds: float = 2.0) -> Request:
         """A strong read."""
-        question = dynamodb.get("canary", ("canary-1", "sk"), strong=True)
+        question = requests.get("canary", ("canary-1", "sk"), strong=True)
         signer = Signer("k", "s", "local")
-        build = lambda host: dynamodb.request(question, host, signer, time.time(), call_id="mine")  # noqa: E731
+        build = lambda host: requests.request(question, host, signer, time.time(), call_id="mine")  # noqa: E731
         return Request(self.endpoint, connection, turn, build, time.monotonic() + seconds, "mine")
 
     async def ask(self, connection: Connection = Connection.FRESH, turn: int = 0, seconds: float = 2.0) -> Trace:

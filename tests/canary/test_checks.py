@@ -21,12 +21,12 @@ from canary.client.resolver import Resolver
 from canary.client.trace import Trace
 from canary.config import CanaryConfig
 from canary.config.checks import AnyCheck, TlsCheck
-from canary.probes import checks as checks_module
-from canary.probes.checks import Checks, load_probe
-from canary.probes.expectations import least_days
-from canary.probes.python import ProbeContext, ProbeFailed
+from canary.kinds import checks as checks_module
+from canary.kinds.checks import Checks, load_probe
+from canary.kinds.expectations import least_days
+from canary.kinds.python import ProbeContext, ProbeFailed
 from canary.schedule.plan import Host
-from collector.contract.observation import Outcome, Phase
+from fivenines_core.wire.observation import Outcome, Phase
 from tests.canary.world import FakeDns, certificate, dns_server, read_request
 
 ADAPTER: TypeAdapter[AnyCheck] = TypeAdapter(AnyCheck)

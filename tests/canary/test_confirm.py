@@ -11,8 +11,8 @@ from canary.schedule.extra_probes import TWICE_SECONDS, Confirmer
 from canary.schedule.plan import Cell, Key
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
-from collector.contract.confirmation import Ask
-from collector.contract.observation import Connection, Level, OperationClass, Outcome
+from fivenines_core.wire.confirmation import Ask
+from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from tests.canary.test_process import call, config, dns_server, free_ports, store_server
 from tests.canary.test_process import running as canary
 from tests.collector.samples import Client

@@ -12,7 +12,7 @@ import pytest
 from canary.client.credentials import Key, NoCredentials, SdkCredentials
 from canary.config import CanaryConfig
 from canary.config.tables import tables
-from canary.probes.store import signer_of
+from canary.kinds.dynamodb.store import signer_of
 
 
 class Issuer:

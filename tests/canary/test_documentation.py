@@ -1,4 +1,4 @@
-"""docs/canary.md: its examples work."""
+"""docs/reference/canary.md: its examples work."""
 
 import re
 from pathlib import Path
@@ -13,7 +13,7 @@ from canary.reporting.metrics import Metrics
 from canary.self_check.host_health import Echo, SelfCheck, complaints
 from fivenines.config import parse
 
-TEXT = (Path(__file__).resolve().parents[2] / "docs" / "canary.md").read_text(encoding="utf-8")
+TEXT = (Path(__file__).resolve().parents[2] / "docs" / "reference" / "canary.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"```yaml\n(.*?)```", TEXT, re.DOTALL)
 
 
@@ -21,12 +21,12 @@ EXAMPLES = re.findall(r"```yaml\n(.*?)```", TEXT, re.DOTALL)
 def test_every_example_is_a_configuration(example: str) -> None:
     """As it stands, without a word added."""
     said = set(re.findall(r"^  ([a-z_]+):", example, re.MULTILINE))
-    assert said <= set(parse(example, "docs/canary.md").canary.model_fields_set)
+    assert said <= set(parse(example, "docs/reference/canary.md").canary.model_fields_set)
 
 
 def test_every_kind_of_check_has_an_example() -> None:
     """http, tcp, tls, dns and python."""
-    kinds = {check.kind for example in EXAMPLES for check in parse(example, "docs/canary.md").canary.checks}
+    kinds = {check.kind for example in EXAMPLES for check in parse(example, "docs/reference/canary.md").canary.checks}
     assert kinds == {"http", "tcp", "tls", "dns", "python"}
 
 

@@ -15,7 +15,7 @@ from canary.schedule.extra_probes import (
     Quarantine,
 )
 from canary.schedule.plan import Cell, Key
-from collector.contract.observation import Connection, OperationClass
+from fivenines_core.wire.observation import Connection, OperationClass
 
 CELL = Cell(0, "standard", OperationClass.STRONG_READ, Connection.POOLED)
 CELLS = tuple(Cell(i, f"e{i}", OperationClass.WRITE, Connection.FRESH) for i in range(5))

@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canary.probes.history import SETTLE_SECONDS, Before, History
-from canary.probes.items import Stored
+from canary.kinds.dynamodb.history import SETTLE_SECONDS, Before, History
+from canary.kinds.dynamodb.items import Stored
 
 KEY = ("k", "s")
 LATE = SETTLE_SECONDS + 1

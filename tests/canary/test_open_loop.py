@@ -8,7 +8,7 @@ import pytest
 from canary.open_loop import AHEAD_SECONDS, OpenLoop
 from canary.schedule.plan import Cell
 from canary.schedule.schedule import Missed, Schedule, Tick
-from collector.contract.observation import Connection, OperationClass
+from fivenines_core.wire.observation import Connection, OperationClass
 
 CELLS = tuple(Cell(index, "e", OperationClass.WRITE, Connection.POOLED) for index in range(40))
 

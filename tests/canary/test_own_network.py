@@ -15,7 +15,7 @@ from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
 from canary.config.checks import HttpCheck
-from collector.contract.observation import Phase
+from fivenines_core.wire.observation import Phase
 from tests.canary.test_process import free_ports, running
 from tests.canary.world import collector_server, config, dns_server, store_server
 

@@ -5,7 +5,7 @@ import pytest
 from canary.client.path import ADDRESSES_MAX, DAY_SECONDS, Map
 from canary.config import CanaryConfig, PathHop
 from canary.config.checks import TcpCheck
-from collector.contract.versions import VERSION_TEXT_MAX
+from fivenines_core.wire.versions import VERSION_TEXT_MAX
 
 
 @pytest.mark.parametrize(

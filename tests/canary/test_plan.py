@@ -26,7 +26,7 @@ from canary.schedule.plan import (
     subject,
 )
 from canary.schedule.schedule import Schedule, Tick
-from collector.contract.observation import OperationClass
+from fivenines_core.wire.observation import OperationClass
 
 SIZES = {"cell_count": st.integers(1, 40), "host_count": st.integers(1, 12)}
 

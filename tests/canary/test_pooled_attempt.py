@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from canary.client.faults import Fault
 from canary.client.pooled_attempt import PooledAttempt
-from collector.contract.observation import Connection, Phase
+from fivenines_core.wire.observation import Connection, Phase
 from tests.canary.test_attempt import Bench, bench
 
 

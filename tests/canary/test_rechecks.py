@@ -8,9 +8,9 @@ from canary.config.checks import HttpCheck
 from canary.schedule.plan import Cell
 from canary.schedule.rechecks import CALM_SECONDS, Rechecks
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from collector.contract.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
-from collector.contract.series import FeedEntry, Health, Reading, Series
+from cfa.engine.evaluator import Judgement
+from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 from tests.canary.test_checks import site
 from tests.canary.test_process import collector_server, config, dns_server, free_ports, store_server
 from tests.canary.test_process import running as canary

@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 
 from canary.client.classify import TIMEOUT_REASONS, answered
-from canary.probes.refusals import LIST_TABLES, WAIT_SECONDS, Refusals
-from collector.contract.own_faults import OWN_FAULTS
-from collector.contract.series import Unobserved
+from canary.kinds.dynamodb.refusals import LIST_TABLES, WAIT_SECONDS, Refusals
+from fivenines_core.wire.own_faults import OWN_FAULTS
+from fivenines_core.wire.series import Unobserved
 from tests.canary.test_process import FakeCollector, collector_server, config, dns_server, free_ports, store_server
 from tests.canary.test_process import running as canary
 

@@ -12,12 +12,12 @@ from canary.client.attempt import tls_context
 from canary.client.signature import Signer
 from canary.config import CanaryConfig
 from canary.config.transport import CollectorTlsConfig
-from canary.probes.store import renewed_secret
+from canary.kinds.dynamodb.store import renewed_secret
 from canary.reporting.backlog import Bound
 from canary.reporting.choice import transports
 from canary.reporting.port import Answer
 from collector.config import CollectorConfig
-from collector.contract.wire import encode
+from fivenines_core.wire.codec import encode
 from tests.canary.test_checks import check, run, site
 from tests.canary.world import certificate
 from tests.collector.samples import make_batch, running

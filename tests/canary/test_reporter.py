@@ -17,8 +17,8 @@ from canary.reporting.spool import Spool
 from canary.reporting.spool_files import DiskStore
 from canary.reporting.tally import Tally
 from collector.config import CollectorConfig
-from collector.contract.series import Health
-from collector.contract.wire import encode
+from fivenines_core.wire.codec import encode
+from fivenines_core.wire.series import Health
 from tests.canary.test_spool import observation, series
 from tests.canary.world import collector_server
 from tests.collector.samples import make_batch, running

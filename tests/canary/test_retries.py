@@ -10,8 +10,8 @@ from botocore.retries import quota, standard
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canary.probes.retries import ATTEMPTS, QUOTA, RetryPolicy, Tried, is_retryable
-from collector.contract.observation import Outcome
+from canary.kinds.dynamodb.retries import ATTEMPTS, QUOTA, RetryPolicy, Tried, is_retryable
+from fivenines_core.wire.observation import Outcome
 
 BROKEN = Tried(Outcome.SERVER_FAULT, "http_500", 500)
 LOST = Tried(Outcome.UNREACHABLE, "connection_reset", None)

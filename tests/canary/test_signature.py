@@ -11,8 +11,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from canary.client.signature import Signer, amz_date
-from canary.probes import dynamodb
-from canary.probes.items import Stored
+from canary.kinds.dynamodb import requests
+from canary.kinds.dynamodb.items import Stored
 
 
 def botocore_authorization(body: bytes, target: str, at: float, region: str, token: str | None = None) -> str:
@@ -58,8 +58,8 @@ def test_a_temporary_keys_token_is_signed_and_sent() -> None:
     signer = Signer("other", "other", "local")
     for token in ("first", "second", None):
         signer.use("AKIDEXAMPLE", "secret/with+signs", token)
-        asked = dynamodb.get("canary", ("pk", "sk"), strong=True)
-        head = dynamodb.request(asked, "dynamodb.local.test:8443", signer, 1_763_856_000.0, call_id="mine").decode()
+        asked = requests.get("canary", ("pk", "sk"), strong=True)
+        head = requests.request(asked, "dynamodb.local.test:8443", signer, 1_763_856_000.0, call_id="mine").decode()
         assert botocore_authorization(asked.body, asked.target, 1_763_856_000.0, "local", token) in head
         assert (f"X-Amz-Security-Token: {token}\r\n" in head) == (token is not None)
 
@@ -67,8 +67,8 @@ def test_a_temporary_keys_token_is_signed_and_sent() -> None:
 def test_a_request_is_whole_http() -> None:
     """Content-Length is right and the body is the question's."""
     signer = Signer("a", "b", "local")
-    asked = dynamodb.put("canary", ("pk", "sk"), Stored(3, "b"))
-    head, _, body = dynamodb.request(asked, "h:1", signer, 1_763_856_000.0, call_id="mine").partition(b"\r\n\r\n")
+    asked = requests.put("canary", ("pk", "sk"), Stored(3, "b"))
+    head, _, body = requests.request(asked, "h:1", signer, 1_763_856_000.0, call_id="mine").partition(b"\r\n\r\n")
     assert body == asked.body
     assert f"Content-Length: {len(body)}".encode() in head
     assert head.startswith(b"POST / HTTP/1.1\r\nHost: h:1\r\n")

@@ -9,9 +9,9 @@ from canary.reporting.backlog import MAX_BATCH_COST, MemoryStore, cost
 from canary.reporting.spool import Spool
 from canary.reporting.tally import FULL, Content, Tally
 from canary.schedule.plan import Cell
-from collector.contract.observation import Connection, Observation, OperationClass, Outcome, Vantage
-from collector.contract.series import LATENCY_BOUNDS_MS, Health, Series
-from collector.contract.wire import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, encode
+from fivenines_core.wire.codec import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, encode
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, Series
 
 CELL = Cell(0, "standard", OperationClass.WRITE, Connection.FRESH)
 

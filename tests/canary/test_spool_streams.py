@@ -13,8 +13,8 @@ from canary.reporting.backlog import Bound, MemoryStore, Store, folded
 from canary.reporting.spool import HESITATION_SECONDS, Spool
 from canary.reporting.spool_files import DiskStore
 from canary.reporting.tally import Content
-from collector.contract.observation import Connection, OperationClass
-from collector.contract.series import Unobserved
+from fivenines_core.wire.observation import Connection, OperationClass
+from fivenines_core.wire.series import Unobserved
 from tests.canary.test_spool import second
 
 STREAMS = ("a", "b")

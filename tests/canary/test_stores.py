@@ -19,12 +19,12 @@ from canary.client.resolver import Resolver
 from canary.client.signature import Signer
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.tables import tables
-from canary.probes import dynamodb
-from canary.probes.history import History
-from canary.probes.questions import Questions, Turn
-from canary.probes.store_probes import verdict_of
+from canary.kinds.dynamodb import requests
+from canary.kinds.dynamodb.history import History
+from canary.kinds.dynamodb.probes import Questions, Turn
+from canary.kinds.dynamodb.table_probes import verdict_of
 from canary.schedule.plan import Cell, Key, hosts
-from collector.contract.observation import Connection, OperationClass
+from fivenines_core.wire.observation import Connection, OperationClass
 from tests.cluster.front_world import ACCESS_KEY_ID, SECRET, create, serving
 
 KEYS = tuple(Key(f"canary-{n}", None) for n in range(5))
@@ -97,7 +97,7 @@ class Canary:
             self.endpoint,
             Connection.POOLED,
             0,
-            lambda host: dynamodb.request(asked.question, host, self.signer, time(), call_id="x"),
+            lambda host: requests.request(asked.question, host, self.signer, time(), call_id="x"),
             monotonic() + 5,
         )
         trace = await self.asker.attempt(request)

@@ -23,8 +23,8 @@ from cryptography.x509.oid import NameOID
 
 from canary.config import CanaryConfig, EndpointConfig, PathHop, SdkConfig
 from canary.config.transport import SpoolConfig
-from collector.contract.series import Reading
-from collector.contract.wire import Batch, decode_batch
+from fivenines_core.wire.codec import Batch, decode_batch
+from fivenines_core.wire.series import Reading
 from tests.ports import free_port
 
 HOST = "dynamodb.local.test"

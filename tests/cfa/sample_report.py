@@ -5,14 +5,14 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from cfa.config.slow import SlowObjective
-from cfa.incident.incident import Evidence, Incident, Recovery, TimelineEntry
-from cfa.report.build import Terms, build
-from cfa.report.figures import Interruption, Report
-from cfa.report.page import render
-from cfa.report.period import Period
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import Series
-from collector.contract.wire import IntervalRow
+from cfa.incidents.incident import Evidence, Incident, Recovery, TimelineEntry
+from cfa.reports.build import Terms, build
+from cfa.reports.figures import Interruption, Report
+from cfa.reports.page import render
+from cfa.reports.period import Period
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Series
 
 WEEK = Period.parse("2026-W50", "Europe/Berlin")
 OBJECTIVES = {"shop": 0.999, "payments": 0.9995, "search": 0.995}

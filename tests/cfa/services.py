@@ -3,8 +3,8 @@
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 
-from collector.contract.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.world import START, ZONES
 
 SHOPS: Mapping[str, tuple[str, ...]] = {

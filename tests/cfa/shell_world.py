@@ -10,12 +10,12 @@ import msgspec
 from aiohttp import web
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import Evidence, Incident, IncidentEvent, Notify, TimelineEntry, Witnesses
-from collector.contract.observation import Connection, OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
-from collector.contract.totals import of_rows
-from collector.contract.wire import encode
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import Evidence, Incident, IncidentEvent, Notify, TimelineEntry, Witnesses
+from fivenines_core.wire.codec import encode
+from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
+from fivenines_core.wire.totals import of_rows
 
 EPOCH = 1_764_000_000.0
 
@@ -158,7 +158,7 @@ class ScriptedJudgement(Judgement):
 
 @dataclass
 class FakeCollector:
-    """The feed of ``collector/contract/wire.py`` over a list."""
+    """The feed of ``fivenines_core/wire/codec.py`` over a list."""
 
     entries: list[FeedEntry] = field(default_factory=list)
     oldest: int = 1

@@ -8,13 +8,13 @@ import pytest
 
 from cfa.backtest import Finding, Trial
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
+from cfa.engine.evaluator import Judgement
 from cfa.feeds.rebuilding import Numbered, rebuilt
-from cfa.incident.incident import Incident
-from collector.contract.counts import collect, counts_of
-from collector.contract.observation import Outcome, Vantage
-from collector.contract.series import FeedEntry
-from collector.contract.wire import FailureRow, IntervalRow
+from cfa.incidents.incident import Incident
+from fivenines_core.wire.codec import FailureRow, IntervalRow
+from fivenines_core.wire.counts import collect, counts_of
+from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry
 from tests.cfa.world import REFUSED, START, Answer, Attempt, World
 
 OUTAGE, SECONDS = 65.0, 130.0

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from scipy.special import betaincinv, gammaln
 
-from cfa.measuring.beta import log_factorial, quantile
+from cfa.statistics.beta import log_factorial, quantile
 
 COUNTS = [(0, 1), (1, 1), (0, 10), (3, 10), (10, 10), (1, 300), (150, 300), (299, 300), (7, 10**5), (10**4, 10**6)]
 LARGE = [(0, 10**8), (1, 10**8), (5 * 10**7, 10**8), (10**8 - 3, 10**8)]

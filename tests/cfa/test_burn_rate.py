@@ -7,9 +7,9 @@ import pytest
 
 from cfa.config import BUILTIN_BURN_RATES, CfaConfig
 from cfa.config.burn_rates import parse
-from cfa.engine.judgement import Judgement
-from cfa.measuring.burn_rate import severities
-from cfa.measuring.windows import Windows
+from cfa.engine.evaluator import Judgement
+from cfa.statistics.burn_rate import severities
+from cfa.statistics.windows import Windows
 from tests.cfa.world import FAULTS, START, World
 
 RULES = parse(BUILTIN_BURN_RATES.read_text())

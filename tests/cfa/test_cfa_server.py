@@ -12,8 +12,8 @@ import pytest
 
 from cfa import process as server
 from cfa.config import CfaConfig, Destination
-from cfa.incident.notification import UNANSWERED_SECONDS
-from collector.contract.observation import Vantage
+from cfa.incidents.notification import UNANSWERED_SECONDS
+from fivenines_core.wire.observation import Vantage
 from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedJudgement, entry, eventually, running, serving
 from tests.ports import free_port
 

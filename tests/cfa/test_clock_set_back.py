@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.measuring.windows import Windows
-from collector.contract.series import FeedEntry
+from cfa.engine.evaluator import Judgement
+from cfa.statistics.windows import Windows
+from fivenines_core.wire.series import FeedEntry
 from tests.cfa.world import HTTP_500, START, World
 
 AHEAD = 3600.0

@@ -3,9 +3,9 @@
 from typing import Any
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from collector.contract.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
+from cfa.engine.evaluator import Judgement
+from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 START = 1_764_000_000.0
 

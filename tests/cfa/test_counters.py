@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import IncidentEvent
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import IncidentEvent
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.world import START, World, router_errors
 
 Share = Callable[[str, int], float]

@@ -22,9 +22,9 @@ from cfa.delivery.dispatch import Dispatch
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.routes import Routes
 from cfa.engine.engine import Engine
-from cfa.incident.notification import Notification
-from cfa.store.state import StateStore
-from collector.contract.series import FeedEntry
+from cfa.engine.state.database import StateStore
+from cfa.incidents.notification import Notification
+from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import ScriptedJudgement
 from tests.cfa.test_engine import TIMELINE
 

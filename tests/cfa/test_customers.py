@@ -3,13 +3,13 @@
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.report.build import build
-from cfa.report.files import render
-from cfa.tables.roster import VANTAGES
-from collector.contract.observation import Connection, Level, OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
-from collector.contract.wire import UnobservedRow
+from cfa.detectors.counters.roster import VANTAGES
+from cfa.engine.evaluator import Judgement
+from cfa.reports.build import build
+from cfa.reports.files import render
+from fivenines_core.wire.codec import UnobservedRow
+from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.test_report import FAULT, NOW, SUCCESS, TERMS, TIMEOUT, WEEK, row
 
 

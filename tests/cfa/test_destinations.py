@@ -19,8 +19,8 @@ from cfa.delivery.destinations.page_text import NEXT_STEPS, headline, next_step,
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.webhook import WebhookDestination
 from cfa.delivery.planning import alert_labels
-from cfa.incident.incident import Incident
-from cfa.incident.notification import Notification
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import Notification
 from tests.cfa.shell_world import EPOCH, Receiver, eventually, incident, serving
 from tests.ports import free_port
 

@@ -4,12 +4,12 @@ import pytest
 
 from cfa.config import CfaConfig, DurabilityConfig
 from cfa.delivery.planning import alert_labels
-from cfa.detectors.archive import AGE, BUDGET, KEY, StalledArchive
-from cfa.engine.judgement import Judgement
-from cfa.incident.open_incidents import OpenIncidents
-from collector.contract.observation import Vantage
-from collector.contract.series import FeedEntry, TargetState
+from cfa.detectors.rules.archive import AGE, BUDGET, KEY, StalledArchive
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.open_incidents import OpenIncidents
 from collector.scrape.exposition import read
+from fivenines_core.wire.observation import Vantage
+from fivenines_core.wire.series import FeedEntry, TargetState
 
 NOW = 1_764_000_000.0
 

@@ -21,11 +21,11 @@ from cfa.config import CfaConfig
 from cfa.engine import engine as engine_module
 from cfa.engine.engine import Engine
 from cfa.engine.recovery import STATE_LOST, answered_cells
+from cfa.engine.state.database import Commit, StateStore
 from cfa.feeds.feed import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
-from cfa.store.state import Commit, StateStore
-from collector.contract.observation import Level, Outcome
-from collector.contract.series import FeedEntry
+from fivenines_core.wire.observation import Level, Outcome
+from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import (
     FakeCollector,
     Receiver,

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from cfa.config.policy import SECONDS_PER_YEAR
-from cfa.measuring.evidence import Evidence
+from cfa.statistics.evidence import Evidence
 
 NODE = np.array([0], np.int32)
 LN_A = log(10_000 * SECONDS_PER_YEAR)

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config.policy import SECONDS_PER_YEAR
-from cfa.measuring.evidence import Evidence, alternatives, lent
+from cfa.statistics.evidence import Evidence, alternatives, lent
 
 NODE = np.array([0], np.int32)
 P0 = Fraction(1, 100)

@@ -5,11 +5,11 @@ from dataclasses import replace
 import numpy as np
 
 from cfa.config import CfaConfig
-from cfa.detectors.expiring_certificates import RENEWED_SUCCESSES, ExpiringCertificates
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import IncidentEvent
-from collector.contract.observation import Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading
+from cfa.detectors.rules.expiring_certificates import RENEWED_SUCCESSES, ExpiringCertificates
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import IncidentEvent
+from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading
 from tests.cfa.services import failure, series
 from tests.cfa.world import START
 

@@ -3,13 +3,13 @@
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import IncidentEvent, Servers
-from cfa.measuring.attempts import Failure
-from cfa.scope.finding import Failed, fates_text, finding_of
-from cfa.scope.joins import Joins
-from collector.contract.observation import Connection, Level, OperationClass, Outcome, Phase, Vantage
-from collector.contract.series import FeedEntry, Reading, RequestFate, Series
+from cfa.detectors.store.finding import Failed, fates_text, finding_of
+from cfa.detectors.store.joins import Joins
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import IncidentEvent, Servers
+from cfa.statistics.attempts import Failure
+from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, RequestFate, Series
 from tests.cfa.world import FAULTS, START, Answer, World
 
 T = 1_764_000_000.0

@@ -15,15 +15,15 @@ from cfa.config.destinations import Route
 from cfa.config.fire_drill import FireDrill
 from cfa.delivery.commit import Committer, machinery_plan
 from cfa.delivery.destinations.page_text import page_text
+from cfa.delivery.fire_drill import in_time, is_due, moments, next_scope, over, page_of_test, tickets
+from cfa.delivery.fire_drill_runner import FireDrills
 from cfa.delivery.pacing import Pace
 from cfa.delivery.planning import alert_labels
 from cfa.delivery.routes import Routes
-from cfa.fire_drill.course import in_time, is_due, moments, next_scope, over, page_of_test, tickets
-from cfa.fire_drill.runner import FireDrills
-from cfa.incident.actions import Action, Recorded, on_record
-from cfa.incident.incident import Incident
-from cfa.incident.notification import Notification, Pending, Told
-from cfa.store.state import Commit, StateStore
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.actions import Action, Recorded, on_record
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import Notification, Pending, Told
 from tests.cfa.shell_world import (
     EPOCH,
     FakeCollector,

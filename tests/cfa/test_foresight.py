@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from cfa.config.policy import BUDGET_SHARE_PAGES
-from cfa.detectors.materiality import FORGIVEN_SECONDS, Course, budget_foreseen, worst_stretch
+from cfa.statistics.impact import FORGIVEN_SECONDS, Course, budget_foreseen, worst_stretch
 
 
 def steady(share: float, seconds: float, *, per_second: float = 3.0, tail: int = 0, part: float = 1.0) -> Course:

@@ -10,11 +10,11 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.config.slow import SlowObjective
-from cfa.engine.judgement import Judgement
-from cfa.gate.decision import Answer, Question, Situation, decide
-from cfa.gate.history import FAILED, SAVED_SERVICES, VersionHistory
-from collector.contract.observation import Connection, Observation, OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Health, Reading, Series
+from cfa.deployments.gate.decision import Answer, Question, Situation, decide
+from cfa.deployments.gate.history import FAILED, SAVED_SERVICES, VersionHistory
+from cfa.engine.evaluator import Judgement
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 from tests.cfa.test_cfa_server import config_for, get
 from tests.cfa.test_services_api import engine
 from tests.ports import free_port

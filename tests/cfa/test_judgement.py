@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import Incident
-from collector.contract.observation import Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import Incident
+from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.cfa.world import ENDPOINTS, FAULTS, OPERATIONS, START, ZONES, World
 
 Told = tuple[float, str, str, str, str | None]

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
-from cfa.report.figures import Report
-from cfa.report.files import render, write_report
-from collector.contract.observation import Level, OperationClass, Outcome, Vantage
-from collector.contract.series import Reading
+from cfa.reports.figures import Report
+from cfa.reports.files import render, write_report
+from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading
 from tests.cfa.test_service_report import WEEK, headline, report_of
 from tests.collector.samples import make_series
 from tests.collector.test_keeping import World

@@ -2,8 +2,8 @@
 
 import pytest
 
-from cfa.detectors.recovery import clear_reason, quiet_needed, share_at_most, successes_needed
-from cfa.incident.lifecycle import TABLE, Signal, State, incident_id, transition
+from cfa.detectors.store.recovery import clear_reason, quiet_needed, share_at_most, successes_needed
+from cfa.incidents.lifecycle import TABLE, Signal, State, incident_id, transition
 
 
 def test_every_pair_has_an_answer() -> None:

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from cfa.detectors.materiality import Run, Weight, budget_burned, decide, failing_run
+from cfa.statistics.impact import Run, Weight, budget_burned, decide, failing_run
 
 T = 1_764_000_000.0
 

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from cfa.measuring.matrix import RETURN_SECONDS, TURN_SECONDS, Matrix
+from cfa.statistics.matrix import RETURN_SECONDS, TURN_SECONDS, Matrix
 
 QUICK, SLOW = ("az1", "standard", "write", "fresh"), ("az1", "standard", "control", "fresh")
 

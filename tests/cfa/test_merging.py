@@ -13,11 +13,11 @@ from hypothesis import strategies as st
 
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
+from cfa.engine.state.database import StateStore
 from cfa.feeds.merging import FOLLOW_SECONDS, HOLD_SECONDS, Merge, Run
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from cfa.feeds.several import MergedFeed
-from cfa.store.state import StateStore
-from collector.contract.series import FeedEntry
+from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import EPOCH, ScriptedJudgement, entry
 from tests.cfa.test_engine import Killed
 

@@ -11,10 +11,10 @@ import pytest
 from aiohttp import web
 
 from cfa.config.mitigation import Hook, MitigationConfig
-from cfa.incident.incident import Evidence, Incident, Witnesses
-from cfa.mitigation.decision import Reason, Situation, Taken, Undo, decide, undo
-from cfa.mitigation.hooks import HookFailed, call
-from cfa.mitigation.mitigator import Journal, Mitigator
+from cfa.deployments.mitigation.decision import Reason, Situation, Taken, Undo, decide, undo
+from cfa.deployments.mitigation.hooks import HookFailed, call
+from cfa.deployments.mitigation.mitigator import Journal, Mitigator
+from cfa.incidents.incident import Evidence, Incident, Witnesses
 
 HOOKS = (
     Hook(name="shift-zone", on="zone", url="http://127.0.0.1:1/"),

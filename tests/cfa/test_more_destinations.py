@@ -23,8 +23,8 @@ from cfa.delivery.destinations.slack import SlackDestination
 from cfa.delivery.destinations.slack_message import together
 from cfa.delivery.destinations.webhook import SIGNATURE, WebhookDestination
 from cfa.delivery.planning import alert_labels
-from cfa.incident.incident import Incident
-from cfa.incident.notification import Notification
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import Notification
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.cfa.shell_world import EPOCH, Receiver, incident, serving
 
@@ -174,7 +174,7 @@ async def test_a_signed_webhook_is_verified_as_the_documentation_says(tmp_path: 
 
 
 def verified(key: bytes, body: bytes, header: str, now: float) -> bool:
-    """The snippet of docs/delivery.md."""
+    """The snippet of docs/guide/delivery.md."""
     fields = dict(part.split("=", 1) for part in header.split(","))
     expected = hmac.new(key, fields["t"].encode() + b"." + body, hashlib.sha256).hexdigest()
     return hmac.compare_digest(expected, fields["v1"]) and abs(now - int(fields["t"])) <= 300

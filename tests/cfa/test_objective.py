@@ -4,7 +4,7 @@ from math import isnan
 
 import pytest
 
-from cfa.measuring.objective import (
+from cfa.statistics.objective import (
     Objective,
     Verdict,
     availability,

@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.tables.policy import VANISHED_SECONDS
+from cfa.detectors.counters.policy import VANISHED_SECONDS
+from cfa.engine.evaluator import Judgement
 from tests.cfa.services import feed
 from tests.cfa.test_durability import told
 from tests.cfa.test_finding import calls

@@ -6,9 +6,9 @@ from dataclasses import replace
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from collector.contract.observation import Outcome, Phase, Vantage
-from collector.contract.series import FeedEntry, Reading
+from cfa.engine.evaluator import Judgement
+from fivenines_core.wire.observation import Outcome, Phase, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading
 from tests.cfa.services import failure, series
 from tests.cfa.world import START, ZONES
 

@@ -8,7 +8,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.config.openslo import targets
 from cfa.config.slow import SlowObjective
-from collector.contract.encodings import FileError
+from fivenines_core.io.encodings import FileError
 
 SLO = """apiVersion: openslo/v1
 kind: SLO

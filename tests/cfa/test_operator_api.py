@@ -11,7 +11,7 @@ import pytest
 
 from cfa import process as server
 from cfa.api.operators import ACTIONS_A_MINUTE_MOST
-from collector.contract.access import is_loopback
+from fivenines_core.io.access import is_loopback
 from tests.cfa.shell_world import FakeCollector, running, serving
 from tests.cfa.test_cfa_server import config_for
 

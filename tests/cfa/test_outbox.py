@@ -16,9 +16,9 @@ from cfa.delivery.outbox import END_SECONDS, Outbox
 from cfa.delivery.pacing import Pace
 from cfa.delivery.planning import BACKOFF_MOST_SECONDS, Planner, retry_at
 from cfa.delivery.routes import Routes
-from cfa.incident.incident import IncidentEvent
-from cfa.incident.notification import ABANDON_AFTER_SECONDS, Notification
-from cfa.store.state import Commit, StateStore
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.incident import IncidentEvent
+from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification
 from tests.cfa.shell_world import EPOCH, eventually, incident, running
 
 

@@ -7,9 +7,9 @@ from typing import Any, get_args
 import pytest
 
 from cfa.delivery.destinations.page_text import page_text, rarity
-from cfa.incident.incident import BlastRadius, Evidence, Finding, Incident, Servers, Witnesses
-from cfa.incident.notification import Notification
-from cfa.scope.finding import WORDS, fates_text
+from cfa.detectors.store.finding import WORDS, fates_text
+from cfa.incidents.incident import BlastRadius, Evidence, Finding, Incident, Servers, Witnesses
+from cfa.incidents.notification import Notification
 
 GOLDEN = Path(__file__).parent.parent / "scripts" / "pages"
 AT = 1_764_000_000.0

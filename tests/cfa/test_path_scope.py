@@ -2,8 +2,8 @@
 
 import random
 
-from cfa.incident.silence import Mute, widened
-from cfa.measuring.cube import scope_of
+from cfa.incidents.silence import Mute, widened
+from cfa.statistics.cube import scope_of
 from fivenines.drills.scenario import parse
 from tests.cfa.test_scope import attempts, explain
 from tests.cfa.world import START

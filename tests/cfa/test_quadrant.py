@@ -2,10 +2,10 @@
 
 import pytest
 
-from cfa.incident.incident import Servers
-from cfa.scope.quadrant import ServersView, side_of
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading, Series, TargetState
+from cfa.detectors.store.server_view import ServersView, side_of
+from cfa.incidents.incident import Servers
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series, TargetState
 
 T = 1_764_000_000.0
 

@@ -11,9 +11,9 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import IncidentEvent
-from collector.contract.wire import decode_feed
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import IncidentEvent
+from fivenines_core.wire.codec import decode_feed
 
 FEEDS = sorted((Path(__file__).parent.parent / "scripts" / "feeds").glob("*.json.gz"))
 LINE = "----"

@@ -8,9 +8,9 @@ from itertools import groupby
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.incident.recurrence import Repeat
-from cfa.incident.silence import Mute
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.recurrence import Repeat
+from cfa.incidents.silence import Mute
 from tests.cfa.services import feed
 from tests.cfa.test_older_snapshots import SNAPSHOTS
 from tests.cfa.world import START

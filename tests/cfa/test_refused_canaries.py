@@ -3,10 +3,10 @@
 import itertools
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import IncidentEvent
-from collector.contract.observation import Connection, OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading, Series, Unobserved
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import IncidentEvent
+from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series, Unobserved
 
 START = 1_795_000_000.0
 CURSOR = itertools.count(1)

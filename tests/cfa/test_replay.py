@@ -9,9 +9,9 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
-from cfa.engine.judgement import Judgement
-from cfa.store.state import StateStore
-from collector.contract.series import FeedEntry
+from cfa.engine.evaluator import Judgement
+from cfa.engine.state.database import StateStore
+from fivenines_core.wire.series import FeedEntry
 from tests.cfa.world import START, World, dns_empty, power_off
 
 CONFIG = CfaConfig()

@@ -15,18 +15,18 @@ import pytest
 
 from cfa import process as server
 from cfa.config import CfaConfig
-from cfa.incident.incident import Episode
-from cfa.report.build import Terms, build
-from cfa.report.compute import Several, week_report
-from cfa.report.figures import Figure, Interruption, Report
-from cfa.report.files import ReportUnavailable, fetch_report, render, write_report
-from cfa.report.period import Period
-from cfa.report.wording import availability, duration
-from cfa.store.state import Commit, StateStore
-from collector.contract.observation import Connection, OperationClass, Outcome, Vantage
-from collector.contract.series import Series
-from collector.contract.totals import Totals, merged, of_rows
-from collector.contract.wire import IntervalRow, UnobservedRow
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.incident import Episode
+from cfa.reports.build import Terms, build
+from cfa.reports.compute import Several, week_report
+from cfa.reports.figures import Figure, Interruption, Report
+from cfa.reports.files import ReportUnavailable, fetch_report, render, write_report
+from cfa.reports.period import Period
+from cfa.reports.wording import availability, duration
+from fivenines_core.wire.codec import IntervalRow, UnobservedRow
+from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.totals import Totals, merged, of_rows
 from tests.cfa.shell_world import FakeCollector, ScriptedJudgement, entry, eventually, incident, running, serving
 from tests.ports import free_port
 

@@ -9,14 +9,14 @@ from xml.etree import ElementTree as ET
 import duckdb
 import pytest
 
-from cfa.report.build import Terms, build
-from cfa.report.figures import Report
-from cfa.report.files import write_report
-from cfa.report.layout import facts, headlines, outcome, story
-from cfa.report.page import mail_body, render
-from cfa.report.wording import budget
-from collector.contract.observation import Outcome
-from collector.contract.wire import IntervalRow
+from cfa.reports.build import Terms, build
+from cfa.reports.figures import Report
+from cfa.reports.files import write_report
+from cfa.reports.layout import facts, headlines, outcome, story
+from cfa.reports.page import mail_body, render
+from cfa.reports.wording import budget
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.observation import Outcome
 from tests.cfa.sample_report import WEEK, rows, sample
 from tests.collector.samples import make_series
 from tests.dashboards.peers import program

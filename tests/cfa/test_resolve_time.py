@@ -8,8 +8,8 @@ import pytest
 from canary.config import CanaryConfig
 from canary.schedule.extra_probes import CloseWatch
 from canary.schedule.plan import Cell
-from cfa.detectors.recovery import clear_reason, share_at_most, successes_needed
-from collector.contract.observation import Connection, OperationClass
+from cfa.detectors.store.recovery import clear_reason, share_at_most, successes_needed
+from fivenines_core.wire.observation import Connection, OperationClass
 
 RUNS = 400
 BATCH_SECONDS = 1.0

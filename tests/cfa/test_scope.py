@@ -5,8 +5,8 @@ import random
 import numpy as np
 import pytest
 
-from cfa.measuring.cube import Cube, Path, scope_of
-from cfa.scope.scope import Explanation, Scan
+from cfa.detectors.store.scan import Explanation, Scan
+from cfa.statistics.cube import Cube, Path, scope_of
 from tests.cfa.world import ENDPOINTS, OPERATIONS, ZONES, leader, zone_of
 
 Fails = tuple[str, ...]

@@ -18,11 +18,11 @@ from cfa.delivery.pacing import Pace
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.delivery.time_to_page import TimeToPage, summary
-from cfa.detectors import pager_path
-from cfa.incident.actions import Action, Recorded, on_record
-from cfa.incident.incident import BlastRadius, Incident, IncidentEvent
-from cfa.incident.notification import Notification, Pending
-from cfa.store.state import Commit, StateStore
+from cfa.detectors.rules import failing_destinations
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.actions import Action, Recorded, on_record
+from cfa.incidents.incident import BlastRadius, Incident, IncidentEvent
+from cfa.incidents.notification import Notification, Pending
 from tests.cfa.shell_world import EPOCH, Receiver, eventually, incident, running, serving
 from tests.cfa.test_outbox import HandClock, Place, put
 
@@ -423,6 +423,6 @@ def test_a_silent_fleet_of_canaries_is_no_destination() -> None:
         reason="no_canary_heard",
         summary="monitoring down",
     )
-    assert pager_path.evaluate({}, ("log",), {}, (blind,), 5.0) == []
-    closed = replace(blind, closed_reason=pager_path.RESOLVED, closed_at=2.0)
-    assert pager_path.resolved_by_hand((closed,)) == {}
+    assert failing_destinations.evaluate({}, ("log",), {}, (blind,), 5.0) == []
+    closed = replace(blind, closed_reason=failing_destinations.RESOLVED, closed_at=2.0)
+    assert failing_destinations.resolved_by_hand((closed,)) == {}

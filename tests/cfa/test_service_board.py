@@ -6,16 +6,16 @@ from typing import Any
 import pytest
 
 from cfa.api.metrics import in_turns
+from cfa.api.services.board import Board
+from cfa.api.services.catalogue import Catalogue
+from cfa.api.services.detail import detail
+from cfa.api.services.metrics import service_metrics
 from cfa.config import CfaConfig, Objectives
-from cfa.engine.judgement import Judgement
-from cfa.incident.silence import Mute, MuteKind
-from cfa.services.board import Board
-from cfa.services.catalogue import Catalogue
-from cfa.services.detail import detail
-from cfa.services.metrics import service_metrics
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.silence import Mute, MuteKind
 from fivenines.config import parse
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading
 from tests.cfa.services import feed, series
 from tests.cfa.world import START
 

@@ -3,7 +3,7 @@
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
+from cfa.engine.evaluator import Judgement
 from tests.cfa.services import feed
 from tests.cfa.world import START
 

@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.report.compute import week_report
-from cfa.report.figures import Figure, Report
-from cfa.report.files import render, write_report
-from cfa.report.layout import headlines, sections
-from cfa.report.period import Period
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import Reading
+from cfa.reports.compute import week_report
+from cfa.reports.figures import Figure, Report
+from cfa.reports.files import render, write_report
+from cfa.reports.layout import headlines, sections
+from cfa.reports.period import Period
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_series
 from tests.collector.test_keeping import World
 

@@ -5,11 +5,11 @@ from dataclasses import replace
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
+from cfa.engine.evaluator import Judgement
 from cfa.engine.views import of_kind
-from cfa.incident.actions import Action, Recorded
-from cfa.incident.silence import Mute
-from collector.contract.observation import OperationClass
+from cfa.incidents.actions import Action, Recorded
+from cfa.incidents.silence import Mute
+from fivenines_core.wire.observation import OperationClass
 from tests.cfa.services import SHOPS, Fails, feed
 from tests.cfa.world import START
 

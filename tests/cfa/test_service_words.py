@@ -4,11 +4,11 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.page_text import page_text
-from cfa.detectors.service_words import what_failed
-from cfa.engine.judgement import Judgement
-from cfa.incident.notification import Notification
-from cfa.measuring.attempts import Failure
-from cfa.measuring.cube import Path
+from cfa.detectors.store.service_summary import what_failed
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.notification import Notification
+from cfa.statistics.attempts import Failure
+from cfa.statistics.cube import Path
 from tests.cfa.services import feed
 
 

@@ -12,11 +12,11 @@ import pytest
 from cfa import process
 from cfa.api import history
 from cfa.config import CfaConfig
-from cfa.incident.incident import TimelineEntry
-from cfa.store.state import Commit, StateStore
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.incident import TimelineEntry
 from collector.config import CollectorConfig
-from collector.contract.observation import OperationClass, Outcome
-from collector.contract.series import Reading
+from fivenines_core.wire.observation import OperationClass, Outcome
+from fivenines_core.wire.series import Reading
 from tests.cfa.shell_world import FakeCollector, eventually, incident, running, serving
 from tests.cfa.test_cfa_server import config_for, get
 from tests.collector import samples

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cfa.incident.share import percent
+from cfa.incidents.share import percent
 
 
 @pytest.mark.parametrize(

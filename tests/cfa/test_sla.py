@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cfa.report.period import Period
-from cfa.report.sla import (
+from cfa.reports.period import Period
+from cfa.reports.sla import (
     OBJECTIVES,
     Tally,
     credit_percent,
@@ -18,7 +18,7 @@ from cfa.report.sla import (
     uptime,
     verdict,
 )
-from collector.contract.observation import Outcome
+from fivenines_core.wire.observation import Outcome
 
 NOVEMBER = Period.parse("2026-11")
 DAYS_30 = range(NOVEMBER.start, NOVEMBER.end, 300)

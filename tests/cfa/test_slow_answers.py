@@ -7,10 +7,10 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.page_text import page_text
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import IncidentEvent
-from cfa.incident.notification import Notification
-from collector.contract.series import LATENCY_BOUNDS_MS, FeedEntry
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import IncidentEvent
+from cfa.incidents.notification import Notification
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
 from tests.cfa.services import feed
 from tests.cfa.world import START
 

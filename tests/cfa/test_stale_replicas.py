@@ -4,8 +4,8 @@ from dataclasses import replace
 
 from cfa.config import CfaConfig
 from cfa.engine import snapshots
-from cfa.engine.judgement import Judgement
-from cfa.incident.incident import IncidentEvent
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.incident import IncidentEvent
 from tests.cfa.test_expiring_certificates import answered
 
 

@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.incident.actions import Action, Recorded
-from cfa.incident.incident import IncidentEvent
-from cfa.incident.silence import Mute
+from cfa.engine.evaluator import Judgement
+from cfa.incidents.actions import Action, Recorded
+from cfa.incidents.incident import IncidentEvent
+from cfa.incidents.silence import Mute
 from tests.cfa.world import FAULTS, START, World
 
 SCRIPTS = sorted((Path(__file__).parent.parent / "scripts" / "cfa").glob("*.txt"))

@@ -19,15 +19,15 @@ from cfa.config import CfaConfig
 from cfa.config.policy import CALM, KINDS, SPENT
 from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
-from cfa.engine.judgement import Judgement
+from cfa.engine.evaluator import Judgement
 from cfa.engine.operator_actions import Actions
-from cfa.incident.actions import Action, Recorded, malformed, refusal
-from cfa.incident.incident import IncidentEvent, Notify
-from cfa.incident.lifecycle import incident_id
-from cfa.incident.silence import Mute, problem_of, widened
-from cfa.incident.triage import Triage
-from cfa.store.state import Commit, StateStore
-from collector.contract.series import FeedEntry
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.actions import Action, Recorded, malformed, refusal
+from cfa.incidents.incident import IncidentEvent, Notify
+from cfa.incidents.lifecycle import incident_id
+from cfa.incidents.silence import Mute, problem_of, widened
+from cfa.incidents.triage import Triage
+from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import EPOCH, incident
 from tests.cfa.world import START, World, path_errors, router_errors
 

@@ -9,9 +9,9 @@ import pytest
 from cfa import process as server
 from cfa.delivery.dispatch import Dispatch
 from cfa.delivery.outbox import Outbox
-from cfa.detectors.tasks import WELL_SECONDS, Task, evaluate
+from cfa.detectors.rules.tasks import WELL_SECONDS, Task, evaluate
 from cfa.engine.background import BackgroundTasks
-from cfa.incident.actions import RESOLVED
+from cfa.incidents.actions import RESOLVED
 from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedJudgement, entry, eventually, running, serving
 from tests.cfa.test_cfa_server import Destination, config_for, get
 

@@ -17,21 +17,21 @@ import pytest
 
 from cfa import process
 from cfa.config import CfaConfig
-from cfa.report.period import Period
-from cfa.store.replica_rows import Position
-from cfa.store.state import StateStore
-from cfa.weekly import receivers, runner
-from cfa.weekly.child import ReportFailed, in_child
-from cfa.weekly.edition import editions
-from cfa.weekly.runner import WeeklyReports
+from cfa.engine.state.database import StateStore
+from cfa.engine.state.replica_rows import Position
+from cfa.reports import receivers, weekly
+from cfa.reports.edition import editions
+from cfa.reports.job_process import ReportFailed, in_child
+from cfa.reports.period import Period
+from cfa.reports.weekly import WeeklyReports
 from collector import process as collecting
 from collector.bulk.admission import Limits
 from collector.bulk.sender import CounterSender
 from collector.bulk.store import CounterStore
 from collector.config import CollectorConfig
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import Reading
 from fivenines.config import parse
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading
 from tests.cfa.mail_server import Mailbox, mail_server
 from tests.collector.samples import make_series
 from tests.collector.test_keeping import World
@@ -205,7 +205,7 @@ async def test_a_reload_while_the_server_takes_the_mail_repeats_nothing(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Nor is an unknown address tried again; and the mail names an attachment that is too large."""
-    monkeypatch.setattr(runner, "FINISH_SECONDS", 120)
+    monkeypatch.setattr(weekly, "FINISH_SECONDS", 120)
     monkeypatch.setattr(receivers, "ATTACHED_BYTES_MOST", 100)
     take, site.mailbox.refuses_for = site.mailbox.handle_DATA, {TEAM: "550 no such user"}
 
@@ -230,7 +230,7 @@ async def test_an_alarm_engine_catches_up_lists_and_serves_its_report(
     """The bucket gets the same files, and ``fivenines report --send`` mails any week at once."""
     import boto3
 
-    monkeypatch.setattr(runner, "START_SECONDS", 0)
+    monkeypatch.setattr(weekly, "START_SECONDS", 0)
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_EC2_METADATA_DISABLED"):
         monkeypatch.setenv(name, "true")
     with s3_server(HOST) as endpoint:

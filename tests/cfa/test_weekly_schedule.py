@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from cfa.config.report import Schedule
-from cfa.weekly.receivers import receivers
-from cfa.weekly.schedule import due_weeks, next_at
+from cfa.reports.receivers import receivers
+from cfa.reports.schedule import due_weeks, next_at
 from fivenines.config import ConfigError, parse
 
 

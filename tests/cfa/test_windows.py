@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config.policy import WINDOWS
-from cfa.measuring.windows import RESOLUTIONS, Windows
+from cfa.statistics.windows import RESOLUTIONS, Windows
 
 START = 1_764_000_000
 

@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
-from collector.contract.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
-from collector.contract.series import FeedEntry, Health, Reading, Series, TargetState
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Phase, Vantage
+from fivenines_core.wire.series import FeedEntry, Health, Reading, Series, TargetState
 
 START = 1_764_000_000.0
 ZONES = ("az1", "az2", "az3")

@@ -4,9 +4,6 @@ import random
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from collector.contract.counts import WIDTH, Tally
-from collector.contract.observation import Level, OperationClass, Vantage
-from collector.contract.series import Series
 from collector.history.arrow import Dimensions
 from collector.history.layout import hour_of
 from collector.history.manifest import Manifest
@@ -15,6 +12,9 @@ from collector.history.store import open_store
 from collector.history.writing import HistoryWriter, Place, SealedTable
 from collector.ledger import columns
 from collector.ledger.columns import RowKey
+from fivenines_core.wire.counts import WIDTH, Tally
+from fivenines_core.wire.observation import Level, OperationClass, Vantage
+from fivenines_core.wire.series import Series
 from tests.collector.samples import make_series
 
 DAY = 1_764_028_800

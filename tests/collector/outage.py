@@ -11,8 +11,8 @@ import msgspec
 
 from collector.config import CollectorConfig
 from collector.config.remote_write import RemoteWriteConfig
-from collector.contract.observation import Outcome
-from collector.contract.series import FeedEntry, Reading
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import FeedEntry, Reading
 from tests.collector.receivers import Held, RealReceiver
 from tests.collector.samples import Client, make_batch, make_failure, make_series, running
 from tests.ports import free_port

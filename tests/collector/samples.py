@@ -10,10 +10,10 @@ import aiohttp
 
 from collector import process as server
 from collector.config import CollectorConfig
-from collector.contract import wire
-from collector.contract.observation import Connection, Observation, OperationClass, Outcome, Vantage
-from collector.contract.series import Health, Reading, Series
-from collector.contract.wire import Batch
+from fivenines_core.wire import codec
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Health, Reading, Series
 
 
 def make_series(host: str = "az1-canary-1", **changes: Any) -> Series:
@@ -73,7 +73,7 @@ class Client:
 
     async def post(self, body: Batch | bytes, **options: Any) -> tuple[int, Any]:
         """Status and JSON of a POST to /v1/batches."""
-        data = body if isinstance(body, bytes) else wire.encode(body)
+        data = body if isinstance(body, bytes) else codec.encode(body)
         async with self.session.post(f"{self.base}/v1/batches", data=data, **options) as answer:
             return answer.status, await answer.json()
 
@@ -84,12 +84,12 @@ class Client:
                 return answer.status, await answer.text()
             return answer.status, await answer.json()
 
-    async def rows(self, **query: Any) -> list[wire.IntervalRow]:
+    async def rows(self, **query: Any) -> list[codec.IntervalRow]:
         """The ledger of the last day."""
         parameters = {"start": time.time() - 86400, "end": time.time() + 600, **query}
         async with self.session.get(f"{self.base}/v1/intervals", params=parameters) as answer:
             assert answer.status == 200, await answer.text()
-            return wire.decode_intervals(await answer.read())
+            return codec.decode_intervals(await answer.read())
 
 
 @contextlib.asynccontextmanager

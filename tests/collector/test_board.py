@@ -6,10 +6,10 @@ from typing import Any
 
 from collector.api.confirmation_requests import AGAIN_SECONDS, OLD_SECONDS, Board
 from collector.config import CollectorConfig
-from collector.contract.confirmation import Asks, decode_asks
-from collector.contract.observation import Connection, Level, Outcome
-from collector.contract.series import Reading
-from collector.contract.wire import Batch
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.confirmation import Asks, decode_asks
+from fivenines_core.wire.observation import Connection, Level, Outcome
+from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_failure, make_health, make_series, running
 from tests.ports import free_port
 from tests.timing import at_once

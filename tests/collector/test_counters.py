@@ -3,9 +3,9 @@
 import pytest
 
 from collector.config import ScrapeTarget
-from collector.contract.observation import OperationClass, Outcome, Vantage
 from collector.scrape import deltas, exposition
 from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, NotMetricsError, Page
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 
 ROUTER = ScrapeTarget(name="az1-router-1", zone="az1", role="router", url="http://127.0.0.1/metrics")
 NODE = ScrapeTarget(name="az1-node-1", zone="az1", role="node", url="http://127.0.0.1/metrics")

@@ -20,7 +20,7 @@ from pydantic import ValidationError
 from cfa.feeds.feed import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from collector.config import CollectorConfig
-from collector.contract import wire
+from fivenines_core.wire import codec
 from tests.collector.samples import make_batch, running
 
 Configure = Callable[..., CollectorConfig]
@@ -81,7 +81,7 @@ async def post(config: CollectorConfig, tls: ssl.SSLContext, **headers: str) -> 
     connector = aiohttp.TCPConnector(ssl=tls)
     async with (
         aiohttp.ClientSession(connector=connector, headers=headers) as session,
-        session.post(url, data=wire.encode(make_batch(1))) as answer,
+        session.post(url, data=codec.encode(make_batch(1))) as answer,
     ):
         return answer.status, await answer.json()
 

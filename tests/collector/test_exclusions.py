@@ -14,18 +14,18 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.measuring.windows import BAD
-from collector.contract import wire
-from collector.contract.counts import WIDTH
-from collector.contract.observation import Outcome
-from collector.contract.series import Reading
-from collector.contract.wire import IntervalRow
+from cfa.engine.evaluator import Judgement
+from cfa.statistics.windows import BAD
 from collector.ledger import columns, schema
 from collector.ledger.exclusion import Exclusion, apply, in_force
 from collector.ledger.file import database_of
 from collector.ledger.ledger import Ledger
 from collector.queries.ledger import Reader
+from fivenines_core.wire import codec
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.counts import WIDTH
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_series
 
 NOW = 1_764_000_000
@@ -120,7 +120,7 @@ async def test_the_alarm_engines_windows_follow(ledger: Ledger, reader: Reader) 
 
     async def bad() -> int:
         nonlocal cursor
-        for entry in wire.decode_feed(b"[" + b",".join((await reader.feed(cursor, 1000))[1]) + b"]"):
+        for entry in codec.decode_feed(b"[" + b",".join((await reader.feed(cursor, 1000))[1]) + b"]"):
             judgement.step(entry)
             cursor = entry.cursor
         return int(judgement.intake.windows.sums[-1, 0].sum(axis=0)[BAD])
@@ -166,7 +166,7 @@ def test_the_feed_tells_what_the_ledger_excludes(data: st.DataObject) -> None:
                     seal_all(ledger)
         seal_all(ledger)
         told, kept = Counter[tuple[int, str]](), Counter[tuple[int, str]]()
-        for entry in wire.decode_feed(b"[" + b",".join(asyncio.run(reader.feed(0, 1000))[1]) + b"]"):
+        for entry in codec.decode_feed(b"[" + b",".join(asyncio.run(reader.feed(0, 1000))[1]) + b"]"):
             for one in entry.excluded:
                 told[one.at, one.series.zone] += one.counts[Outcome.UNREACHABLE]
         for row in asyncio.run(rows_of(reader)):

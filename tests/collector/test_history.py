@@ -13,15 +13,15 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from collector.contract.counts import Tally
-from collector.contract.observation import Outcome, Vantage
-from collector.contract.totals import Totals, merged
 from collector.history import arrow, layout, manifest
 from collector.history.manifest import ManifestError
 from collector.history.reading import History
 from collector.history.store import open_store
 from collector.ledger import columns
 from collector.ledger.columns import RowKey
+from fivenines_core.wire.counts import Tally
+from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.totals import Totals, merged
 from tests.collector.history_samples import DAY, SERIES, Written, rows_of_interval, sealed
 
 
@@ -106,13 +106,13 @@ def test_a_days_roll_up_says_what_its_hours_say(tmp_path: Path, kind: str) -> No
 
 
 def _example(language: str) -> str:
-    """The example in docs/ledger.md."""
-    text = (Path(__file__).parents[2] / "docs" / "ledger.md").read_text(encoding="utf-8")
+    """The example in docs/internals/ledger.md."""
+    text = (Path(__file__).parents[2] / "docs" / "internals" / "ledger.md").read_text(encoding="utf-8")
     return text.split(f"```{language}\n", 1)[1].split("```", 1)[0]
 
 
 def test_duckdb_and_pandas_read_it_as_documented(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The examples of docs/ledger.md give the ledger's sums: the newest version of each interval, by zone and table."""
+    """The examples of docs/internals/ledger.md give the ledger's sums: the newest version of each interval, by zone and table."""
     dice = random.Random(4)
     written = Written(tmp_path / "history")
     known = written.hours(range(DAY, DAY + 7200, 300), dice)

@@ -12,14 +12,14 @@ import pytest_asyncio
 
 from collector.audit.history import audit_index
 from collector.audit.report import Audit
-from collector.contract.observation import Outcome
-from collector.contract.series import Reading
 from collector.history.index import FILE_NAME, Index
-from collector.history.keeping import open_history
 from collector.history.reading import History
+from collector.history.retention import open_history
 from collector.ledger.availability import availability
 from collector.ledger.exclusion import Exclusion
 from collector.queries.ledger import Reader
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import Reading
 from tests.collector.history_samples import DAY, SERIES
 from tests.collector.test_keeping import World, fill
 

@@ -6,19 +6,19 @@ from typing import Any
 
 import pytest
 
-from collector.contract import wire
-from collector.contract.observation import Outcome, Vantage
-from collector.contract.series import Reading
-from collector.contract.wire import MAX_READINGS_PER_BATCH
 from collector.ingest import batch as ingest
 from collector.ingest.batch import Accepted, Duplicate, Refusal, RefusedError
+from fivenines_core.wire import codec
+from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH
+from fivenines_core.wire.observation import Outcome, Vantage
+from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_health, make_series
 
 NOW = 1_764_000_000.0
 
 
 def plain() -> Any:
-    return json.loads(wire.encode(make_batch(at=NOW)))
+    return json.loads(codec.encode(make_batch(at=NOW)))
 
 
 def change(path: str, value: Any) -> bytes:
@@ -40,7 +40,7 @@ def refusal_of(work: Callable[[], object]) -> RefusedError:
 def test_a_good_batch_is_read_as_it_was_sent() -> None:
     """Encoding and reading a batch gives the same batch, and nothing speaks against it."""
     batch = make_batch(at=NOW, health=make_health(NOW))
-    assert ingest.read(wire.encode(batch)) == batch
+    assert ingest.read(codec.encode(batch)) == batch
     ingest.check(batch, at=NOW)
 
 
@@ -79,9 +79,9 @@ def test_a_misshapen_batch_is_refused_naming_the_field(path: str, value: Any, re
         (b"{", Refusal.MALFORMED),
         (b"[]", Refusal.MALFORMED),
         (b"\xff\xfe", Refusal.MALFORMED),
-        (wire.encode(make_batch(at=NOW)).replace(b'"sent_at":1764000000.0', b'"sent_at":NaN'), Refusal.MALFORMED),
-        (wire.encode(make_batch(at=NOW)).replace(b'"sent_at":1764000000.0', b'"sent_at":1e999'), Refusal.MALFORMED),
-        (b"x" * (wire.MAX_BODY_BYTES + 1), Refusal.OVERSIZED),
+        (codec.encode(make_batch(at=NOW)).replace(b'"sent_at":1764000000.0', b'"sent_at":NaN'), Refusal.MALFORMED),
+        (codec.encode(make_batch(at=NOW)).replace(b'"sent_at":1764000000.0', b'"sent_at":1e999'), Refusal.MALFORMED),
+        (b"x" * (codec.MAX_BODY_BYTES + 1), Refusal.OVERSIZED),
     ],
 )
 def test_bytes_that_are_no_batch_are_refused(text: bytes, reason: Refusal) -> None:

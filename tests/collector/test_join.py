@@ -10,10 +10,10 @@ import pytest
 from aiohttp import web
 
 from collector.config import CollectorConfig, ScrapeTarget
-from collector.contract.observation import Level, Outcome
-from collector.contract.series import Reading
 from collector.ingest.request_fate import Fate, Found, Remembered, decode, fate_of, joinable
 from collector.scrape import request_fates as joiner
+from fivenines_core.wire.observation import Level, Outcome
+from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_failure, make_series, running
 from tests.ports import free_port
 

@@ -15,16 +15,12 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from collector.config import CollectorConfig, HistoryConfig
-from collector.contract.observation import Outcome
-from collector.contract.series import Reading
-from collector.contract.totals import KINDS, merged
-from collector.contract.wire import IntervalRow
-from collector.history import bookkeeping, keeping
+from collector.history import bookkeeping, retention
 from collector.history.footers import Footers
 from collector.history.index import Index
-from collector.history.keeping import Keeper, open_history
 from collector.history.manifest import HistoryUnavailable
 from collector.history.reading import History
+from collector.history.retention import Keeper, open_history
 from collector.history.store import open_store
 from collector.ingest.metrics import Metrics
 from collector.ledger.exclusion import Exclusion
@@ -33,6 +29,10 @@ from collector.ledger.housekeeping import forget
 from collector.ledger.ledger import Ledger
 from collector.ledger.writer import Writer
 from collector.queries.ledger import Reader
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import Reading
+from fivenines_core.wire.totals import KINDS, merged
 from tests.collector.history_samples import DAY, SERIES
 from tests.collector.samples import make_batch
 
@@ -191,7 +191,7 @@ async def test_a_crash_between_file_and_note_is_made_good(
     await world.seal(DAY + 5000)
     before = await world.rows()
     with monkeypatch.context() as patch:
-        patch.setattr(keeping.Keeper, "_record", lambda *_: asyncio.sleep(0))
+        patch.setattr(retention.Keeper, "_record", lambda *_: asyncio.sleep(0))
         await world.keeper.round(DAY + 5000)
     files = world.history.store.list("intervals")
     assert files

@@ -11,8 +11,8 @@ import aiohttp
 import pytest
 
 from collector.config import CollectorConfig
-from collector.contract.observation import Outcome
-from collector.contract.wire import decode_feed
+from fivenines_core.wire.codec import decode_feed
+from fivenines_core.wire.observation import Outcome
 from tests.collector.samples import Client, make_batch
 
 ROOT = Path(__file__).resolve().parents[2]

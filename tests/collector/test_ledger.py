@@ -9,10 +9,6 @@ from pathlib import Path
 import pytest
 
 from collector.config import CollectorConfig
-from collector.contract import wire
-from collector.contract.observation import Connection, OperationClass, Outcome, Vantage
-from collector.contract.series import Reading, Unobserved
-from collector.contract.wire import Batch
 from collector.ingest.batch import Duplicate
 from collector.ingest.submission import Counted, LastPoint, Scraped, Stored
 from collector.ledger import columns
@@ -20,6 +16,10 @@ from collector.ledger.file import LedgerError, database_of
 from collector.ledger.housekeeping import forget
 from collector.ledger.ledger import Ledger
 from collector.queries.ledger import Reader
+from fivenines_core.wire import codec
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Unobserved
 from tests.collector.samples import make_batch, make_health, make_series
 
 NOW = 1_764_000_000.0
@@ -40,7 +40,7 @@ def ledger(tmp_path: Path) -> Ledger:
 
 async def rows_of(
     reader: Reader, version: int | None = None, by: tuple[str, ...] | None = None
-) -> list[wire.IntervalRow]:
+) -> list[codec.IntervalRow]:
     lists = reader.intervals(0, NOW + 9000, vantage=None, by=by, version=version)
     return [row async for rows in lists for row in rows]
 
@@ -154,7 +154,7 @@ async def test_received_at_evens_small_steps_of_the_clock_out_and_follows_one_th
         ledger.apply([make_batch(number, at=NOW + clock)], at=NOW + clock)
         ledger.recover()
     _, entries = await reader.feed(0, 10)
-    times = [wire.decode_feed(b"[" + e + b"]")[0].received_at - NOW for e in entries]
+    times = [codec.decode_feed(b"[" + e + b"]")[0].received_at - NOW for e in entries]
     assert times == [3604, 3604, 3604, 0, 1]
 
 
@@ -243,7 +243,7 @@ async def test_scrapes_enter_the_same_feed(ledger: Ledger, reader: Reader) -> No
     """Server readings are entries of the host "collector", ordered with all others."""
     ledger.apply([make_batch(1, at=NOW), Scraped(zone="az1", readings=make_batch(at=NOW).readings)], at=NOW)
     _, entries = await reader.feed(1, 10)
-    (entry,) = wire.decode_feed(b"[" + b",".join(entries) + b"]")
+    (entry,) = codec.decode_feed(b"[" + b",".join(entries) + b"]")
     assert (entry.cursor, entry.host, entry.vantage) == (2, "collector", "server")
 
 

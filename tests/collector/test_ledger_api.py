@@ -10,11 +10,11 @@ import pytest
 from collector.api import parameters as query
 from collector.api.parameters import QueryError
 from collector.config import CollectorConfig
-from collector.contract.observation import Level, Outcome, Vantage
-from collector.contract.series import Reading
-from collector.contract.totals import Totals, of_rows
-from collector.contract.wire import IntervalRow
 from collector.ledger.availability import availability
+from fivenines_core.wire.codec import IntervalRow
+from fivenines_core.wire.observation import Level, Outcome, Vantage
+from fivenines_core.wire.series import Reading
+from fivenines_core.wire.totals import Totals, of_rows
 from tests.collector.samples import Client, make_batch, make_series, running
 
 NOW = 1_764_000_000

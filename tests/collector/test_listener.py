@@ -14,8 +14,8 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import make_mocked_request
 
-from collector.contract.access import Access, Token
-from collector.contract.listener import LONG_READ_SECONDS, Options, listening
+from fivenines_core.io.access import Access, Token
+from fivenines_core.io.listener import LONG_READ_SECONDS, Options, listening
 from tests.ports import free_port
 
 GET = b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"

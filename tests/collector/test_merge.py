@@ -6,12 +6,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from collector.contract import counts as merge
-from collector.contract.counts import EMPTY, WIDTH, Key, Tally
-from collector.contract.interval import interval_of
-from collector.contract.observation import Outcome
-from collector.contract.series import Reading
 from collector.ledger import columns, rollup
+from fivenines_core.wire import counts as merge
+from fivenines_core.wire.counts import EMPTY, WIDTH, Key, Tally
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_series
 
 counts = st.integers(0, 10**9)

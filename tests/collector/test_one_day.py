@@ -20,12 +20,12 @@ from canary.reporting.spool_files import DiskStore
 from canary.reporting.tally import Content
 from collector.bulk.outgoing import Outgoing
 from collector.config import CollectorConfig, HistoryConfig
-from collector.contract.column_batch import Counts, decode
-from collector.contract.interval import interval_of
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import Reading, Series
-from collector.contract.wire import decode_intervals
 from collector.process import Ports
+from fivenines_core.wire.codec import decode_intervals
+from fivenines_core.wire.column_batch import Counts, decode
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import Reading, Series
 from tests.collector.bulk.frames import open_store, totals
 from tests.collector.customers.test_otlp import a_request
 from tests.collector.samples import Client, make_series, running

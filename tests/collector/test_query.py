@@ -4,7 +4,7 @@ import pytest
 
 from collector.api import parameters as query
 from collector.api.parameters import QueryError
-from collector.contract.observation import Vantage
+from fivenines_core.wire.observation import Vantage
 
 
 def test_a_full_interval_query_is_understood() -> None:

@@ -13,10 +13,10 @@ from aiohttp import web
 
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
-from collector.contract.client_tls import client_tls
-from collector.contract.renewal import Renewed
-from collector.contract.secret_file import secret_in
-from collector.contract.wire import encode
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.renewal import Renewed
+from fivenines_core.io.secret_file import secret_in
+from fivenines_core.wire.codec import encode
 from tests.collector.outage import collector_config, receiver_config, until_told
 from tests.collector.samples import Client, make_batch, running
 from tests.collector.test_doors import Authority, post, trusting

@@ -11,10 +11,10 @@ import aiohttp
 import pytest
 
 from collector.config import CollectorConfig
-from collector.contract import wire
-from collector.contract.observation import Outcome
 from collector.ledger import housekeeping, schema
 from collector.ledger.file import LedgerError
+from fivenines_core.wire import codec
+from fivenines_core.wire.observation import Outcome
 from tests.collector.samples import Client, make_batch, make_health, running
 from tests.ports import free_port
 from tests.timing import at_once
@@ -32,7 +32,7 @@ async def test_a_batch_goes_in_once_and_comes_out_of_feed_and_ledger(client: Cli
     assert await client.post(batch) == (200, {"status": "accepted"})
     assert await client.post(batch) == (200, {"status": "duplicate"})
     async with client.session.get(f"{client.base}/v1/feed?after=0") as answer:
-        (entry,) = wire.decode_feed(await answer.read())
+        (entry,) = codec.decode_feed(await answer.read())
     assert (entry.cursor, entry.host, entry.readings, entry.health) == (1, batch.host, batch.readings, (batch.health,))
     (row,) = await client.rows()
     assert (row.version, row.counts, row.recused) == (0, {Outcome.SUCCESS: 2, Outcome.UNREACHABLE: 1}, False)
@@ -99,13 +99,13 @@ async def test_a_reader_that_was_away_too_long_is_told(config_of: Configure, mon
 
 async def test_refusals_are_typed_and_counted(client: Client) -> None:
     """Each refusal has its status, its word, a text that names the field, and a count; nothing enters the ledger."""
-    good = wire.encode(make_batch(1))
+    good = codec.encode(make_batch(1))
     cases: list[tuple[bytes, int, str, str]] = [
         (b"{", 400, "malformed", "body"),
         (good.replace(b'"boot"', b'"boots"'), 400, "unknown_field", "boots"),
         (good.replace(b'"success":2', b'"success":-2'), 422, "negative_count", "counts"),
-        (wire.encode(make_batch(1, at=time.time() + 400)), 422, "from_the_future", "$.sent_at"),
-        (wire.encode(make_batch(1, at=time.time() - 8 * 86400)), 422, "too_old", "$.sent_at"),
+        (codec.encode(make_batch(1, at=time.time() + 400)), 422, "from_the_future", "$.sent_at"),
+        (codec.encode(make_batch(1, at=time.time() - 8 * 86400)), 422, "too_old", "$.sent_at"),
     ]
     for body, status, word, named in cases:
         got, answer = await client.post(body)

@@ -10,10 +10,10 @@ from aiohttp import web
 from prometheus_client import CollectorRegistry, Counter, generate_latest
 
 from collector.config import CollectorConfig, ScrapeTarget
-from collector.contract import wire
-from collector.contract.observation import Outcome
-from collector.contract.series import FeedEntry
 from collector.scrape import scraper as servers
+from fivenines_core.wire import codec
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import FeedEntry
 from tests.collector.samples import Client, running
 from tests.ports import free_port
 
@@ -77,7 +77,7 @@ def scraping(config_of: Callable[..., CollectorConfig], *ports: int) -> Collecto
 
 async def entries_of(client: Client) -> list[FeedEntry]:
     async with client.session.get(f"{client.base}/v1/feed?after=0") as answer:
-        return wire.decode_feed(await answer.read())
+        return codec.decode_feed(await answer.read())
 
 
 def told(entries: list[FeedEntry]) -> list[tuple[bool, str]]:

@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
-from collector.contract.series import LATENCY_BOUNDS_MS
 from collector.scrape.exposition import NotMetricsError
 from collector.scrape.parts import PARTS_MAX, Parts
 from collector.scrape.server import Said
 from collector.scrape.service_server import ServiceServer
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 TARGET = ScrapeTarget(name="shop/10.0.1.5:9090", zone="az1", role="server", url="http://10.0.1.5:9090/metrics")
 Counts = dict[str, dict[str, int]]

@@ -6,11 +6,11 @@ from pathlib import Path
 import msgspec
 
 from collector.config import ScrapeTarget
-from collector.contract.counts import collect
-from collector.contract.series import FeedEntry, Reading, Series
 from collector.ledger.ledger import Ledger
 from collector.scrape.deltas import has_restarted, series_of
 from collector.scrape.exposition import read
+from fivenines_core.wire.counts import collect
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 from tests.collector.samples import make_batch, make_series
 
 ROUTER = ScrapeTarget(name="az1-router-1", zone="az1", role="router", url="http://127.0.0.1:1/metrics")

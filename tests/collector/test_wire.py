@@ -7,14 +7,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from collector.contract import wire
-from collector.contract.wire import WireError
 from collector.ingest import batch as ingest
 from collector.ingest.batch import RefusedError
+from fivenines_core.wire import codec
+from fivenines_core.wire.codec import WireError
 from tests.collector.samples import make_batch
 
-GOOD = wire.encode(make_batch(at=1_764_000_000.0))
-DECODERS = (wire.decode_batch, wire.decode_feed, wire.decode_intervals)
+GOOD = codec.encode(make_batch(at=1_764_000_000.0))
+DECODERS = (codec.decode_batch, codec.decode_feed, codec.decode_intervals)
 
 
 def attempt(body: bytes) -> None:

@@ -10,8 +10,8 @@ from canary.schedule.plan import Cell
 from cfa.api import metrics as cfa_metrics
 from cluster.api.metrics import RouterMetrics
 from cluster.replica.metrics import GroupView, NodeMetrics
-from collector.contract.observation import Connection, OperationClass
 from collector.ingest.metrics import Metrics as CollectorMetrics
+from fivenines_core.wire.observation import Connection, OperationClass
 from tests.dashboards import samples
 
 Page = Callable[[], bytes]

@@ -88,10 +88,10 @@ def test_a_bad_expression_is_named(promql: str, problem: str) -> None:
 
 
 def test_the_judgements_metrics_are_documented() -> None:
-    """Every cfa metric that a query names stands in docs/metrics.md."""
+    """Every cfa metric that a query names stands in docs/reference/metrics.md."""
     text = json.dumps(BOARDS)
     named = set(re.findall(r"\bcfa_[a-z_]+", text))
-    documented = set(re.findall(r"`(cfa_[a-z_]+)`", (ROOT / "docs/metrics.md").read_text()))
+    documented = set(re.findall(r"`(cfa_[a-z_]+)`", (ROOT / "docs/reference/metrics.md").read_text()))
     assert named
     assert named - documented == set()
 

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 import yaml
 
-from collector.contract.observation import BAD as BAD_OUTCOMES
 from dashboards.rules.alerting import threshold
 from dashboards.rules.build import GENERATED, build, texts
 from dashboards.rules.policy import BAD, BURNS, OBJECTIVES
+from fivenines_core.wire.observation import BAD as BAD_OUTCOMES
 from tests.dashboards.peers import program
 
 TESTS = sorted(name for name in texts() if name.endswith(".test.yaml"))

@@ -1,4 +1,4 @@
-"""The pipeline of docs/gate.md, run against a real service: it takes a bad version back and keeps a good one."""
+"""The pipeline of docs/reference/gate.md, run against a real service: it takes a bad version back and keeps a good one."""
 
 import contextlib
 import json
@@ -18,7 +18,7 @@ from tests.end_to_end.test_watch import FIVENINES, watching
 from tests.site import Server
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
-PAGE = Path(__file__).parents[2] / "docs" / "gate.md"
+PAGE = Path(__file__).parents[2] / "docs" / "reference" / "gate.md"
 
 
 @contextlib.contextmanager

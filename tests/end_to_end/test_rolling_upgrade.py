@@ -77,7 +77,7 @@ class Deployment:
         self.serving.remove(zone)
         await asyncio.gather(*(task for task, through in self.open.items() if through == zone))
         state = await self.admin(zone, "GET", "/state")
-        if "format" not in state:  # the extra step of docs/upgrade.md
+        if "format" not in state:  # the extra step of docs/reference/upgrade.md
             for node in state["nodes"]:
                 fault = {"kind": "restart", "node": node}
                 assert "in_force_at" in await self.admin(zone, "POST", "/faults", id="hand-over", fault=fault)

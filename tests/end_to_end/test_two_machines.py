@@ -1,4 +1,4 @@
-"""docs/deploy.md, carried out: two machines run a fresh copy of deploy/, one is cut off, and the other pages.
+"""docs/guide/deploy.md, carried out: two machines run a fresh copy of deploy/, one is cut off, and the other pages.
 
 A machine is a network and mount namespace with its own /etc, /opt/fivenines and /var. A third has the switch, the service and
 the webhook. None has a way out.
@@ -106,7 +106,7 @@ def machine(folder: Path) -> Iterator[Machine]:
 
 def blocks(heading: str) -> list[str]:
     """The commands of one section of the page."""
-    section = (ROOT / "docs" / "deploy.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    section = (ROOT / "docs" / "guide" / "deploy.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"```sh\n(.*?)```", section, re.DOTALL)
 
 

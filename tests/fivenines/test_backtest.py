@@ -10,18 +10,18 @@ import yaml
 from typer.testing import CliRunner
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
+from cfa.engine.evaluator import Judgement
+from cfa.engine.state.database import Commit, StateStore
 from cfa.feeds.feed import CollectorClient
-from cfa.store.state import Commit, StateStore
 from collector.config import CollectorConfig
-from collector.contract.observation import Vantage
-from collector.contract.wire import Batch
 from collector.ingest.submission import Scraped
 from collector.ledger.file import database_of
 from collector.ledger.ledger import Ledger
 from fivenines.cli import app
 from fivenines.commands.backtest_policy import policy_of
 from fivenines.commands.backtest_sources import HttpSource, merged
+from fivenines_core.wire.codec import Batch
+from fivenines_core.wire.observation import Vantage
 from tests.cfa.test_backtest import OUTAGE, SECONDS, refused
 from tests.cfa.world import START, World
 from tests.collector.samples import make_batch, running

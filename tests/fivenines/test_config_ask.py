@@ -8,9 +8,9 @@ import yaml
 from typer.testing import CliRunner
 
 from canary.client.classify import OUTCOMES
-from collector.contract.own_faults import OWN_FAULTS
 from fivenines.cli import app
 from fivenines.commands.remedies import REMEDIES
+from fivenines_core.wire.own_faults import OWN_FAULTS
 from tests.ports import free_port
 from tests.site import site
 

@@ -9,14 +9,14 @@ from cryptography.hazmat.primitives import serialization
 from typer.testing import CliRunner
 
 from canary.config.checks import HttpCheck
-from canary.probes.checks import http_request
-from canary.probes.expectations import http_problem
+from canary.kinds.checks import http_request
+from canary.kinds.expectations import http_problem
 from cluster.api.certificates import ensure
 from cluster.config import ClusterConfig
 from cluster.config.topology import build
-from collector.contract.secret_file import token_in
 from fivenines.cli import app
 from fivenines.config import parse
+from fivenines_core.io.secret_file import token_in
 
 
 @pytest.fixture(autouse=True)

@@ -1,4 +1,4 @@
-"""The examples of deploy/ and docs/deploy.md are ones that work: commands that exist, configurations that load, units that verify."""
+"""The examples of deploy/ and docs/guide/deploy.md are ones that work: commands that exist, configurations that load, units that verify."""
 
 import json
 import re
@@ -19,7 +19,7 @@ from tests.dashboards.peers import program
 
 ROOT = Path(__file__).resolve().parents[2]
 DEPLOY = ROOT / "deploy"
-DOCS = ROOT / "docs" / "deploy.md"
+DOCS = ROOT / "docs" / "guide" / "deploy.md"
 UNITS = sorted((DEPLOY / "systemd").glob("*.service"))
 MANIFESTS = [
     document
@@ -72,7 +72,7 @@ def test_an_option_that_does_not_exist_would_be_noticed() -> None:
 
 @pytest.mark.parametrize("index", range(len(YAML_BLOCKS)))
 def test_every_configuration_in_the_docs_loads(index: int) -> None:
-    parse(YAML_BLOCKS[index], "docs/deploy.md")
+    parse(YAML_BLOCKS[index], "docs/guide/deploy.md")
 
 
 def test_the_example_configuration_passes_config_check(tmp_path: Path) -> None:

@@ -13,7 +13,8 @@ from fivenines.config import Config, parse
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CHANGELOG.md", *sorted((ROOT / "docs").rglob("*.md"))]
-CODE = ["canary", "cfa", "cluster", "collector", "dashboards", "fivenines", "deploy", "tests", "benchmarks"]
+PACKAGES = ["canary", "cfa", "cluster", "collector", "dashboards", "fivenines", "fivenines_core"]
+CODE = [*PACKAGES, "deploy", "tests", "benchmarks"]
 FENCE = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
 LINK = re.compile(r"\]\((?!https?:|mailto:)([^)#\s]*)(?:#([^)\s]+))?\)")
 SLO = """
@@ -91,8 +92,8 @@ def test_the_annotated_configuration_names_every_setting() -> None:
 
 
 def test_every_reason_of_a_failure_is_explained() -> None:
-    """docs/reasons.md has a row for each word of the outcome table, and no other words of failures."""
-    page = (ROOT / "docs" / "reasons.md").read_text(encoding="utf-8")
+    """docs/reference/reasons.md has a row for each word of the outcome table, and no other words of failures."""
+    page = (ROOT / "docs" / "reference" / "reasons.md").read_text(encoding="utf-8")
     rows = page[: page.index("## Probes without a result")]
     named = {
         word for cell in re.findall(r"^\| (`[^|]+) \|", rows, re.MULTILINE) for word in re.findall(r"`(\w+)`", cell)
@@ -103,7 +104,7 @@ def test_every_reason_of_a_failure_is_explained() -> None:
 def test_every_metric_is_documented() -> None:
     """Whatever the code gives to the Prometheus library by name is on a page."""
     pages = "".join(page.read_text(encoding="utf-8") for page in PAGES)
-    code = "".join(path.read_text(encoding="utf-8") for room in CODE[:6] for path in (ROOT / room).rglob("*.py"))
+    code = "".join(path.read_text(encoding="utf-8") for room in PACKAGES for path in (ROOT / room).rglob("*.py"))
     names = re.findall(
         r"(?:Counter|Gauge|Histogram|Summary|MetricFamily|gauge|counter|quantiles)\(\s*\"([a-z]+_[a-z_]+)\"", code
     )

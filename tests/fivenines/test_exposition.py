@@ -14,11 +14,11 @@ from prometheus_client.parser import text_string_to_metric_families
 from cluster.node.healer import HealingMetrics
 from cluster.scrub.metrics import ScrubMetrics
 from collector.config import CollectorConfig
-from collector.contract.observation import Outcome
-from collector.contract.series import Reading
 from collector.export.metrics import RemoteWriteFigures
 from collector.export.totals import OTHER, Totals
 from dashboards.console.metrics import ConsoleMetrics
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_failure, make_series, running
 from tests.dashboards import exporter
 from tests.dashboards.peers import program

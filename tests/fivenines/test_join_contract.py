@@ -3,8 +3,8 @@
 import msgspec
 
 from cluster.api.seen import SeenRequests
-from collector.contract.observation import Connection, Observation, OperationClass, Outcome
 from collector.ingest.request_fate import Fate, decode, fate_of
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome
 
 
 def test_the_collector_reads_a_router_s_own_words() -> None:

@@ -12,7 +12,7 @@ from canary.config.tables import tables
 from canary.schedule.plan import cells
 from cfa.delivery.build import destinations
 from cfa.delivery.planning import alert_labels
-from cfa.incident.notification import Notification
+from cfa.incidents.notification import Notification
 from cluster.config.topology import build
 from cluster.faults.fault import Fault
 from fivenines.cli import app

@@ -1,4 +1,4 @@
-"""What ``docs/security.md`` promises of the parts together."""
+"""What ``docs/reference/security.md`` promises of the parts together."""
 
 import asyncio
 import base64
@@ -13,12 +13,12 @@ import pytest
 
 from cfa import process as cfa
 from cfa.config import CfaConfig
-from collector.contract.data_folder import data_folder
 from dashboards.config import ConsoleConfig
 from dashboards.console import app as console
-from fivenines.clients.judgement import JudgementClient, Unreachable
+from fivenines.clients.alarm_engine import JudgementClient, Unreachable
 from fivenines.config import Config
 from fivenines.embedded import resolved
+from fivenines_core.io.data_folder import data_folder
 from tests.cfa.shell_world import FakeCollector, running, serving
 from tests.ports import free_port
 

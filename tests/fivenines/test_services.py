@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from cfa.delivery.routes import Routes
-from cfa.incident.incident import BlastRadius
+from cfa.incidents.incident import BlastRadius
 from fivenines.config import Config, ConfigError, parse
 from fivenines.embedded.resolved import read, save
 from tests.cfa.shell_world import incident

@@ -8,12 +8,12 @@ import sys
 import pytest
 
 from canary.client.path import Map
-from cfa.measuring.cube import path_of
-from collector.contract.series import Series
-from collector.contract.versions import GATE_ONLY, VERSIONS_MAX
+from cfa.statistics.cube import path_of
 from collector.scrape.parts import Parts
 from collector.scrape.service_server import ServiceServer
 from fivenines.config import ConfigError, parse
+from fivenines_core.wire.series import Series
+from fivenines_core.wire.versions import GATE_ONLY, VERSIONS_MAX
 
 
 def test_checks_read_the_header_that_their_service_names_and_keep_few_versions() -> None:

@@ -9,11 +9,11 @@ import pytest
 import yaml
 
 from cfa.config import CfaConfig, burn_rates, openslo
-from collector.contract.quantities import seconds_of
 from fivenines.commands.backtest_policy import policy_of
 from fivenines.config import ConfigError, json_schema, load, parse
 from fivenines.drills import scenario
 from fivenines.drills.power_off import RandomPowerOffs
+from fivenines_core.io.quantities import seconds_of
 from tests.fivenines.test_config import problem
 
 CLEAN = "cfa:\n  region: Zürich\n  zones: [süd, nord]\n  port: 9999\n"

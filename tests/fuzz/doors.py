@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 import pyarrow as pa
 
-from collector.contract import wire
 from collector.export import message
+from fivenines_core.wire import codec as wire
 from tests.collector.bulk import frames
 from tests.collector.samples import make_batch, make_health
 

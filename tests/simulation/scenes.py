@@ -9,9 +9,9 @@ from fivenines.simulation.checkers.history import History, Kind, Outcome
 from fivenines.simulation.checkers.verdict import Verdict
 from fivenines.simulation.store import convergence
 from fivenines.simulation.store.clients import SLOTS, Client, Habits
+from fivenines.simulation.store.faults import Striker
 from fivenines.simulation.store.nemesis import Strike, Trouble
 from fivenines.simulation.store.stage import Stage, act
-from fivenines.simulation.store.strikes import Striker
 from fivenines.simulation.store.trace import Trace
 from fivenines.simulation.store.world import TABLE, Size, World
 

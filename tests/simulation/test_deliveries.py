@@ -7,8 +7,8 @@ from typing import Any
 
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.port import DeliveryFailed
+from cfa.engine.state.database import StateStore
 from cfa.process import Ports, build
-from cfa.store.state import StateStore
 from fivenines.simulation.store.clockwork import exchanged
 from fivenines.simulation.store.loop import STARTS_AT
 from fivenines.simulation.store.networked_loop import NetworkedLoop

@@ -8,8 +8,8 @@ import pytest
 
 from canary.reporting.backlog import Bound
 from canary.reporting.port import Answer
-from collector.contract.observation import Outcome
-from collector.contract.wire import Batch, encode
+from fivenines_core.wire.codec import Batch, encode
+from fivenines_core.wire.observation import Outcome
 from tests.collector.samples import Client, make_batch
 from tests.transports.ways import WAYS, Way, until, way
 

@@ -8,9 +8,9 @@ import pytest
 from cfa.feeds.feed import CollectorClient
 from cfa.feeds.several import MergedFeed
 from collector.config import CollectorConfig
-from collector.contract.series import FeedEntry
-from collector.contract.wire import decode_feed
 from collector.ledger.writer import Writer
+from fivenines_core.wire.codec import decode_feed
+from fivenines_core.wire.series import FeedEntry
 from tests.collector.samples import Client, make_batch, running
 from tests.ports import free_port
 from tests.timing import stopwatch

@@ -14,7 +14,7 @@ from canary.reporting.jetstream import JetStreamTransport
 from canary.reporting.port import Answer, Transport
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
-from collector.contract.wire import Batch, encode
+from fivenines_core.wire.codec import Batch, encode
 from tests.collector.samples import Client, running
 from tests.dashboards.peers import program
 from tests.ports import free_port

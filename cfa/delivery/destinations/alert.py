@@ -5,8 +5,8 @@ import hashlib
 from typing import Any
 
 from cfa.delivery.destinations.page_text import page_text
-from cfa.incident.incident import Incident
-from cfa.incident.notification import Notification
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import Notification
 
 NEVER = "0001-01-01T00:00:00Z"
 """How Alertmanager writes the end of an alert that has not ended."""

@@ -5,7 +5,7 @@ from pathlib import Path
 from cfa.config.destinations import OPEN, Access
 from cfa.delivery.destinations.alert import alert
 from cfa.delivery.destinations.http import JsonPoster
-from cfa.incident.notification import Notification
+from cfa.incidents.notification import Notification
 
 ALERTS = "/api/v2/alerts"
 RESEND_SECONDS = 60.0

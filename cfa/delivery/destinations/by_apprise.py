@@ -15,7 +15,7 @@ from cfa.delivery.destinations.http import secret
 from cfa.delivery.destinations.page_text import headline, page_text
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack_message import ordered, title_of
-from cfa.incident.notification import Notification
+from cfa.incidents.notification import Notification
 
 REMEDY = "kind: apprise needs its package: python -m pip install 'apprise>=1.9'"
 TYPES = {"trigger": "failure", "update": "warning", "ticket": "info"}

@@ -15,8 +15,8 @@ import msgspec
 from cfa.config.destinations import Access, checked_url, is_loopback
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.feeds.feed import bearer
-from collector.contract.client_tls import client_tls
-from collector.contract.secret_file import secret_in
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.secret_file import secret_in
 
 CONNECT_SECONDS, ANSWER_SECONDS = 5.0, 30.0
 """Nothing is sent before there is a connection; a receiver that is slow to answer may have it all the same."""

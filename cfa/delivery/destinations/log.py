@@ -7,7 +7,7 @@ from pathlib import Path
 
 from cfa.delivery.destinations.page_text import headline, page_text
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.incident.notification import LOG, Notification
+from cfa.incidents.notification import LOG, Notification
 
 logger = logging.getLogger("cfa.pages")
 

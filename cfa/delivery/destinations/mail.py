@@ -26,8 +26,8 @@ from cfa.delivery.destinations.http import secret
 from cfa.delivery.destinations.page_text import heading, headline, page_text, where
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack_message import ordered, title_of
-from cfa.incident.notification import Notification
-from collector.contract.client_tls import client_tls
+from cfa.incidents.notification import Notification
+from fivenines_core.io.client_tls import client_tls
 
 logger = logging.getLogger("cfa.delivery.destinations.mail")
 

@@ -2,10 +2,10 @@
 
 import datetime as dt
 
-from cfa.incident.incident import Example, Incident, Recovery
-from cfa.incident.notification import Notification
-from cfa.incident.share import percent
-from cfa.scope.finding import WORDS
+from cfa.detectors.store.finding import WORDS
+from cfa.incidents.incident import Example, Incident, Recovery
+from cfa.incidents.notification import Notification
+from cfa.incidents.share import percent
 
 _WORDS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
 _LABEL_WIDTH = 13

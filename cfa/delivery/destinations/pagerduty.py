@@ -11,7 +11,7 @@ from cfa.config.destinations import OPEN, PAGERDUTY_URL, Access
 from cfa.delivery.destinations.alert import incident_url, rfc3339
 from cfa.delivery.destinations.http import JsonPoster, secret
 from cfa.delivery.destinations.page_text import page_text
-from cfa.incident.notification import Notification
+from cfa.incidents.notification import Notification
 
 
 class PagerDutyDestination:

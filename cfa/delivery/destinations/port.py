@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Protocol, runtime_checkable
 
-from cfa.incident.notification import Notification
+from cfa.incidents.notification import Notification
 
 WAIT_SECONDS_MOST = 300.0
 

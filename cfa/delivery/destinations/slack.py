@@ -6,7 +6,7 @@ from pathlib import Path
 from cfa.config.destinations import OPEN, Access
 from cfa.delivery.destinations.http import JsonPoster
 from cfa.delivery.destinations.slack_message import message, together
-from cfa.incident.notification import Notification
+from cfa.incidents.notification import Notification
 
 
 class SlackDestination:

@@ -9,7 +9,7 @@ from typing import Any
 
 from cfa.delivery.destinations.alert import incident_url
 from cfa.delivery.destinations.page_text import headline, page_text
-from cfa.incident.notification import Notification
+from cfa.incidents.notification import Notification
 
 HEADER_MOST, SECTION_MOST, SUMMARY_MOST = 150, 2900, 200
 MARKS = {"trigger": ":red_circle:", "update": ":large_orange_circle:", "ticket": ":ticket:"}

@@ -13,7 +13,7 @@ import msgspec
 from cfa.config.destinations import OPEN, Access
 from cfa.delivery.destinations.alert import webhook_body
 from cfa.delivery.destinations.http import JsonPoster, secret
-from cfa.incident.notification import Notification
+from cfa.incidents.notification import Notification
 
 SIGNATURE = "X-Fivenines-Signature"
 

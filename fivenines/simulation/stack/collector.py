@@ -12,12 +12,12 @@ from canary.reporting.port import Answer
 from cfa.feeds.port import FeedUnavailable
 from collector import process
 from collector.config import CollectorConfig
-from collector.contract.confirmation import Asks
-from collector.contract.series import FeedEntry
-from collector.contract.wire import decode_feed
 from collector.customers.csm_server import FLUSH_SECONDS
 from collector.ingest.batch import RefusedError
 from fivenines.simulation.stack.pages import new_session
+from fivenines_core.wire.codec import decode_feed
+from fivenines_core.wire.confirmation import Asks
+from fivenines_core.wire.series import FeedEntry
 
 Note = Callable[[str, str], None]
 """Takes a line for the trace: its kind, and the text."""

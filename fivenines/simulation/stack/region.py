@@ -19,7 +19,6 @@ from cluster.faults.injection import FaultSet
 from cluster.node.node import StorageNode
 from cluster.process import Ports
 from cluster.routing.router import RouterBack
-from collector.contract.series import DURABILITY_GAUGES
 from collector.scrape.exposition import NODE_FAMILY
 from fivenines.simulation.stack.pages import served
 from fivenines.simulation.store.network import Network
@@ -27,6 +26,7 @@ from fivenines.simulation.store.networked_loop import NetworkedLoop
 from fivenines.simulation.store.sockets import Certificates
 from fivenines.simulation.store.stage import Stage
 from fivenines.simulation.store.world import Size, World
+from fivenines_core.wire.series import DURABILITY_GAUGES
 
 PAUSED_LOOK_SECONDS = 0.1
 _DOWN = frozenset({FaultKind.CRASH, FaultKind.POWER_OFF, FaultKind.RESTART})

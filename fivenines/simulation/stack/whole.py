@@ -18,7 +18,7 @@ from canary.reporting.choice import Way
 from canary.reporting.spool import Spool
 from canary.schedule.plan import Host
 from cfa.config.mitigation import Hook
-from cfa.mitigation.hooks import HookFailed, Verb
+from cfa.deployments.mitigation.hooks import HookFailed, Verb
 from cluster.api import certificates
 from cluster.config.topology import Address, Router, Topology, build
 from fivenines.config import Config
@@ -31,10 +31,10 @@ from fivenines.embedded.mitigation import MitigationRefused, Mitigations, Order
 from fivenines.embedded.stack import with_hooks
 from fivenines.embedded.wiring import ACCESS_KEY_ID, resolve, secrets_dir
 from fivenines.embedded.zone_states import scrub_verdict
+from fivenines.simulation.stack.alarm_engine import SimulatedJudgement
 from fivenines.simulation.stack.collector import Confirmations, SimulatedCollector, Stream
 from fivenines.simulation.stack.control import SimulatedControl
 from fivenines.simulation.stack.customers import Customers
-from fivenines.simulation.stack.judgement import SimulatedJudgement
 from fivenines.simulation.stack.pages import new_session, served
 from fivenines.simulation.stack.region import Region
 from fivenines.simulation.store.network import Network

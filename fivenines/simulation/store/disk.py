@@ -18,7 +18,7 @@ from fivenines.simulation.store.memory_files import Directory, MemoryFile
 T = TypeVar("T")
 
 FSYNC_SECONDS = 0.0015
-"""The mean of an exponential draw; about what this project's machines show (docs/performance.md)."""
+"""The mean of an exponential draw; about what this project's machines show (docs/reference/performance.md)."""
 SLOWEST_FSYNC_SECONDS = 0.05
 
 

@@ -4,15 +4,15 @@ import asyncio
 from bisect import bisect_left
 from typing import Any
 
-from cfa.gate.decision import Answer, Decision, Question, Situation, decide
-from cfa.gate.history import SLOT_SECONDS, VersionHistory
+from cfa.deployments.gate.decision import Answer, Decision, Question, Situation, decide
+from cfa.deployments.gate.history import SLOT_SECONDS, VersionHistory
 from cluster.faults.fault import Fault
-from collector.contract import observation
-from collector.contract.counts import BUCKETS
-from collector.contract.series import LATENCY_BOUNDS_MS, FeedEntry, Reading, Series
 from fivenines.simulation.checkers.history import Kind, Outcome
 from fivenines.simulation.store.clients import SLOTS, Client
 from fivenines.simulation.store.world import TABLE, World
+from fivenines_core.wire import observation
+from fivenines_core.wire.counts import BUCKETS
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry, Reading, Series
 
 ZONE = "az1"
 GAP_SECONDS = 0.05

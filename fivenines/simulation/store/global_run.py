@@ -8,12 +8,12 @@ from fivenines.simulation.checkers import answers, last_writer
 from fivenines.simulation.checkers.history import History, Kind, Outcome
 from fivenines.simulation.store import convergence
 from fivenines.simulation.store.clients import SLOTS, Client, Habits
+from fivenines.simulation.store.faults import Striker
 from fivenines.simulation.store.nemesis import DAMAGE, Ground, Strike, Trouble, plan
 from fivenines.simulation.store.network import Weather
 from fivenines.simulation.store.regions import FAR, Mode, Regions
 from fivenines.simulation.store.splitting import Splitting
 from fivenines.simulation.store.stage import Stage
-from fivenines.simulation.store.strikes import Striker
 from fivenines.simulation.store.tally import Report
 from fivenines.simulation.store.world import TABLE
 

@@ -8,7 +8,7 @@ import math
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from cfa.gate import comparison, history
+from cfa.deployments.gate import comparison, history
 from cluster.admission.allowance import Allowance
 from cluster.admission.budget import Budget
 from cluster.global_tables import proposer, state

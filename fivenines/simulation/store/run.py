@@ -13,12 +13,12 @@ from fivenines.simulation.checkers.history import History, Kind, Operation, Outc
 from fivenines.simulation.checkers.verdict import Verdict
 from fivenines.simulation.store import convergence, deployment
 from fivenines.simulation.store.clients import SLOTS, Client, Habits
+from fivenines.simulation.store.faults import Striker
 from fivenines.simulation.store.global_run import GlobalRun, mode_of
 from fivenines.simulation.store.nemesis import Ground, Strike, plan
 from fivenines.simulation.store.network import Weather
 from fivenines.simulation.store.regions import Mode
 from fivenines.simulation.store.stage import Stage, act
-from fivenines.simulation.store.strikes import Striker
 from fivenines.simulation.store.tally import Report
 from fivenines.simulation.store.trace import Trace
 from fivenines.simulation.store.workloads import workloads_of

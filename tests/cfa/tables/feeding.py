@@ -7,7 +7,7 @@ import numpy as np
 
 from collector.bulk.admission import Admission, Taken, read
 from collector.bulk.dictionary import DIMENSIONS, split
-from collector.contract.column_batch import Counts, Frame, Increments, Told, decode, encode, encode_names, sections_of
+from fivenines_core.wire.column_batch import Counts, Frame, Increments, Told, decode, encode, encode_names, sections_of
 
 BEGIN = 1_795_000_200
 OPERATIONS = ("strong_read", "write")

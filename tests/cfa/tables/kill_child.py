@@ -14,7 +14,7 @@ if __name__ == "__main__":
     else:
         from cfa import process as server
         from cfa.config import CfaConfig
-        from cfa.tables import judge as lane
+        from cfa.engine.counters import runner as lane
 
         lane.CHECKPOINT_SECONDS, lane.CHECKPOINT_SHARE = 0.0, 1e9
         config = CfaConfig(port=int(port), data_dir=Path(data_dir), collector=more[0], counters_feed=more[0])

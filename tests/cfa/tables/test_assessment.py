@@ -1,13 +1,13 @@
-"""Burn rates and verdicts in arrays are those of :mod:`cfa.measuring.objective`, window by window."""
+"""Burn rates and verdicts in arrays are those of :mod:`cfa.statistics.objective`, window by window."""
 
 import numpy as np
 import pytest
 
-from cfa.measuring.objective import burn_rate, verdict
-from cfa.tables.assessment import VERDICTS, Assessment, most
-from cfa.tables.detector import Detector
-from cfa.tables.policy import SEGMENTS
-from cfa.tables.rings import Rings
+from cfa.detectors.counters.assessment import VERDICTS, Assessment, most
+from cfa.detectors.counters.detector import Detector
+from cfa.detectors.counters.policy import SEGMENTS
+from cfa.detectors.counters.rings import Rings
+from cfa.statistics.objective import burn_rate, verdict
 
 
 @pytest.mark.parametrize("objectives", [[1e-4], [1e-5, 1e-3, 1e-4]])

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from cfa.incident.incident import BlastRadius, Evidence, Incident
-from cfa.store.state import Commit, StateStore
-from cfa.tables import judge as lanes
-from cfa.tables.causes import AFTER_SECONDS, causes_of
-from cfa.tables.source import Entry
+from cfa.detectors.counters.causes import AFTER_SECONDS, causes_of
+from cfa.engine.counters import runner as lanes
+from cfa.engine.counters.source import Entry
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.incident import BlastRadius, Evidence, Incident
 from tests.cfa.tables.feeding import BEGIN
 from tests.cfa.tables.test_lane import Collector, dying, live, outcome, story
 from tests.cfa.tables.test_operated import lines, told
@@ -87,7 +87,7 @@ async def test_a_table_that_fails_on_when_its_cause_is_over_is_paged(
 ) -> None:
     """After the time that its own end would take."""
     monkeypatch.setattr(lanes, "AFTER_SECONDS", 10.0)
-    monkeypatch.setattr("cfa.tables.causes.AFTER_SECONDS", 10.0)
+    monkeypatch.setattr("cfa.detectors.counters.causes.AFTER_SECONDS", 10.0)
     found = await lived(tmp_path, (11, OUTAGE), (13, closed(OUTAGE, BEGIN + 65.0)))
     assert told(found) == [("resolve", 1), ("trigger", 1)]
     assert ("paged", "not_explained", None) in lines(found["incidents"][0])

@@ -5,11 +5,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cfa.measuring.objective import Objective
-from cfa.tables import checkpoint
-from cfa.tables.checkpoint import MANIFEST, Checkpoints
-from cfa.tables.fleet import Fleet
-from collector.contract.column_batch import Increments, Told
+from cfa.detectors.counters.fleet import Fleet
+from cfa.engine.counters import checkpoint
+from cfa.engine.counters.checkpoint import MANIFEST, Checkpoints
+from cfa.statistics.objective import Objective
+from fivenines_core.wire.column_batch import Increments, Told
 from tests.cfa.tables.feeding import BEGIN, Feeding
 
 Entry = tuple[Told, tuple[Increments, ...]]

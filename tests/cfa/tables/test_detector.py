@@ -1,4 +1,4 @@
-"""The detector in arrays is the detector of :mod:`cfa.measuring.evidence`, and keeps its promise about false alarms in any order of requests."""
+"""The detector in arrays is the detector of :mod:`cfa.statistics.evidence`, and keeps its promise about false alarms in any order of requests."""
 
 from math import log
 
@@ -8,9 +8,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config.policy import CLUSTERING, SECONDS_PER_YEAR
-from cfa.measuring.evidence import Evidence
-from cfa.tables.detector import ORDERED, Detector, discovered, factors, log_threshold
-from cfa.tables.policy import COUNTED_RISES
+from cfa.detectors.counters.detector import ORDERED, Detector, discovered, factors, log_threshold
+from cfa.detectors.counters.policy import COUNTED_RISES
+from cfa.statistics.evidence import Evidence
 
 TICKS = st.lists(
     st.tuples(st.sampled_from([0, 0, 0, 1, 2, 9]), st.sampled_from([0, 1, 50, 3_000])), min_size=1, max_size=25
@@ -22,7 +22,7 @@ TICKS = st.lists(
 def test_the_seven_alternatives_are_those_of_the_evidence(
     ticks: list[tuple[int, int]], allowed: float, often: bool
 ) -> None:
-    """Weighed when it fails, or at every tick: the states are what cfa.measuring.evidence has after the same requests, to single precision."""
+    """Weighed when it fails, or at every tick: the states are what cfa.statistics.evidence has after the same requests, to single precision."""
     ours, theirs = Detector(), Evidence()
     ours.level_of(allowed)
     theirs.reserve([allowed])

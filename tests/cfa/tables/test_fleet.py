@@ -5,9 +5,9 @@ from collections import Counter
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cfa.measuring.objective import Objective
-from cfa.tables.fleet import SERVICE_ROWS, Fleet
-from cfa.tables.policy import SEGMENTS
+from cfa.detectors.counters.fleet import SERVICE_ROWS, Fleet
+from cfa.detectors.counters.policy import SEGMENTS
+from cfa.statistics.objective import Objective
 from tests.cfa.tables.feeding import BEGIN, Feeding
 
 ENTRIES = st.lists(

@@ -3,11 +3,11 @@
 import numpy as np
 import pytest
 
-from cfa.incident.incident import Incident, IncidentEvent
-from cfa.measuring.objective import Objective
-from cfa.tables.fleet import Fleet
-from cfa.tables.incidents import TableIncidents
-from collector.contract.column_batch import Increments
+from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.incidents import TableIncidents
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.statistics.objective import Objective
+from fivenines_core.wire.column_batch import Increments
 from tests.cfa.tables.feeding import BEGIN, Feeding
 
 
@@ -120,7 +120,7 @@ def test_many_tables_are_one_incident_with_a_blast_radius() -> None:
 
 def test_when_more_tables_fail_than_are_weighed_in_a_tick_they_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
     """All fail at once: still one page, of the service, at the same tick, that counts them all; and one end."""
-    monkeypatch.setattr("cfa.tables.block.WEIGHED_MOST", 300)
+    monkeypatch.setattr("cfa.detectors.counters.block.WEIGHED_MOST", 300)
     region = Region(2_000, rate=20)
     region.run(300)
     region.fail(list(range(2_000)), 1.0)

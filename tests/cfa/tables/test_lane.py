@@ -10,17 +10,17 @@ from typing import Any
 import numpy as np
 import pytest
 
+from cfa.api.tables import TablesApi
 from cfa.delivery.routes import Routes
+from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.views import table_view
+from cfa.engine.counters import runner as lanes
+from cfa.engine.counters.runner import TableLane
+from cfa.engine.counters.source import Entry
+from cfa.engine.state.database import StateStore
 from cfa.feeds.port import FeedGap
-from cfa.measuring.objective import Objective
-from cfa.store.state import StateStore
-from cfa.tables import judge as lanes
-from cfa.tables.api import TablesApi
-from cfa.tables.fleet import Fleet
-from cfa.tables.judge import TableLane
-from cfa.tables.source import Entry
-from cfa.tables.views import table_view
-from collector.contract.column_batch import Frame, Increments
+from cfa.statistics.objective import Objective
+from fivenines_core.wire.column_batch import Frame, Increments
 from tests.cfa.tables.feeding import BEGIN, Feeding
 
 TABLES = 60

@@ -9,15 +9,15 @@ from typing import Any
 import pytest
 
 from cfa.config import CfaConfig
+from cfa.engine.counters import runner as lanes
+from cfa.engine.counters.runner import TableLane
+from cfa.engine.counters.source import Entry
 from cfa.engine.engine import Engine
-from cfa.engine.judgement import Judgement
-from cfa.incident.actions import Action, Recorded
-from cfa.incident.silence import Mute
-from cfa.measuring.objective import Objective
-from cfa.store.state import Commit, StateStore
-from cfa.tables import judge as lanes
-from cfa.tables.judge import TableLane
-from cfa.tables.source import Entry
+from cfa.engine.evaluator import Judgement
+from cfa.engine.state.database import Commit, StateStore
+from cfa.incidents.actions import Action, Recorded
+from cfa.incidents.silence import Mute
+from cfa.statistics.objective import Objective
 from tests.cfa.tables.feeding import BEGIN
 from tests.cfa.tables.test_lane import ROUTES, Collector, dying, live, outcome, story
 from tests.cfa.test_triage import Quiet
@@ -130,7 +130,7 @@ async def test_what_is_said_stands_in_the_record(tmp_path: Path) -> None:
 
 async def test_resolved_by_hand_a_new_failure_opens_another(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """What was counted before is spent; the table goes on failing, so it is found again once it has failed for long enough."""
-    monkeypatch.setattr("cfa.tables.incidents.SUSTAINED_SECONDS", 10.0)
+    monkeypatch.setattr("cfa.detectors.counters.incidents.SUSTAINED_SECONDS", 10.0)
     found = await lived(tmp_path, (14, "resolve", {"text": "rolled back"}))
     newest, first = found["incidents"]
     assert (first["closed_reason"], lines(first)[-1]) == ("resolved_by_hand", ("closed", "resolved_by_hand", "ann"))

@@ -4,11 +4,11 @@ import numpy as np
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.judgement import Judgement
-from cfa.measuring.outage import seen_after
-from cfa.tables.views import LATE_SECONDS, outage_seen_after, seen_late, table_view
-from collector.contract.observation import OperationClass, Outcome, Vantage
-from collector.contract.series import FeedEntry, Reading, Series
+from cfa.detectors.counters.views import LATE_SECONDS, outage_seen_after, seen_late, table_view
+from cfa.engine.evaluator import Judgement
+from cfa.statistics.outage import seen_after
+from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series
 
 BEGIN = 1_795_000_200
 SERIES = Series(vantage=Vantage.SERVER, host="a", zone="az1", operation=OperationClass.WRITE, table="orders")

@@ -8,9 +8,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config.policy import WINDOWS
-from cfa.tables.columns import merged, pack
-from cfa.tables.policy import SEGMENTS
-from cfa.tables.rings import KINDS, Rings
+from cfa.detectors.counters.columns import merged, pack
+from cfa.detectors.counters.policy import SEGMENTS
+from cfa.detectors.counters.rings import KINDS, Rings
 
 ROWS = 5
 BEGIN = 1_795_000_000

@@ -4,7 +4,7 @@ import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
-from cfa.tables.rowsets import distinct, minus, sides, union, within
+from cfa.detectors.counters.rowsets import distinct, minus, sides, union, within
 
 SETS = st.sets(st.integers(0, 40), max_size=20)
 

@@ -10,8 +10,8 @@ import pyarrow.parquet as pq
 from collector.bulk.admission import Limits
 from collector.bulk.sealed import COLUMN_OF
 from collector.bulk.store import CounterStore
-from collector.contract.column_batch import PLACES, Counts, Increments, encode, encode_names, sections_of
-from collector.contract.interval import interval_of
+from fivenines_core.wire.column_batch import PLACES, Counts, Increments, encode, encode_names, sections_of
+from fivenines_core.wire.interval import interval_of
 
 NOW = 1_795_000_200
 OPERATIONS = ("write", "strong_read")

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from collector.bulk import admission
 from collector.bulk.admission import Admission
 from collector.bulk.refusals import BulkRefusedError
-from collector.contract.column_batch import FrameError, Told, decode, decode_told, encode_names
+from fivenines_core.wire.column_batch import FrameError, Told, decode, decode_told, encode_names
 from tests.collector.bulk.frames import NOW, counts, names
 
 

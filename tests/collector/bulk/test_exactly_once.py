@@ -13,10 +13,10 @@ from hypothesis import strategies as st
 
 from collector.bulk.admission import Registered, Repeated, Taken
 from collector.bulk.refusals import BulkRefusal, BulkRefusedError
-from collector.contract.interval import interval_of
-from collector.contract.observation import Outcome
 from collector.ledger.file import LedgerError
 from collector.queries import counters as reading
+from fivenines_core.wire.interval import interval_of
+from fivenines_core.wire.observation import Outcome
 from tests.collector.bulk.frames import NOW, Totals, counts, expected, names, open_store, totals
 
 HOSTS = ("az1-a", "az2-b", "az3-c")

@@ -12,8 +12,8 @@ import aiohttp
 import pytest
 
 from collector.config import CollectorConfig
-from collector.contract.column_batch import decode_told
-from collector.contract.interval import interval_of
+from fivenines_core.wire.column_batch import decode_told
+from fivenines_core.wire.interval import interval_of
 from tests.collector.bulk.frames import counts, expected, names, open_store, totals
 from tests.collector.samples import Client
 from tests.collector.test_kill import process

@@ -17,8 +17,8 @@ from collector.bulk.refusals import STATUS, BulkRefusedError
 from collector.bulk.sender import CounterSender
 from collector.bulk.store import CounterStore
 from collector.config import CollectorConfig
-from collector.contract.observation import OperationClass, Vantage
-from collector.contract.series import Series
+from fivenines_core.wire.observation import OperationClass, Vantage
+from fivenines_core.wire.series import Series
 from tests.collector.bulk.frames import NOW, open_store, totals
 from tests.collector.samples import running
 

@@ -14,7 +14,8 @@ from collector.bulk import writer
 from collector.bulk.admission import OPEN_INTERVALS_MAX
 from collector.bulk.refusals import BulkRefusal, BulkRefusedError
 from collector.config import CollectorConfig
-from collector.contract.column_batch import (
+from collector.ledger.file import LedgerError
+from fivenines_core.wire.column_batch import (
     MAX_BODY_BYTES,
     Counts,
     Increments,
@@ -24,8 +25,7 @@ from collector.contract.column_batch import (
     encode,
     sections_of,
 )
-from collector.contract.interval import interval_of
-from collector.ledger.file import LedgerError
+from fivenines_core.wire.interval import interval_of
 from tests.collector.bulk.frames import counts, expected, names, totals
 from tests.collector.samples import Client, running
 

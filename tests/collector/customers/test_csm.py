@@ -10,9 +10,9 @@ import pytest
 
 from collector.config import CollectorConfig
 from collector.config.customers import CustomerConfig, CustomersConfig
-from collector.contract.observation import Level, OperationClass, Outcome
 from collector.customers import csm
 from collector.customers.csm import Ignored, IgnoredError
+from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from tests.collector.customers.endpoint import failing
 from tests.collector.customers.programs import PLAN, ledger_of, run_program
 from tests.collector.samples import running

@@ -18,8 +18,6 @@ from prometheus_client import CollectorRegistry
 
 from collector.config import CollectorConfig
 from collector.config.customers import CustomerConfig, CustomersConfig
-from collector.contract.observation import Outcome
-from collector.contract.series import Reading, Unobserved
 from collector.customers import csm, csm_server
 from collector.customers.counting import FAILURES_KEPT
 from collector.customers.csm import IgnoredError
@@ -29,6 +27,8 @@ from collector.customers.reception import Reception
 from collector.ingest.submission import LastPoint
 from collector.ingest.unheard import Heard, UnheardTime
 from collector.ledger.writer import StorageUnavailableError
+from fivenines_core.wire.observation import Outcome
+from fivenines_core.wire.series import Reading, Unobserved
 from tests.collector.samples import running
 from tests.ports import free_port
 

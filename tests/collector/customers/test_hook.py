@@ -11,9 +11,9 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
 from collector.config import CollectorConfig
-from collector.contract.observation import Level, OperationClass, Outcome
 from collector.customers.botocore_hook import table_in, watch
 from collector.customers.recorder import CELLS_MAX, Key, Recorder
+from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from tests.collector.customers.endpoint import failing
 from tests.collector.customers.programs import PLAN, ledger_of, run_program
 from tests.collector.samples import running

@@ -14,9 +14,9 @@ from aiohttp import web
 
 from collector.config import CollectorConfig
 from collector.config.customers import CounterRule, CustomerConfig, CustomersConfig
-from collector.contract.observation import Outcome
 from collector.customers.remote_write import STALE
 from collector.export import message
+from fivenines_core.wire.observation import Outcome
 from tests.collector.customers.programs import ledger_of
 from tests.collector.samples import Client, running
 from tests.dashboards.peers import prometheus

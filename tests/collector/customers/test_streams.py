@@ -3,13 +3,13 @@
 from collections.abc import Iterable, Mapping
 
 from collector.config.customers import CounterRule, CustomersConfig
-from collector.contract.observation import Outcome
 from collector.customers import otlp
 from collector.customers.otlp import CUMULATIVE, DELTA, DataPoint, Metric
 from collector.customers.remote_write import START, Rules, Sample, read
 from collector.customers.streams import Streams
 from collector.export.message import field
 from collector.ingest.submission import LastPoint
+from fivenines_core.wire.observation import Outcome
 
 BORN = 1_800_000_000
 """When the collector begins, in seconds."""

@@ -1,0 +1,267 @@
+"""Carries out the generic checks of one host: HTTP, TCP, TLS, DNS and Python functions (shell).
+
+Each is one attempt with one deadline, timed step by step like the store's probes; every failure is a reason of the outcome table.
+"""
+
+import asyncio
+import contextlib
+import inspect
+import re
+import socket
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
+from functools import lru_cache
+from importlib.metadata import entry_points
+from time import monotonic
+
+import dns.resolver
+from cryptography import x509
+
+from canary.client.attempt import Asker, Request, place, tls_context
+from canary.client.classify import SUCCESS, Verdict, failed, timeout_reason
+from canary.client.connection import open_tcp
+from canary.client.network import Network
+from canary.client.pool import Pool
+from canary.client.pooled_attempt import address_of, explain
+from canary.client.resolver import Resolver
+from canary.client.trace import AttemptFailed, Trace
+from canary.config import EndpointConfig
+from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck, TcpCheck, TlsCheck, target
+from canary.kinds.expectations import dns_problem, http_problem, least_days
+from canary.kinds.logins import secret_headers
+from canary.kinds.python import GROUP, Probe, ProbeContext, ProbeFailed
+from canary.schedule.plan import Host
+from fivenines_core.wire.observation import Connection, Phase
+
+MAX_ANSWER_BYTES = 64 * 1024
+DAY_SECONDS = 86400.0
+
+
+class Checks:
+    """One host's generic checks. Raises ValueError when a Python check names no installed function, or a login cannot be read."""
+
+    def __init__(self, checks: tuple[AnyCheck, ...], host: Host, network: Network, resolver: Resolver) -> None:
+        self._host = host
+        self._network = network
+        self._resolver = resolver
+        self._pool = Pool()
+        self._askers: dict[str | None, Asker] = {}
+        self._resolvers: dict[str, Resolver] = {}
+        self._pooled = [check for check in checks if isinstance(check, HttpCheck) and check.pooled]
+        self._probes = {check.probe: load_probe(check.probe) for check in checks if isinstance(check, PythonCheck)}
+        for check in checks:
+            if isinstance(check, HttpCheck):
+                secret_headers(check)  # our own missing file must not count as a failure of the service
+
+    async def run(
+        self, check: AnyCheck, number: int, deadline: float, address: str | None = None
+    ) -> tuple[Trace, Verdict]:
+        """One attempt; ``number`` picks the address, unless it is to be ``address`` (``IP:port``). The deadline is monotonic."""
+        if isinstance(check, HttpCheck):
+            return await self._http(check, number, deadline, address)
+        trace = Trace()
+        steps: Callable[[], Awaitable[None]]
+        match check:
+            case TcpCheck():
+                steps = lambda: self._tcp(check, number, address, trace)  # noqa: E731 - one line a kind
+            case TlsCheck():
+                steps = lambda: self._tls(check, number, address, trace)  # noqa: E731
+            case DnsCheck():
+                steps = lambda: self._dns(check, trace)  # noqa: E731
+            case PythonCheck():
+                steps = lambda: self._python(check, deadline, trace)  # noqa: E731
+        with _failures(trace):
+            async with asyncio.timeout(deadline - monotonic()):
+                await steps()
+        trace.ended = monotonic()
+        return trace, trace.verdict or SUCCESS
+
+    async def _http(self, check: HttpCheck, number: int, deadline: float, address: str | None) -> tuple[Trace, Verdict]:
+        endpoint = _endpoint(check)
+        connection = Connection.POOLED if check.pooled else Connection.FRESH
+        build = lambda host: http_request(check, host)  # noqa: E731
+        asker = self._asker(str(check.ca_file) if check.ca_file else None)
+        trace = await asker.attempt(Request(endpoint, connection, number, build, deadline, address=address))
+        if trace.verdict is not None:
+            return trace, trace.verdict
+        wrong = http_problem(check, trace.status or 0, trace.headers, trace.body)
+        if wrong is None:
+            return trace, SUCCESS
+        phase = Phase.HTTP if wrong[0] in ("unexpected_status", "header_mismatch") else Phase.SEMANTIC
+        return trace, failed(wrong[0], phase, wrong[1])
+
+    async def refresh(self, seconds: float) -> None:
+        """Look up anew where pooled checks go: a service that moves would else be asked at its old address for ever."""
+        asker = self._asker(None)
+        await asyncio.gather(*(asker.refresh(_endpoint(check), seconds) for check in self._pooled))
+
+    def _asker(self, ca_file: str | None) -> Asker:
+        if ca_file not in self._askers:
+            self._askers[ca_file] = Asker(self._resolver, self._network, self._pool, tls_context(ca_file))
+        return self._askers[ca_file]
+
+    async def _tcp(self, check: TcpCheck, number: int, address: str | None, trace: Trace) -> None:
+        async with self._connected(check, number, address, trace) as sock:
+            loop = asyncio.get_running_loop()
+            began = monotonic()
+            if check.send is not None:
+                trace.phase = Phase.SEND
+                await self._network.outbound(trace.address or "")
+                await loop.sock_sendall(sock, check.send.encode())
+            if check.expect is not None:
+                trace.phase = Phase.WAIT
+                await self._expect(loop, sock, re.compile(check.expect.encode()), trace)
+            trace.http_ms = (monotonic() - began) * 1000 if check.send or check.expect else None
+
+    async def _expect(
+        self, loop: asyncio.AbstractEventLoop, sock: socket.socket, pattern: re.Pattern[bytes], trace: Trace
+    ) -> None:
+        """Read until the pattern is there; an answer that ends or is too long without it is another answer."""
+        said = b""
+        while not pattern.search(said):
+            piece = await loop.sock_recv(sock, 4096)
+            said += piece
+            if not piece or len(said) > MAX_ANSWER_BYTES:
+                trace.phase = Phase.SEMANTIC
+                raise AttemptFailed("answer_mismatch", f"{said[:80]!r}, expected /{pattern.pattern.decode()}/")
+        await self._network.inbound(trace.address or "")
+
+    @contextlib.asynccontextmanager
+    async def _connected(
+        self, check: TcpCheck | TlsCheck, number: int, address: str | None, trace: Trace
+    ) -> AsyncIterator[socket.socket]:
+        """A TCP connection to one of the check's addresses, closed afterwards."""
+        endpoint = EndpointConfig(name=check.name, host=check.host, port=check.port, addresses=check.addresses)
+        places = await self._asker(None).resolve(endpoint, trace)
+        ip, port = place(places, number, address)
+        trace.address = address_of(ip, port)
+        trace.phase = Phase.TCP
+        began = monotonic()
+        await self._network.outbound(trace.address)
+        sock = await open_tcp(asyncio.get_running_loop(), ip, port)
+        try:
+            await self._network.inbound(trace.address)
+            trace.tcp_ms = (monotonic() - began) * 1000
+            yield sock
+        finally:
+            sock.close()
+
+    async def _tls(self, check: TlsCheck, number: int, address: str | None, trace: Trace) -> None:
+        loop = asyncio.get_running_loop()
+        context = self._asker(str(check.ca_file) if check.ca_file else None).tls
+        async with self._connected(check, number, address, trace) as sock:
+            trace.phase = Phase.TLS
+            began = monotonic()
+            transport, _ = await loop.create_connection(
+                asyncio.Protocol, sock=sock, ssl=context, server_hostname=check.server_name or check.host
+            )
+            trace.tls_ms = (monotonic() - began) * 1000
+            try:
+                shown = transport.get_extra_info("ssl_object").getpeercert(binary_form=True)
+            finally:
+                transport.abort()
+        certificate = x509.load_der_x509_certificate(shown)
+        ends, life = certificate.not_valid_after_utc, certificate.not_valid_after_utc - certificate.not_valid_before_utc
+        left = trace.certificate_days = (ends.timestamp() - time.time()) / DAY_SECONDS
+        if left < least_days(check, life.total_seconds() / DAY_SECONDS):
+            trace.warning = failed("certificate_expires_soon", Phase.TLS, f"ends at {ends:%Y-%m-%d %H:%M} UTC")
+
+    async def _dns(self, check: DnsCheck, trace: Trace) -> None:
+        trace.phase = Phase.DNS
+        resolver = self._name_server(check)
+        trace.address = resolver.server
+        began = monotonic()
+        await self._network.name_service()
+        wire = await resolver.exchange(check.query, check.type)
+        trace.dns_ms = (monotonic() - began) * 1000
+        wrong = dns_problem(check, wire)
+        if wrong is not None:
+            raise AttemptFailed(*wrong)
+
+    def _name_server(self, check: DnsCheck) -> Resolver:
+        """The check's own, the canaries' for this name, or the machine's first."""
+        common = self._resolver.of(check.query)
+        if check.server is None and common.server is not None:
+            return common
+        address = check.server or _machines_name_server()
+        if address not in self._resolvers:
+            self._resolvers[address] = Resolver(address)
+        return self._resolvers[address]
+
+    async def _python(self, check: PythonCheck, deadline: float, trace: Trace) -> None:
+        trace.phase = Phase.SEMANTIC
+        context = ProbeContext(check.name, self._host.name, self._host.zone, deadline, check.options)
+        try:
+            await self._probes[check.probe](context)
+        except ProbeFailed as failure:
+            raise AttemptFailed("check_failed", str(failure)) from failure
+        except TimeoutError:
+            raise
+        except Exception as error:
+            raise AttemptFailed("check_raised", f"{type(error).__name__}: {error}") from error
+
+    def close(self) -> None:
+        """Close kept connections and sockets."""
+        self._pool.close()
+        for resolver in self._resolvers.values():
+            resolver.close()
+
+
+def _endpoint(check: HttpCheck) -> EndpointConfig:
+    where = target(check.url)
+    return EndpointConfig(name=check.name, host=where.host, port=where.port, tls=where.tls, addresses=check.addresses)
+
+
+@lru_cache(maxsize=1024)
+def _request(method: str, url: str, headers: tuple[tuple[str, str], ...], body: str | None, host: str) -> bytes:
+    given = {name.lower() for name, _ in headers}
+    lines = [f"{method} {target(url).path} HTTP/1.1"]
+    if "host" not in given:
+        lines.append(f"Host: {host}")
+    if "user-agent" not in given:
+        lines.append("User-Agent: fivenines-canary")
+    if "accept-encoding" not in given:  # without it any coding would do: RFC 9110, section 12.5.3
+        lines.append("Accept-Encoding: identity")
+    lines += [f"{name}: {value}" for name, value in headers]
+    payload = (body or "").encode()
+    if payload or method in ("POST", "PUT", "PATCH"):
+        lines.append(f"Content-Length: {len(payload)}")
+    return "\r\n".join((*lines, "", "")).encode() + payload
+
+
+def http_request(check: HttpCheck, host: str) -> bytes:
+    """The HTTP/1.1 request; ``host``: the Host header unless the check sets its own. Built once."""
+    return _request(check.method, check.url, (*check.headers.items(), *secret_headers(check).items()), check.body, host)
+
+
+def _machines_name_server() -> str:
+    try:
+        found = dns.resolver.get_default_resolver().nameservers
+    except dns.resolver.NoResolverConfiguration as error:
+        raise AttemptFailed("dns_unreachable", "this machine has no name server: name one in the check") from error
+    address = str(found[0])
+    return f"[{address}]:53" if ":" in address else f"{address}:53"
+
+
+@contextlib.contextmanager
+def _failures(trace: Trace) -> Iterator[None]:
+    """Whatever a step raises is the attempt's verdict."""
+    try:
+        yield
+    except TimeoutError:
+        trace.fail(timeout_reason(trace.phase))
+    except (AttemptFailed, OSError) as error:
+        explain(trace, error)
+
+
+def load_probe(name: str) -> Probe:
+    """The async function that an installed package offers under this name; raises ValueError with what there is."""
+    offered = {entry.name: entry for entry in entry_points(group=GROUP)}
+    if name not in offered:
+        raise ValueError(
+            f"no probe {name!r} in the entry point group {GROUP}; there: {', '.join(sorted(offered)) or 'none'}"
+        )
+    probe = offered[name].load()
+    if not inspect.iscoroutinefunction(probe):
+        raise ValueError(f"probe {name!r} is no async function")
+    return probe  # type: ignore[no-any-return]  # what an entry point holds is not known before

@@ -1,0 +1,1 @@
+"""Probes of DynamoDB tables: requests, response validation and read-after-write checks."""

@@ -1,0 +1,48 @@
+"""What a host's probes work with (shell)."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from canary.client.attempt import Asker
+from canary.client.clock import Clock
+from canary.client.network import Network
+from canary.client.pool import Pool
+from canary.client.resolver import Resolver
+from canary.config import CanaryConfig
+from canary.kinds.dynamodb.history import History
+from canary.kinds.dynamodb.store import Store
+from canary.reporting.choice import Way
+from canary.reporting.confirmation_requests import ConfirmationSource
+from canary.reporting.metrics import Metrics
+from canary.reporting.recorder import Recorder
+from canary.reporting.reporter import Reporter
+from canary.schedule.extra_probes import CloseWatch, Confirmer, Quarantine
+from canary.schedule.plan import Host
+from canary.schedule.rechecks import Rechecks
+from canary.self_check.selfcheck import SelfCheckRunner
+
+
+@dataclass(frozen=True, slots=True)
+class HostParts:
+    """All of one host but the metrics, which hosts share."""
+
+    config: CanaryConfig
+    host: Host
+    everyone: tuple[Host, ...]
+    history: History
+    resolver: Resolver
+    pool: Pool
+    asker: Asker
+    clock: Clock
+    stores: tuple[Store, ...]
+    network: Network
+    recorder: Recorder
+    quarantine: Quarantine
+    confirmer: Confirmer
+    close_watch: CloseWatch
+    rechecks: Rechecks
+    confirmations: Sequence[ConfirmationSource]
+    way: Way
+    reporter: Reporter
+    selfcheck: SelfCheckRunner
+    metrics: Metrics

@@ -1,0 +1,42 @@
+"""Writes this region's heartbeat into a global table, and reads those of the other regions from the same replica (shell)."""
+
+import asyncio
+import contextlib
+import itertools
+from time import monotonic
+
+from canary.kinds.dynamodb import requests, responses
+from canary.kinds.dynamodb.host_parts import HostParts
+from canary.kinds.dynamodb.items import BadItem, Stored
+from canary.kinds.dynamodb.store import Store
+from canary.kinds.dynamodb.uncounted import ask
+
+PARTITION_KEY = "canary-heartbeat"
+"""The sort key is the writer's region, so regions never write the same item."""
+
+
+async def exchange_heartbeats(parts: HostParts, store: Store) -> None:
+    """Once a cadence, until cancelled. A recused host pauses: its clock may be wrong."""
+    await store.keys.found.wait()
+    table = store.table
+    for turn in itertools.count(parts.host.rank):
+        async with asyncio.TaskGroup() as group:
+            if parts.selfcheck.recused:
+                store.freshness.ages.clear()
+            else:
+                beat = Stored(turn, parts.host.name, written_ms=int(parts.clock.wall() * 1000))
+                write = requests.put(table.name, (PARTITION_KEY, table.key.region), beat)
+                group.create_task(ask(parts, store, write, turn))
+                for source in table.other_regions:
+                    group.create_task(_read(parts, store, source, turn))
+            await asyncio.sleep(parts.config.cadence_seconds)
+
+
+async def _read(parts: HostParts, store: Store, source: str, turn: int) -> None:
+    key, wall, at = (PARTITION_KEY, source), parts.clock.wall(), monotonic()
+    if body := await ask(parts, store, requests.get(store.table.name, key, strong=False), turn):
+        with contextlib.suppress(BadItem):
+            found = responses.one(body, key)
+            store.freshness.read(source, found.written_ms / 1000 if found else None, wall=wall, at=at)
+            return
+    store.freshness.unreadable(source)

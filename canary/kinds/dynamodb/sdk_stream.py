@@ -1,0 +1,161 @@
+"""Calls as a customer's SDK makes them: several attempts, backing off between them, pooled connections (shell).
+
+One stream a zone. Each attempt is an observation like any other (``Level.ATTEMPT``); the call as a whole is counted apart
+(``Level.CALL``): how often a customer's program would have seen an error.
+"""
+
+import asyncio
+import itertools
+import logging
+import random
+from time import monotonic
+
+from canary.client.attempt import Request, new_call_id
+from canary.client.classify import SUCCESS, Verdict
+from canary.client.trace import Trace
+from canary.kinds.dynamodb import requests
+from canary.kinds.dynamodb.host_parts import HostParts
+from canary.kinds.dynamodb.probes import Asked, Questions, Turn
+from canary.kinds.dynamodb.retries import RetryPolicy, Tried
+from canary.kinds.dynamodb.store import Store
+from canary.kinds.dynamodb.table_probes import verdict_of
+from canary.reporting.recorder import Seen
+from canary.schedule.plan import Cell
+from fivenines_core.wire.observation import Connection, Level, OperationClass
+from fivenines_core.wire.own_faults import OWN_FAULTS
+
+logger = logging.getLogger("canary")
+
+OPERATIONS = (OperationClass.WRITE, OperationClass.STRONG_READ, OperationClass.EVENTUAL_READ)
+MAX_CALLS = 64
+"""Calls under way at a time; a call that cannot start is unobserved."""
+
+
+class SdkStream:
+    """The stream of one zone, run by its first host."""
+
+    def __init__(self, parts: HostParts, seed: int | None = None) -> None:
+        self._parts = parts
+        config = parts.config.sdk
+        self._policy = RetryPolicy(config.retry_mode, config.max_attempts)
+        self._endpoints = parts.config.endpoints
+        self._stores = {endpoint.name: store for store in parts.stores for endpoint in store.table.endpoints}
+        self._random = random.Random(seed)
+        self._turn = itertools.count(parts.host.rank)
+        self._free = MAX_CALLS
+
+    async def run(self) -> None:
+        """Until cancelled: an open loop, a call that takes long delays none."""
+        cadence = self._parts.config.sdk.cadence_seconds
+        if not self._stores or not cadence:
+            return
+        for store in self._parts.stores:
+            await store.keys.planned.wait()
+        # A prime share of the cadence, so that the stream does not fall on the plan's own beat.
+        next_at = monotonic() + cadence * ((self._parts.host.rank * 0.37 + 0.13) % 1)
+        async with asyncio.TaskGroup() as group:
+            while True:
+                await asyncio.sleep(max(0.0, next_at - monotonic()))
+                late = monotonic() - next_at
+                cell = self._cell(number := next(self._turn))
+                if not self._stores[cell.endpoint].signer.has_key:
+                    self._parts.recorder.unobserved(cell, next_at, "key_missing")
+                elif late > cadence or not self._free:
+                    self._parts.recorder.unobserved(cell, next_at, "late")
+                else:
+                    group.create_task(self._call(cell, number, next_at))
+                next_at += cadence
+
+    def _cell(self, number: int) -> Cell:
+        """Operations in turn, endpoints in turn after each round."""
+        endpoint = self._endpoints[number // len(OPERATIONS) % len(self._endpoints)]
+        return Cell(0, endpoint.name, OPERATIONS[number % len(OPERATIONS)], Connection.POOLED)
+
+    async def _call(self, cell: Cell, number: int, intended: float) -> None:
+        self._free -= 1
+        try:
+            await self._attempts(cell, number, intended)
+        except Exception:
+            logger.exception("call of %s failed by our own fault", cell)
+            self._parts.recorder.unobserved(cell, intended, "canary_fault")
+        finally:
+            self._free += 1
+
+    async def _attempts(self, cell: Cell, number: int, intended: float) -> None:
+        store = self._stores[cell.endpoint]
+        asked = self._asked(cell, number, store)
+        attempts, cost, unsure, began = 0, 0, False, intended
+        call_id = new_call_id()
+        while True:
+            attempts += 1
+            trace = await self._parts.asker.attempt(
+                self._request(cell, asked, number, attempts, began=began, call_id=call_id)
+            )
+            verdict = verdict_of(asked, trace)
+            self._record(cell, asked, trace, verdict, began=began, level=Level.ATTEMPT)
+            if verdict is SUCCESS:
+                self._policy.succeeded(cost)
+                break
+            unsure = True
+            again = self._policy.pause(
+                attempts, Tried(verdict.outcome, verdict.reason, trace.status), self._random.random()
+            )
+            if again is None:
+                break
+            pause, cost = again
+            await asyncio.sleep(pause)
+            began = monotonic()
+        # An attempt that failed may still take effect, even after the one that succeeded: then the write stays pending.
+        asked.ended(verdict is SUCCESS and not unsure, trace.ended)
+        self._record(cell, asked, trace, verdict, began=intended, level=Level.CALL)
+
+    def _asked(self, cell: Cell, number: int, store: Store) -> Asked:
+        """The same operation on the stream's own item of the next partition."""
+        parts, turn, keys = self._parts, number // len(OPERATIONS), store.keys.keys
+        key = keys[turn // len(self._endpoints) % len(keys)]
+        questions = Questions(store.table, parts.host, parts.everyone, parts.history)
+        item = (key.pk, f"{store.table.region}/{parts.host.name}/{cell.endpoint}/sdk")
+        at = Turn(number, keys, monotonic(), int(parts.clock.wall() * 1000))
+        if cell.operation is OperationClass.WRITE:
+            return questions.write_item(item, key, at)
+        return questions.read_item(item, key, at, strong=cell.operation is OperationClass.STRONG_READ)
+
+    def _request(self, cell: Cell, asked: Asked, number: int, attempt: int, *, began: float, call_id: str) -> Request:
+        parts, signer = self._parts, self._stores[cell.endpoint].signer
+        endpoint = next(each for each in self._endpoints if each.name == cell.endpoint)
+        most = self._policy.max_attempts
+        return Request(
+            endpoint,
+            Connection.POOLED,
+            number + attempt - 1,
+            lambda host: requests.request(
+                asked.question,
+                host,
+                signer,
+                parts.clock.wall(),
+                call_id=call_id,
+                attempt=attempt,
+                attempts=most,
+            ),
+            began + parts.config.deadline_seconds,
+            call_id,
+        )
+
+    def _record(self, cell: Cell, asked: Asked, trace: Trace, verdict: Verdict, *, began: float, level: Level) -> None:
+        if verdict.reason in OWN_FAULTS:  # whose fault it was, the single attempts say
+            if level is Level.ATTEMPT:
+                self._parts.recorder.unobserved(cell, began, verdict.reason)
+            return
+        self._parts.recorder.record(
+            Seen(
+                cell=cell,
+                table=self._stores[cell.endpoint].table.label,
+                intended=began,
+                started=began,
+                at=self._parts.clock.wall(began),
+                trace=trace,
+                verdict=verdict,
+                partition=asked.key.partition,
+                level=level,
+            )
+        )

@@ -1,0 +1,57 @@
+"""Reports over HTTP: one that is computed now, and those that the schedule made (shell)."""
+
+import asyncio
+from collections.abc import Callable
+
+from aiohttp import web
+
+from cfa.config import CfaConfig
+from cfa.delivery.time_to_page import summary
+from cfa.engine.state.database import ALL, StateStore
+from cfa.reports.edition import editions, media_type
+from cfa.reports.job_process import ReportFailed, in_child
+from cfa.reports.period import Period
+from cfa.reports.schedule import next_at
+from fivenines_core.io.responses import json_answer
+
+
+class ReportsApi:
+    """Handlers; the application's middleware has checked who asks."""
+
+    def __init__(self, config: CfaConfig, store: StateStore, clock: Callable[[], float]) -> None:
+        self._config, self._store, self._clock = config, store, clock
+        self._computing = asyncio.Lock()
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """All of them."""
+        router.add_get("/v1/report", self._report)
+        router.add_get("/v1/reports", self._list)
+        router.add_get("/v1/reports/{period}/{file}", self._file)
+
+    async def _report(self, request: web.Request) -> web.Response:
+        """One at a time, for it reads weeks of the ledger."""
+        try:
+            period = Period.parse(request.query.get("week", ""), self._config.report_zone)
+        except ValueError as error:
+            raise web.HTTPBadRequest(text=str(error)) from error
+        if self._computing.locked():
+            raise web.HTTPServiceUnavailable(text="another report is being computed; try again in a minute")
+        async with self._computing:
+            store = self._store
+            incidents = await store.run(store.incidents, period.start, period.end, ALL)
+            more = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
+            try:
+                body = await in_child("as_json", self._config, period, incidents, self._clock(), more)
+            except ReportFailed as error:
+                raise web.HTTPBadGateway(text=str(error)) from error
+        return web.Response(body=body, content_type="application/json")
+
+    async def _list(self, _: web.Request) -> web.Response:
+        schedule, found = self._config.report, await asyncio.to_thread(editions, self._config.reports_dir)
+        return json_answer({"next_at": schedule and next_at(schedule, self._clock()), "reports": found})
+
+    async def _file(self, request: web.Request) -> web.FileResponse:
+        period, name, root = request.match_info["period"], request.match_info["file"], self._config.reports_dir
+        if not any(one.period == period and name in one.files for one in await asyncio.to_thread(editions, root)):
+            raise web.HTTPNotFound(text="no such report or file: /v1/reports lists them")
+        return web.FileResponse(root / period / name, headers={"Content-Type": media_type(name)})

@@ -1,0 +1,51 @@
+"""One service in detail: its matrix, and its checks, zones, addresses and counted parts (pure)."""
+
+from collections.abc import Iterator
+from typing import Any
+
+import numpy as np
+
+from cfa.api.services.board import Board, subject_counts, windows_view
+from cfa.api.services.catalogue import Catalogue
+from cfa.detectors.counters.roster import VANTAGES
+from cfa.engine.evaluator import Judgement
+from cfa.statistics.cube import NOWHERE, scope_of
+
+
+def detail(judge: Judgement, catalogue: Catalogue, board: Board, number: int) -> dict[str, Any]:
+    """The body of ``GET /v1/services/NAME``."""
+    row, cells = board.row(number), [cell for cell, owner in catalogue.of_cell.items() if owner == number]
+    matrix = judge.intake.matrix.view(board.at, 1 - row["objective"], cells)
+    parts = [*_probed(judge, catalogue, number), *_counted(judge, catalogue, number)]
+    removed = judge.config.removed
+    return row | {
+        "at": board.at,
+        "windows": windows_view(board.counts[:, number]),
+        "matrix": [cell for cell in matrix if f"endpoint={cell['endpoint']}" not in removed],
+        "parts": [part for part in parts if f"endpoint={part['scope'].get('endpoint')}" not in removed],
+    }
+
+
+def _probed(judge: Judgement, catalogue: Catalogue, number: int) -> Iterator[dict[str, Any]]:
+    """An address that serves other services, too, is left out: its counts are not this one's."""
+    cube, is_own = judge.intake.cube, np.array(catalogue.of_place) == number
+    members = cube.membership[: len(is_own)]
+    nodes = np.unique(members[is_own])
+    nodes = nodes[~np.isin(nodes, members[~is_own]) & (nodes != NOWHERE)]
+    zones = "zone" if catalogue.numbers.get(catalogue.store) == number else "zone_service"
+    for node in sorted(nodes.tolist(), key=cube.nodes.__getitem__):
+        if cube.nodes[node][0] in ("endpoint", "router", zones):
+            scope = {key: value for key, value in scope_of(cube.nodes[node]).items() if key != "service"}
+            counts = np.maximum(judge.intake.windows.sums[:, node, :, :2].sum(axis=1), 0)
+            yield {"scope": scope, "vantage": "canary", "windows": windows_view(counts)}
+
+
+def _counted(judge: Judgement, catalogue: Catalogue, number: int) -> Iterator[dict[str, Any]]:
+    roster, counts = judge.counters.fleet.roster, subject_counts(judge.counters.fleet)
+    subjects = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
+    for subject in sorted(subjects, key=roster.tables.__getitem__):
+        yield {
+            "scope": {"table": roster.tables[subject]},
+            "vantage": str(VANTAGES[roster.vantage[subject]]),
+            "windows": windows_view(counts[:, subject]),
+        }

@@ -1,0 +1,48 @@
+"""The figures of every service as Prometheus metrics (pure)."""
+
+from collections.abc import Iterator
+
+from prometheus_client.core import Metric
+
+from cfa.api.services.board import STATES, Board, windows_view
+from cfa.statistics.metric_families import gauge, pieces
+
+_FIELDS = {
+    "since": ("cfa_service_state_since_timestamp_seconds", "When the present state began"),
+    "objective": ("cfa_service_objective_ratio", "The availability objective"),
+    "budget_remaining": ("cfa_service_error_budget_remaining_ratio", "Part of the 30-day error budget left"),
+    "burn_rate": ("cfa_service_burn_rate", "Budget burned per budget earned in the last hour"),
+    "budget_gone_at": ("cfa_service_budget_gone_timestamp_seconds", "When the budget is spent at that rate"),
+}
+
+
+def service_metrics(board: Board) -> Iterator[Metric]:
+    """All families, in pieces; what is unknown has no sample."""
+    yield gauge("cfa_services", "Services by state", board.by_state(), "state")
+    for numbers in pieces(board.order):
+        yield from _families(board, numbers)
+
+
+def _families(board: Board, numbers: list[int]) -> Iterator[Metric]:
+    rows = {board.names[number]: board.row(number) for number in numbers}
+    states = {name: STATES.index(row["state"]) for name, row in rows.items()}
+    yield gauge("cfa_service_state", "0 ok, 1 maintenance, 2 unknown, 3 degraded, 4 failing", states, "service")
+    for field, (metric, text) in _FIELDS.items():
+        yield gauge(metric, text, {name: row[field] for name, row in rows.items()}, "service")
+    ratios = {
+        (board.names[number], window): figures["availability"]
+        for number in numbers
+        for window, figures in windows_view(board.counts[:, number]).items()
+    }
+    yield gauge("cfa_service_availability_ratio", "good / valid in the rolling window", ratios, "service", "window")
+    attempts = {(name, result): row[result] for name, row in rows.items() for result in ("good", "bad")}
+    yield gauge("cfa_service_attempts", "Attempts of the last 30 days", attempts, "service", "result")
+    limits = {name: row["slow_ms"] and row["slow_ms"] / 1000 for name, row in rows.items()}
+    yield gauge("cfa_service_slow_limit_seconds", "Answers that take longer are slow", limits, "service")
+    starts = {
+        (name, one["id"], one["severity"]): one["first_failure_at"]
+        for name, row in rows.items()
+        for one in row["incidents"]
+    }
+    labels = ("service", "incident", "severity")
+    yield gauge("cfa_service_incident_start_timestamp_seconds", "First failure, while open", starts, *labels)

@@ -1,0 +1,54 @@
+"""``GET /v1/tables`` and ``GET /v1/tables/NAME`` (shell)."""
+
+import asyncio
+from collections.abc import Callable
+
+import msgspec
+from aiohttp import web
+
+from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.roster import VANTAGES
+from cfa.detectors.counters.views import ORDERS, table_view, tables_view
+
+LIMIT_MOST = 1000
+
+
+class TablesApi:
+    """Questions about the fleet; with a ``lock``, which its owner holds during a tick, they are answered in a thread."""
+
+    def __init__(self, fleet: Callable[[], Fleet], lock: asyncio.Lock | None = None) -> None:
+        self._fleet, self._lock = fleet, lock
+
+    def add_routes(self, router: web.UrlDispatcher) -> None:
+        """Both routes."""
+        router.add_get("/v1/tables", self.tables)
+        router.add_get("/v1/tables/{name}", self.table)
+
+    async def tables(self, request: web.Request) -> web.Response:
+        """The most burned ones first: ``order=burned`` (of the 30-day budget) or a window's name, ``limit=20``."""
+        order, limit = request.query.get("order", "burned"), request.query.get("limit", "20")
+        if order not in ORDERS:
+            raise web.HTTPBadRequest(text=f"order: one of {', '.join(ORDERS)}")
+        if not limit.isascii() or not limit.isdecimal() or not 1 <= int(limit) <= LIMIT_MOST:
+            raise web.HTTPBadRequest(text=f"limit: 1 to {LIMIT_MOST}")
+        return await self._answer(lambda fleet: tables_view(fleet, order, int(limit)))
+
+    async def table(self, request: web.Request) -> web.Response:
+        """One table, by each vantage that counts it."""
+        name = request.match_info["name"]
+
+        def view(fleet: Fleet) -> dict[str, object]:
+            known = [s for vantage in VANTAGES if (s := fleet.roster.subject(vantage, name)) is not None]
+            if not known:
+                raise web.HTTPNotFound(text=f"no counters of a table {name}")
+            return {"at": fleet.at, "views": [table_view(fleet, subject) for subject in known]}
+
+        return await self._answer(view)
+
+    async def _answer(self, view: Callable[[Fleet], dict[str, object]]) -> web.Response:
+        if self._lock is None:
+            found = view(self._fleet())
+        else:
+            async with self._lock:
+                found = await asyncio.to_thread(view, self._fleet())
+        return web.Response(body=msgspec.json.encode(found), content_type="application/json")

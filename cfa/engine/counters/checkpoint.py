@@ -1,0 +1,171 @@
+"""The state of all tables on disk, as of one cursor of the feed: packed counts once each, evidence and incidents anew (shell).
+
+A part of the counts never changes, so it is written once, as a file of its own; a checkpoint adds the new ones, the evidence and
+what is open, and last of all replaces ``manifest.bin``, which names every file. A death at any moment leaves the checkpoint
+before or this one, whole. What came after its cursor is read from the feed again.
+"""
+
+import logging
+import struct
+import zlib
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import msgspec
+import numpy as np
+from numpy.typing import NDArray
+
+from cfa.detectors.counters.block import Block
+from cfa.detectors.counters.columns import Column
+from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.rings import Part, Slots
+from fivenines_core.io.durable_files import replace_durably
+
+logger = logging.getLogger("cfa.tables")
+
+VERSION = 2
+"""Version 1 has no maintenance that repeats, and is read as it is."""
+MANIFEST = "manifest.bin"
+BLOCKS = ("tables", "rollups")
+
+
+class Checkpoints:
+    """A folder with at most one checkpoint."""
+
+    def __init__(self, folder: Path) -> None:
+        folder.mkdir(parents=True, exist_ok=True)
+        self._folder = folder
+        self._written: set[str] = set()
+
+    # --- writing ------------------------------------------------------------------------------------------------------------------
+
+    def write(self, fleet: Fleet, incidents: dict[str, Any], notifications: bytes) -> None:
+        """Nothing may be in flight: between a tick and the next entry. Raises ``OSError``; the checkpoint before then holds."""
+        names, state = self._names(fleet), f"state-{fleet.cursor}-{fleet.at}.bin"
+        manifest: dict[str, Any] = {
+            "version": VERSION, "cursor": fleet.cursor, "received_at": fleet.received_at, "at": fleet.at,
+            "names": names, "state": state, "incidents": incidents, "notices": notifications,
+        }  # fmt: skip
+        arrays: list[NDArray[Any]] = []
+        for name in BLOCKS:
+            block: Block = getattr(fleet, name)
+            manifest[name] = self._block(name, block)
+            arrays += block.arrays()
+        write_arrays(self._folder / state, None, arrays)
+        write_arrays(self._folder / MANIFEST, manifest, [])
+        self._forget({MANIFEST, names, state, *_parts_of(manifest)})
+
+    def set_aside(self, folder: Path) -> None:
+        """Moves everything into ``folder`` and begins anew."""
+        self._folder.rename(folder)
+        self._folder.mkdir(parents=True)
+        self._written = set()
+
+    def _names(self, fleet: Fleet) -> str:
+        """A file for the names, anew when there are more (or the collector numbers them anew)."""
+        roster = fleet.roster
+        name = f"names-{len(roster.tables)}-{roster.series}.bin"
+        if name not in self._written:
+            write_arrays(self._folder / name, [roster.tables, roster.vantage], [roster.row_of_series])
+            self._written.add(name)
+        return name
+
+    def _block(self, name: str, block: Block) -> dict[str, Any]:
+        kept = [
+            {slot: [self._part(name, part) for part in parts] for slot, parts in slots.items() if parts}
+            for slots in block.rings.slots
+        ]
+        return {"rows": block.rows, "now": block.rings.now, "made": block.rings.parts_made, "slots": kept}
+
+    def _part(self, block: str, part: Part) -> str:
+        name = f"{block}-{part.number}.part"
+        if name not in self._written:
+            arrays = [a for c in part.columns if c is not None for a in (c.narrow, c.rows, c.extra)]
+            write_arrays(self._folder / name, [column is not None for column in part.columns], arrays)
+            self._written.add(name)
+        return name
+
+    def _forget(self, needed: set[str]) -> None:
+        for path in self._folder.iterdir():
+            if path.name not in needed:
+                path.unlink(missing_ok=True)
+        self._written &= needed
+
+    # --- reading ------------------------------------------------------------------------------------------------------------------
+
+    def read(self, fleet: Fleet) -> tuple[dict[str, Any], bytes] | None:
+        """Fills a new fleet; what was kept of incidents and notifications. None when there is no checkpoint.
+
+        Raises ``OSError``, or ``ValueError`` when it is damaged or of another version.
+        """
+        if not (self._folder / MANIFEST).exists():
+            return None
+        manifest, _ = read_arrays(self._folder / MANIFEST)
+        if manifest.get("version") not in (1, VERSION):
+            raise ValueError(f"a checkpoint of version 1 or {VERSION} is needed")
+        (tables, vantages), (rows,) = read_arrays(self._folder / manifest["names"])
+        fleet.roster.restore(tables, vantages, rows)
+        fleet.reserve()
+        _, arrays = read_arrays(self._folder / manifest["state"])
+        waiting = iter(arrays)
+        for name in BLOCKS:
+            self._restore(name, getattr(fleet, name), manifest[name], waiting)
+        fleet.resume(manifest["cursor"], manifest["received_at"], manifest["at"])
+        self._written = {manifest["names"], *_parts_of(manifest)}
+        return manifest["incidents"], manifest["notices"]
+
+    def _restore(self, name: str, block: Block, kept: dict[str, Any], arrays: Iterator[NDArray[Any]]) -> None:
+        rows = kept["rows"]
+        if rows != block.rows:
+            raise ValueError(f"{rows} rows of {name} were kept, their names make {block.rows}")
+        block.take_back(arrays)
+        slots: list[Slots] = [
+            {slot: [self._read_part(part) for part in parts] for slot, parts in of.items()} for of in kept["slots"]
+        ]
+        block.rings.restore(kept["now"], slots, kept["made"], rows)
+
+    def _read_part(self, name: str) -> Part:
+        there, arrays = read_arrays(self._folder / name)
+        waiting = iter(arrays)
+        columns = tuple(Column(next(waiting), next(waiting), next(waiting)) if one else None for one in there)
+        return Part(int(name.rpartition("-")[2].partition(".")[0]), columns)
+
+
+def _parts_of(manifest: dict[str, Any]) -> set[str]:
+    return {
+        part for name in BLOCKS for slots in manifest[name]["slots"] for parts in slots.values() for part in parts
+    }  # fmt: skip
+
+
+_HEAD = struct.Struct("<4sIQ")
+_MAGIC = b"5NT1"
+
+
+def write_arrays(path: Path, plain: Any, arrays: Sequence[NDArray[Any]]) -> None:
+    """``plain`` (of JSON types and bytes) and ``arrays``; durable on return. Raises ``OSError``."""
+    kept = [np.ascontiguousarray(array) for array in arrays]
+    header = msgspec.msgpack.encode([plain, [[array.dtype.str, list(array.shape)] for array in kept]])
+    parts: list[bytes | memoryview] = [header, *(array.data.cast("B") for array in kept if array.size)]
+    crc = 0
+    for part in parts:
+        crc = zlib.crc32(part, crc)
+    replace_durably(path, [_HEAD.pack(_MAGIC, crc, len(header)), *parts])
+
+
+def read_arrays(path: Path) -> tuple[Any, list[NDArray[Any]]]:
+    """What :func:`write_arrays` wrote; the arrays are views. Raises ``OSError``, or ``ValueError`` when it is damaged."""
+    data = path.read_bytes()
+    if len(data) < _HEAD.size:
+        raise ValueError(f"{path} is cut off")
+    magic, crc, length = _HEAD.unpack_from(data)
+    if magic != _MAGIC or zlib.crc32(memoryview(data)[_HEAD.size :]) != crc:
+        raise ValueError(f"{path} is damaged")
+    plain, told = msgspec.msgpack.decode(memoryview(data)[_HEAD.size : _HEAD.size + length])
+    at, arrays = _HEAD.size + length, []
+    for kind, shape in told:
+        dtype = np.dtype(kind)
+        count = int(np.prod(shape, dtype=np.int64))
+        arrays.append(np.frombuffer(data, dtype, count, at).reshape(shape))
+        at += count * dtype.itemsize
+    return plain, arrays

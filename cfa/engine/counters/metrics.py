@@ -1,0 +1,71 @@
+"""What the judging of tables costs and how far it has come (shell). Names of the metrics: ``docs/reference/metrics.md``."""
+
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from prometheus_client.core import Metric
+from prometheus_client.registry import Collector
+
+from cfa.detectors.counters.assessment import VERDICTS
+from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.policy import SEGMENTS
+from cfa.statistics.metric_families import counter, gauge
+
+
+@dataclass(eq=False)
+class Figures(Collector):
+    """Counted by the lane."""
+
+    ticks: int = 0
+    tick_seconds: float = 0.0
+    last_tick_seconds: float = 0.0
+    entries: int = 0
+    counters: int = 0
+    gaps: int = 0
+    tables: int = 0
+    memory_bytes: int = 0
+    hot_rows: int = 0
+    fed_at: float | None = None
+    """Monotonic time of the newest entry."""
+    feed_error: str | None = None
+    checkpoint_seconds: float = 0.0
+    checkpoint_failures: int = 0
+    verdicts: tuple[tuple[int, ...], ...] = ()
+
+    def took(self, counters: int) -> None:
+        """An entry was counted."""
+        self.entries, self.counters = self.entries + 1, self.counters + counters
+        self.fed_at = time.monotonic()
+
+    def ticked(self, seconds: float, fleet: Fleet) -> None:
+        """A tick was judged."""
+        self.ticks, self.last_tick_seconds = self.ticks + 1, seconds
+        self.tick_seconds += seconds
+        self.tables = len(fleet.roster.tables)
+        self.memory_bytes = fleet.tables.rings.nbytes + fleet.tables.detector.r.nbytes
+        self.hot_rows = len(fleet.tables.hot)
+        self.verdicts = tuple(map(tuple, fleet.tables.assessment.tally.tolist()))
+
+    def collect(self) -> Iterator[Metric]:
+        """All families."""
+        yield counter("cfa_tables_ticks", "Ticks judged", self.ticks)
+        yield counter("cfa_tables_tick_cpu_seconds", "CPU of judging ticks", self.tick_seconds)
+        yield counter("cfa_tables_entries", "Entries of the counters' feed", self.entries)
+        yield counter("cfa_tables_counters", "Increments counted", self.counters)
+        yield counter("cfa_tables_gaps", "Times that counters were lost to us", self.gaps)
+        yield counter("cfa_tables_checkpoint_failures", "Checkpoints not made", self.checkpoint_failures)
+        yield gauge("cfa_tables_checkpoint_seconds", "Duration of the newest checkpoint", self.checkpoint_seconds)
+        yield gauge("cfa_tables_last_tick_cpu_seconds", "CPU of the newest tick", self.last_tick_seconds)
+        yield gauge("cfa_tables_judged", "Tables by vantage, each counted once", self.tables)
+        yield gauge("cfa_tables_memory_bytes", "Memory of counts and evidence", self.memory_bytes)
+        yield gauge("cfa_tables_hot_rows", "Table sides under suspicion", self.hot_rows)
+        yield gauge("cfa_tables_feed_up", "1 while counters can be had", float(self.feed_error is None))
+        if self.fed_at is not None:
+            yield gauge("cfa_tables_feed_lag_seconds", "Seconds since the newest entry", time.monotonic() - self.fed_at)
+        verdicts = {
+            (segment.name, verdict): count
+            for segment, counts in zip(SEGMENTS, self.verdicts, strict=False)
+            for verdict, count in zip(VERDICTS, counts, strict=True)
+        }
+        yield gauge("cfa_tables_verdict", "Table sides by window and verdict", verdicts, "window", "verdict")

@@ -1,0 +1,89 @@
+"""The evaluator's components and the rest of its state, wired together (pure)."""
+
+from collections.abc import Mapping
+
+from cfa.config import CfaConfig
+from cfa.config.policy import (
+    CALM,
+    SPENT,
+    Gates,
+)
+from cfa.deployments.gate.history import VersionHistory
+from cfa.detectors.counters.counters import Counters
+from cfa.detectors.counters.slow import SlowAnswers
+from cfa.detectors.rules.archive import StalledArchive
+from cfa.detectors.rules.expiring_certificates import ExpiringCertificates
+from cfa.detectors.rules.refused_canaries import RefusedCanaries
+from cfa.detectors.rules.stale_replicas import StaleReplicas
+from cfa.detectors.store.detector import CanaryDetector
+from cfa.detectors.store.joins import Joins
+from cfa.detectors.store.observers import Witnesses
+from cfa.detectors.store.server_view import ServersView
+from cfa.incidents.incident import Incident
+from cfa.incidents.open_incidents import OpenIncidents
+from cfa.incidents.silence import widened
+from cfa.incidents.triage import Triage
+from cfa.statistics.intake import Intake
+from fivenines_core.wire.series import service_of
+
+
+class EvaluatorState:
+    """Everything that a snapshot saves and restores. The evaluator adds the steps that change it."""
+
+    def __init__(self, config: CfaConfig) -> None:
+        self.config = config
+        self.intake = Intake(config)
+        self.witnesses = Witnesses()
+        self.servers = ServersView()
+        self.joins = Joins()
+        self.versions = VersionHistory()
+        self.canaries = CanaryDetector(self._gates)
+        self._zones: dict[str, str] = {}
+        self._services: dict[str, str | None] = {}
+        """Whose a check or an address is; None: of several services, or of none."""
+        self._paths_known = 0
+        judged = (config.region, self.intake.objective, config.false_pages_each, config.table_groups)
+        self.triage = Triage(self._place, self._explained)
+        self.counters = Counters(judged, self.triage, config.endpoint_via)
+        slow = config.objectives.slow
+        self.slow = SlowAnswers(config.region, slow, config.false_pages_each, self.triage) if slow else None
+        self.counted: tuple[Counters, ...] = (self.counters, self.slow) if self.slow else (self.counters,)
+        self.stalled_archive = StalledArchive(config.region, config.durability)
+        self.refused_canaries = RefusedCanaries(config.region)
+        self.expiring_certificates = ExpiringCertificates(config.region)
+        self.stale_replicas = StaleReplicas(config.region)
+        self.detectors = (self.stalled_archive, self.refused_canaries, self.expiring_certificates, self.stale_replicas)
+        """In the order in which they speak."""
+        self.others = OpenIncidents()
+        """The incidents of these."""
+        self.at = 0.0
+        self.evaluated_at = 0.0
+        self.canary_at: float | None = None
+        self.failed_at: float | None = None
+        self.episode_at: float | None = None
+        self.is_blind = False
+        self.looked_at_sequence = 0
+
+    def _gates(self, scope: Mapping[str, str]) -> Gates:
+        return SPENT if self.triage.redundancy_spent(scope, self.at) else CALM
+
+    def _explained(self, incident: Incident, at: float) -> list[str]:
+        return [cause for one in self.counted for cause in one.explained(incident, at)]
+
+    def _place(self, scope: Mapping[str, str]) -> Mapping[str, str]:
+        """A scope with the zone that its component is in, and the service that its check or address is of, as far as that was ever heard."""
+        for path in self.intake.cube.paths[self._paths_known :]:
+            for name, zone in (
+                (path.host, path.observer_zone),
+                (path.router, path.router_zone),
+                (path.node, path.node_zone),
+            ):
+                if name and zone:
+                    self._zones[name] = zone
+            service = service_of(path.table, path.operation)
+            for name in filter(None, (path.endpoint, path.router)):
+                if self._services.setdefault(name, service) != service:
+                    self._services[name] = None
+        self._paths_known = len(self.intake.cube.paths)
+        zones = {name: state.zone for name, state in self.servers.targets.items()} | self._zones
+        return widened(scope, self.config.region, zones, {n: own for n, own in self._services.items() if own})

@@ -1,0 +1,244 @@
+"""What the judgement's process must not lose: cursor, incidents, outbox, snapshots, in one SQLite file (shell).
+
+All of one batch's effects are one transaction. WAL with ``synchronous=NORMAL``: kill -9 loses nothing; a power cut may
+lose the newest transactions, and the feed is then read again from the older cursor.
+"""
+
+import asyncio
+import sqlite3
+import zlib
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import ParamSpec, Self, TypeVar
+
+import msgspec
+
+from cfa.detectors.counters.inputs import TableInputs
+from cfa.engine.state.action_rows import SCHEMA as _ACTIONS
+from cfa.engine.state.action_rows import ActionRows
+from cfa.engine.state.fire_drill_rows import FireDrillRows
+from cfa.engine.state.outbox_rows import OutboxRows
+from cfa.engine.state.replica_rows import ReplicaRows
+from cfa.engine.state.report_rows import ReportRows
+from cfa.engine.state.table_rows import SCHEMA as _TABLES
+from cfa.engine.state.table_rows import TableRows
+from cfa.feeds.merging import Run
+from cfa.incidents.actions import Recorded
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import Notification, Pending
+
+__all__ = ["Commit", "Pending", "Snapshot", "StateStore"]
+
+ALL = -1
+"""As a limit: every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
+SNAPSHOTS_KEPT = 3
+RETENTION_SECONDS = 400 * 86400.0
+"""Closed incidents and their pages are kept for a year and a month, so that last year's week can be reported."""
+
+_SCHEMA = """
+CREATE TABLE IF NOT EXISTS meta (key TEXT PRIMARY KEY, value REAL NOT NULL) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS incidents (
+    id TEXT PRIMARY KEY, opened_at REAL NOT NULL, closed_at REAL, severity TEXT NOT NULL, changed_at REAL NOT NULL,
+    body BLOB NOT NULL) WITHOUT ROWID;
+CREATE TABLE IF NOT EXISTS outbox (
+    number INTEGER PRIMARY KEY AUTOINCREMENT, incident TEXT NOT NULL, notify TEXT NOT NULL, n INTEGER NOT NULL,
+    destination TEXT NOT NULL, at REAL NOT NULL, created_at REAL NOT NULL, body BLOB NOT NULL,
+    attempts INTEGER NOT NULL DEFAULT 0, next_at REAL NOT NULL DEFAULT 0, delivered_at REAL, abandoned_at REAL,
+    last_error TEXT, origin TEXT, UNIQUE (incident, notify, n, destination));
+CREATE INDEX IF NOT EXISTS outbox_pending ON outbox (destination, number)
+    WHERE delivered_at IS NULL AND abandoned_at IS NULL;
+CREATE TABLE IF NOT EXISTS snapshots (
+    number INTEGER PRIMARY KEY AUTOINCREMENT, cursor INTEGER NOT NULL, received_at REAL NOT NULL,
+    judgement BLOB NOT NULL, notices BLOB NOT NULL, answered BLOB NOT NULL);
+CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS NULL;
+CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
+PRAGMA user_version = 3;
+"""
+_ADDED = """
+CREATE INDEX IF NOT EXISTS outbox_second_route ON outbox (incident) WHERE origin IS NOT NULL;
+CREATE INDEX IF NOT EXISTS incidents_over ON incidents (COALESCE(closed_at, 9e18));
+"""
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+@dataclass(frozen=True, slots=True)
+class Snapshot:
+    """The judgement's whole state after the entry at ``cursor``, received at ``received_at``."""
+
+    cursor: int
+    received_at: float
+    judgement: bytes
+    notifications: bytes
+    answered: bytes
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Commit:
+    """All that one batch of the feed (or one tick) changed; applied whole or not at all."""
+
+    cursor: int = 0
+    received_at: float = 0.0
+    incidents: tuple[tuple[float, Incident], ...] = ()
+    notifications: tuple[Notification, ...] = ()
+    snapshot: Snapshot | None = None
+    runs: tuple[Run, ...] = ()
+    forget_runs_after: int | None = None
+    actions: tuple[Recorded, ...] = ()
+    tables: TableInputs = field(default_factory=TableInputs)
+
+
+class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, ReplicaRows):
+    """The file, behind one thread of its own: a slow disk delays neither the API nor a delivery in flight.
+
+    The methods are plain and blocking; call them as ``await store.run(store.apply, …)``.
+    """
+
+    def __init__(self, path: Path) -> None:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-state")
+        self._db = sqlite3.connect(path, check_same_thread=False, isolation_level=None)
+        self._db.execute("PRAGMA journal_mode = WAL")
+        self._db.execute("PRAGMA synchronous = NORMAL")
+        self._db.executescript(_SCHEMA)
+        if "origin" not in {row[1] for row in self._db.execute("PRAGMA table_info(outbox)")}:
+            self._db.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
+        self._db.executescript(_ADDED)
+        self._db.executescript(_ACTIONS + _TABLES)
+
+    async def run(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Runs one of this store's methods on its thread."""
+        return await asyncio.get_running_loop().run_in_executor(self._thread, lambda: work(*args, **kwargs))
+
+    def close(self) -> None:
+        """Waits for the work in hand, then closes the file."""
+        self._thread.shutdown(wait=True)
+        self._db.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def apply(self, commit: Commit, now: float) -> int:
+        """Writes one commit; the number of notifications that were new. Replayed notifications and older incident states change nothing."""
+        with self._db:
+            self._db.execute("BEGIN IMMEDIATE")
+            self._db.executemany(
+                "INSERT INTO meta VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = MAX(value, excluded.value)",
+                [("cursor", commit.cursor), ("received_at", commit.received_at), ("tables_at", commit.tables.reached)],
+            )
+            for changed_at, incident in commit.incidents:
+                self._keep_incident(changed_at, incident)
+            new = sum(self._keep_notice(notification, now) for notification in commit.notifications)
+            self._keep_runs(commit)
+            self._keep_actions(commit.actions)
+            self._keep_table_inputs(commit.tables)
+            if commit.snapshot is not None:
+                self._keep_snapshot(commit.snapshot)
+        return new
+
+    def _keep_runs(self, commit: Commit) -> None:
+        """In which order several feeds were judged (:mod:`cfa.feeds.merging`); what no kept snapshot needs any more goes."""
+        if commit.forget_runs_after is not None:
+            self._db.execute("DELETE FROM merged WHERE number > ?", (commit.forget_runs_after,))
+        rows = [(run.index, run.feed, run.cursor) for run in commit.runs]
+        self._db.executemany("INSERT OR REPLACE INTO merged VALUES (?, ?, ?)", rows)
+        if commit.snapshot is not None:
+            self._db.execute(
+                "DELETE FROM merged WHERE number < (SELECT MIN(cursor) FROM snapshots) AND number NOT IN (SELECT MAX(number) "
+                "FROM merged WHERE number <= (SELECT MIN(cursor) FROM snapshots) GROUP BY feed)"
+            )
+
+    def merged(self) -> list[Run]:
+        """The order of several feeds since the oldest snapshot, and where each feed was then."""
+        return [Run(*row) for row in self._db.execute("SELECT number, feed, cursor FROM merged ORDER BY number")]
+
+    def _keep_incident(self, changed_at: float, incident: Incident) -> None:
+        """Not an older state, as of a replay; but an end always: the clock may have been set back since the beginning."""
+        row = (incident.id, incident.opened_at, incident.closed_at, incident.severity, changed_at)
+        self._db.execute(
+            "INSERT INTO incidents VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO UPDATE SET opened_at = excluded.opened_at, "
+            "closed_at = excluded.closed_at, severity = excluded.severity, changed_at = excluded.changed_at, body = excluded.body "
+            "WHERE excluded.changed_at >= incidents.changed_at OR (incidents.closed_at IS NULL AND excluded.closed_at IS NOT NULL)",
+            (*row, msgspec.json.encode(incident)),
+        )
+
+    def _keep_snapshot(self, snapshot: Snapshot) -> None:
+        self._db.execute(
+            "INSERT INTO snapshots (cursor, received_at, judgement, notices, answered) VALUES (?, ?, ?, ?, ?)",
+            (
+                snapshot.cursor,
+                snapshot.received_at,
+                zlib.compress(snapshot.judgement, level=1),  # windows are mostly alike: a tenth of the size
+                snapshot.notifications,
+                snapshot.answered,
+            ),
+        )
+        self._db.execute(
+            "DELETE FROM snapshots WHERE number <= (SELECT MAX(number) FROM snapshots) - ?", (SNAPSHOTS_KEPT,)
+        )
+
+    def committed_cursor(self) -> int:
+        """The newest entry whose effects are in the store; 0 before the first."""
+        row = self._db.execute("SELECT value FROM meta WHERE key = 'cursor'").fetchone()
+        return 0 if row is None else int(row[0])
+
+    def forget_cursor(self) -> None:
+        """The collector's ledger is another one, and its cursors start again."""
+        self._db.execute("DELETE FROM meta WHERE key = 'cursor'")
+        self._db.execute("DELETE FROM snapshots")
+        self._place_actions_first()
+
+    def snapshots(self) -> list[Snapshot]:
+        """The kept snapshots, newest first: an unreadable one is followed by an older one."""
+        rows = self._db.execute(
+            "SELECT cursor, received_at, judgement, notices, answered FROM snapshots ORDER BY number DESC"
+        )
+        return [Snapshot(cursor, at, _inflated(judgement), *rest) for cursor, at, judgement, *rest in rows]
+
+    def incidents(self, since: float = 0.0, until: float = 1e18, limit: int = 1000) -> list[Incident]:
+        """Incidents that were open at some time in ``[since, until)``, newest first; no fire drills."""
+        return self._incidents("opened_at < ? AND (closed_at IS NULL OR closed_at >= ?)", until, since, limit=limit)
+
+    def open_incidents(self) -> list[Incident]:
+        """All incidents that are open, newest first; no fire drills."""
+        return self._incidents("closed_at IS NULL", limit=ALL)
+
+    def incidents_after(self, name: str, since: float) -> list[Incident]:
+        """The next few incidents by id that were open at some time since; no fire drills."""
+        return self._incidents("id > ? AND (closed_at IS NULL OR closed_at >= ?)", name, since, limit=200, order="id")
+
+    def _incidents(
+        self, where: str, *values: float | str, limit: int, order: str = "opened_at DESC, id DESC"
+    ) -> list[Incident]:
+        query = f"SELECT body FROM incidents WHERE {where} AND id NOT LIKE 't-%' ORDER BY {order} LIMIT ?"  # noqa: S608 -- constants
+        return [msgspec.json.decode(body, type=Incident) for (body,) in self._db.execute(query, (*values, limit))]
+
+    def incident(self, name: str) -> Incident | None:
+        """One incident by its id."""
+        row = self._db.execute("SELECT body FROM incidents WHERE id = ?", (name,)).fetchone()
+        return None if row is None else msgspec.json.decode(row[0], type=Incident)
+
+    def forget_old(self, now: float) -> None:
+        """Deletes what is older than the retention."""
+        old = (now - RETENTION_SECONDS,)
+        with self._db:
+            self._db.execute("BEGIN IMMEDIATE")
+            self._db.execute("DELETE FROM incidents WHERE closed_at < ?", old)
+            self._db.execute("DELETE FROM outbox WHERE created_at < ?", old)
+            self._db.execute("DELETE FROM actions WHERE at < ?", old)
+            self._db.execute("DELETE FROM tables_placed WHERE at < ?", old)
+            self._db.execute("DELETE FROM tables_causes WHERE at < ?", old)
+
+
+def _inflated(data: bytes) -> bytes:
+    """Damaged bytes are nobody's snapshot: the judgement refuses what is empty."""
+    try:
+        return zlib.decompress(data)
+    except zlib.error:
+        return b""

@@ -1,0 +1,216 @@
+"""The outbox in the judgement's file: what is to be told, to whom, and whether it was taken (shell)."""
+
+import sqlite3
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+from typing import Any
+
+import msgspec
+
+from cfa.incidents.incident import Incident
+from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification, Pending, Standing
+
+_WAITS = "delivered_at IS NULL AND abandoned_at IS NULL"
+_PENDING = "number, created_at, attempts, next_at, body"
+_UNANSWERED = "no answer yet"
+_COUNTED = f"attempts = attempts + (last_error IS NOT '{_UNANSWERED}')"
+"""An attempt that had no answer for long was counted then."""
+
+
+class OutboxRows:
+    """The part of :class:`cfa.engine.state.database.StateStore` that the deliveries use; blocking, called on the store's thread."""
+
+    _db: sqlite3.Connection
+
+    def _keep_notice(self, notification: Notification, now: float, origin: str | None = None) -> int:
+        identity = (notification.incident.id, notification.notify, notification.n, notification.destination)
+        return self._db.execute(
+            "INSERT OR IGNORE INTO outbox (incident, notify, n, destination, at, created_at, body, origin) "
+            "VALUES (?, ?, ?, ?, ?, ?, ?, ?)",
+            (*identity, notification.at, now, msgspec.json.encode(notification), origin),
+        ).rowcount
+
+    def tell_too(self, notifications: Iterable[Notification], origin: str, now: float) -> int:
+        """Adds notifications that the judgement did not plan; ``origin`` says why. How many were new."""
+        with self._db:
+            self._db.execute("BEGIN IMMEDIATE")
+            return sum(self._keep_notice(notification, now, origin) for notification in notifications)
+
+    def heads(self, destination: str, limit: int = 200) -> list[Pending]:
+        """The oldest waiting notification of every incident, whether its time has come or not; nothing overtakes it."""
+        rows = self._db.execute(
+            f"SELECT MIN(number), created_at, attempts, next_at, body FROM outbox WHERE destination = ? AND {_WAITS} "  # noqa: S608 -- a constant
+            "GROUP BY incident ORDER BY next_at LIMIT ?",
+            (destination, limit),
+        )
+        return [_pending(row) for row in rows]
+
+    def waiting(self, destination: str, limit: int = 200) -> list[Pending]:
+        """All that waits for a destination, oldest first."""
+        rows = self._db.execute(
+            f"SELECT {_PENDING} FROM outbox WHERE destination = ? AND {_WAITS} ORDER BY number LIMIT ?",  # noqa: S608
+            (destination, limit),
+        )
+        return [_pending(row) for row in rows]
+
+    def triggers_waiting(self, limit: int = 500) -> list[Pending]:
+        """The pages that their destination has not taken, oldest first."""
+        rows = self._db.execute(
+            f"SELECT {_PENDING} FROM outbox INDEXED BY outbox_pending WHERE notify = 'trigger' AND {_WAITS} ORDER BY number LIMIT ?",  # noqa: S608
+            (limit,),
+        )
+        return [_pending(row) for row in rows]
+
+    def delivered(self, numbers: Iterable[int] | int, now: float, remark: str | None = None) -> None:
+        """Their destination took the notifications; ``remark``: what is wrong all the same."""
+        rows = [(now, remark, number) for number in ([numbers] if isinstance(numbers, int) else numbers)]
+        with self._db:
+            self._db.execute("BEGIN IMMEDIATE")
+            self._db.executemany(
+                f"UPDATE outbox SET {_COUNTED}, delivered_at = ?, last_error = ? WHERE number = ?",  # noqa: S608
+                rows,
+            )
+
+    def unanswered(self, numbers: Iterable[int]) -> None:
+        """Their destination is slow: they wait for its answer and not for another attempt."""
+        self._db.executemany(
+            f"UPDATE outbox SET {_COUNTED}, last_error = '{_UNANSWERED}' WHERE number = ?",  # noqa: S608
+            [(number,) for number in numbers],
+        )
+
+    def failed(self, number: int, *, error: str, next_at: float, now: float, left: Notification | None = None) -> bool:
+        """One attempt failed; true when the notification is so old that it is abandoned. ``left``: what is still to be sent."""
+        self._db.execute(
+            f"UPDATE outbox SET {_COUNTED}, last_error = ?, next_at = ?, body = COALESCE(?, body), "  # noqa: S608
+            "abandoned_at = CASE WHEN created_at < ? THEN ? END WHERE number = ?",
+            (error[:500], next_at, left and msgspec.json.encode(left), now - ABANDON_AFTER_SECONDS, now, number),
+        )
+        row = self._db.execute("SELECT abandoned_at IS NOT NULL FROM outbox WHERE number = ?", (number,)).fetchone()
+        return bool(row and row[0])
+
+    def abandon_unknown(self, destinations: tuple[str, ...], now: float) -> int:
+        """Gives up what was meant for destinations that are no longer configured; how many."""
+        marks = ",".join("?" * len(destinations))
+        return self._db.execute(
+            "UPDATE outbox SET abandoned_at = ?, last_error = 'no longer configured' "  # noqa: S608 -- only marks are joined
+            f"WHERE {_WAITS} AND destination NOT IN ({marks})",
+            (now, *destinations),
+        ).rowcount
+
+    def pending_counts(self) -> dict[str, int]:
+        """How many notifications wait, per destination."""
+        return dict(
+            self._db.execute(f"SELECT destination, COUNT(*) FROM outbox WHERE {_WAITS} GROUP BY destination").fetchall()  # noqa: S608
+        )
+
+    def told(self, destination: str, since: float) -> list[tuple[Notification, Incident]]:
+        """What was last taken here of every incident that is open or was so after ``since``, and the incident as it is now."""
+        rows = self._db.execute(
+            "SELECT told.body, i.body, MAX(number) FROM incidents i INDEXED BY incidents_over CROSS JOIN outbox AS told "
+            "ON told.incident = i.id WHERE COALESCE(i.closed_at, 9e18) >= ? AND destination = ? "
+            "AND delivered_at IS NOT NULL GROUP BY told.incident",
+            (since, destination),
+        )
+        return [
+            (msgspec.json.decode(told, type=Notification), msgspec.json.decode(incident, type=Incident))
+            for told, incident, _ in rows
+        ]
+
+    def recipients(self, incidents: Collection[str]) -> dict[str, dict[str, float | None]]:
+        """By incident, who is told of it beside the log, and when each first had a message (None: not yet)."""
+        rows = self._db.execute(
+            "SELECT incident, destination, MIN(delivered_at) FROM outbox WHERE destination != 'log' "
+            "AND incident IN (SELECT value FROM json_each(?)) GROUP BY incident, destination ORDER BY MIN(number)",
+            (msgspec.json.encode(list(incidents)).decode(),),
+        )
+        found: dict[str, dict[str, float | None]] = {name: {} for name in incidents}
+        for incident, destination, at in rows:
+            found[incident][destination] = at
+        return found
+
+    def open_pages(self) -> list[tuple[Incident, Notification]]:
+        """Every incident that is open and was paged, as it is now, with its newest trigger."""
+        rows = self._db.execute(
+            "SELECT i.body, o.body, MAX(o.n) FROM incidents i INDEXED BY incidents_open CROSS JOIN outbox o ON o.incident = i.id AND o.notify = 'trigger' "
+            "WHERE i.closed_at IS NULL GROUP BY i.id"
+        )
+        return [
+            (msgspec.json.decode(incident, type=Incident), msgspec.json.decode(trigger, type=Notification))
+            for incident, trigger, _ in rows
+        ]
+
+    def unfollowed(self, since: float = 0.0) -> list[Notification]:
+        """Updates and the resolve that somebody told by a second route has not been sent: the judgement's plan does not know them.
+
+        ``since``: when they were told, at the earliest.
+        """
+        rows = self._db.execute(
+            "SELECT told.destination, MIN(next.number), next.body FROM (SELECT t.incident, t.destination, "
+            "(SELECT MIN(b.number) FROM outbox b WHERE b.incident = t.incident AND b.notify = 'trigger' AND b.n = t.n) AS began "
+            "FROM outbox t WHERE t.origin IS NOT NULL AND t.notify = 'trigger' AND t.created_at >= ?) told JOIN outbox next "
+            "ON next.incident = told.incident AND next.notify IN ('update', 'resolve') AND next.number > told.began "
+            "WHERE next.number <= COALESCE((SELECT MIN(r.number) FROM outbox r WHERE r.incident = told.incident "
+            "AND r.notify = 'resolve' AND r.number > told.began), 9e18) AND NOT EXISTS (SELECT 1 FROM outbox mine "
+            "WHERE mine.incident = told.incident AND mine.destination = told.destination AND mine.notify = next.notify "
+            "AND mine.n = next.n) GROUP BY told.destination, next.incident, next.notify, next.n ORDER BY 2",
+            (since,),
+        )
+        return [replace(msgspec.json.decode(body, type=Notification), destination=name) for name, _, body in rows]
+
+    def standings(self) -> dict[str, Standing]:
+        """The destinations that have refused a page and have not taken it since."""
+        rows = self._db.execute(
+            f"SELECT destination, MIN(created_at), last_error FROM outbox WHERE {_WAITS} AND notify != 'ticket' "  # noqa: S608
+            "AND attempts > 0 AND NOT COALESCE(json_array_length(CAST(body AS TEXT), '$.only'), 0) GROUP BY destination"
+        )
+        return {name: Standing(waits_since=since, error=error or "") for name, since, error in rows}
+
+    def taken_at(self) -> dict[str, float]:
+        """When each destination took something last."""
+        return dict(
+            self._db.execute(
+                "SELECT destination, MAX(delivered_at) FROM outbox WHERE delivered_at IS NOT NULL GROUP BY destination"
+            ).fetchall()
+        )
+
+    def times_to_page(self, since: float, until: float = 1e18, limit: int = 1000) -> list[float]:
+        """Seconds from an incident's first failure until the first destination beside the log had the page, newest first."""
+        rows = self._db.execute(
+            "SELECT body, MIN(CASE WHEN destination = 'log' THEN NULL ELSE delivered_at END), MIN(delivered_at) FROM outbox "
+            "WHERE notify = 'trigger' AND n = 1 AND delivered_at IS NOT NULL AND created_at >= ? AND created_at < ? "
+            "GROUP BY incident ORDER BY number DESC LIMIT ?",
+            (since, until, limit),
+        ).fetchall()
+        notifications = [
+            (msgspec.json.decode(body, type=Notification), first or logged) for body, first, logged in rows
+        ]
+        return [
+            at - one.incident.first_failure_at for one, at in notifications if one.incident.category == "availability"
+        ]
+
+    def pages(self, since: float, limit: int = 1000) -> list[dict[str, Any]]:
+        """``GET /v1/pages``: what was (or will be) told to people, newest first; tickets are not pages, nor are fire drills."""
+        rows = self._db.execute(
+            "SELECT incident, notify, n, destination, at, created_at, delivered_at, attempts, last_error, abandoned_at "
+            "FROM outbox WHERE notify != 'ticket' AND created_at >= ? AND incident NOT LIKE 't-%' ORDER BY number DESC LIMIT ?",
+            (since, limit),
+        )
+        names = ("incident", "event", "n", "destination", "at", "created_at", "delivered_at", "attempts", "last_error")
+        return [
+            {**dict(zip(names, row, strict=False)), "severity": "page", "abandoned": row[-1] is not None}
+            for row in rows
+        ]
+
+    def pages_by_event(self) -> dict[str, int]:
+        """How many notifications of each kind were planned for the log, which gets every page once."""
+        return dict(
+            self._db.execute(
+                "SELECT notify, COUNT(*) FROM outbox WHERE destination = 'log' AND incident NOT LIKE 't-%' GROUP BY notify"
+            ).fetchall()
+        )
+
+
+def _pending(row: tuple[Any, ...]) -> Pending:
+    number, created_at, attempts, next_at, body = row[:5]
+    notification = msgspec.json.decode(body, type=Notification)
+    return Pending(number=number, created_at=created_at, attempts=attempts, next_at=next_at, notification=notification)

@@ -1,0 +1,245 @@
+"""From folded counts to the report's figures (pure)."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from fractions import Fraction
+
+import numpy as np
+
+from cfa.config.slow import SlowObjective
+from cfa.reports.accounting import accounting
+from cfa.reports.figures import CoverageLine, Figure, Interruption, Provenance, Report, View
+from cfa.reports.fold import Counts, Fold, ScopeKey
+from cfa.reports.latency import latencies
+from cfa.reports.over_time import days, timeline, worst
+from cfa.reports.period import Period
+from cfa.reports.sla import (
+    OBJECTIVES,
+    Verdict,
+    credit_percent,
+    request_availability,
+    requests_needed,
+    uptime,
+    verdict,
+)
+from cfa.reports.summary import Sums, summaries, totals
+from fivenines_core.wire.interval import INTERVAL_SECONDS
+from fivenines_core.wire.totals import of_rows
+from fivenines_core.wire.codec import IntervalRow, UnobservedRow
+
+CUSTOMERS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
+"""Why customers' counts are missing: no canary was meant to watch there, so that no minutes are missing."""
+NAMES_MOST = 200
+"""So many services, and so many tables, have figures interval by interval: those with most failures."""
+SERVICE_KINDS = {"service": "service", "check": "endpoint", "part": "table"}
+"""Kinds of scope that belong to services → what programs know them as."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Terms:
+    """What the report is measured against.
+
+    ``tables``: objectives of single tables and services; ``slow``: those of their latencies. ``sla``: an agreement whose letter is followed as well.
+    """
+
+    region: str
+    objective: float
+    tables: dict[str, float]
+    sla: str | None = None
+    slow: Mapping[str, SlowObjective] = field(default_factory=dict)
+    services: tuple[str, ...] = ()
+    """These are listed even when the ledger has nothing of them."""
+
+    def objective_of(self, kind: str, scope: str) -> float:
+        """The objective that holds for a scope; a service's parts have the service's unless they have their own."""
+        if kind not in ("table", "service", "part"):
+            return self.objective
+        return self.tables.get(scope, self.tables.get(scope.partition("/")[0], self.objective))
+
+
+def build(
+    terms: Terms,
+    week: str | Period,
+    intervals: Iterable[IntervalRow],
+    unobserved: Iterable[UnobservedRow] = (),
+    incidents: Sequence[Interruption] | None = (),
+    *,
+    now: float,
+    excluded: frozenset[int] = frozenset(),
+) -> Report:
+    """The report of a week or month; raises ``ValueError`` on an unknown form of ``week``."""
+    period = week if isinstance(week, Period) else Period.parse(week)
+    fold = Fold(period.starts_until(now), excluded)
+    rows = tuple(intervals)
+    sums = Sums(period, fold.starts.stop)
+    cells, tables, latency = (of_rows(kind, rows) for kind in ("cells", "tables", "latency"))
+    fold.add_totals(cells, tables)
+    fold.add_latency(latency.take(np.isin(latency.start, fold.starts)))
+    fold.add_unobserved(unobserved)
+    sums.add(cells, tables, latency)
+    return report_of(terms, fold, sums, incidents, now=now)
+
+
+def report_of(terms: Terms, fold: Fold, sums: Sums, incidents: Sequence[Interruption] | None, *, now: float) -> Report:
+    """The report of what was folded."""
+    fold.take_named(NAMES_MOST)
+    period = sums.period
+    until = period.start + len(fold.starts) * INTERVAL_SECONDS
+    lines = tuple(timeline(fold))
+    return Report(
+        region=terms.region,
+        period=period.name,
+        start=period.start,
+        end=period.end,
+        until=until,
+        computed_at=now,
+        provisional=until < period.end or fold.rows_by_version[0] > 0,
+        objective=terms.objective,
+        intervals=len(fold.starts),
+        excluded_intervals=len(fold.excluded_starts().intersection(fold.starts)),
+        figures=tuple(_figures(terms, fold)),
+        timeline=lines,
+        worst=worst(lines),
+        coverage=tuple(_coverage(fold)),
+        unwatched_minutes=_unwatched(fold) * INTERVAL_SECONDS // 60,
+        incidents=tuple(sorted(incidents or (), key=lambda one: one.began_at)),
+        incidents_known=incidents is not None,
+        provenance=_provenance(fold),
+        accounting=accounting(terms.sla),
+        sla=terms.sla,
+        days=tuple(days(fold, period)),
+        latency=tuple(latencies(fold.latency, terms.slow)),
+        left_out={kind: count for kind, count in fold.left_out.items() if count},
+        time_zone=period.zone,
+        summaries=tuple(summaries(fold, sums, terms.objective_of)),
+        totals=totals(sums, terms.objective_of, terms.services),
+    )
+
+
+def _figures(terms: Terms, fold: Fold) -> Iterable[Figure]:
+    """Of each scope first what counts: by an agreement's letter where one was asked for, else what customers had."""
+    for key in sorted(fold.scopes, key=_figure_order):
+        objective = terms.objective_of(key[1], key[2])
+        figures = [_sla_figure(key, fold, objective, terms.sla), _counted_figure(key, fold, objective, "requests")]
+        if key[0] != "server":
+            figures.append(_counted_figure(key, fold, objective, "customer"))
+        yield from figures if terms.sla and key[1] not in SERVICE_KINDS else reversed(figures)
+
+
+def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
+    kinds = ("service", "region", "side", "part", "table", "check", "endpoint", "zone")
+    return kinds.index(key[1]), key[2], key[0], key[3]
+
+
+def _sla_figure(key: ScopeKey, fold: Fold, objective: float, sla: str | None) -> Figure:
+    by_start = fold.scopes[key]
+    seen = uptime({start: counts.tally for start, counts in by_start.items()}, fold.starts, fold.excluded_of(key))
+    target = Fraction(str(objective))
+    agreement = next((name for name, bound in OBJECTIVES.items() if sla and bound == target), None)
+    judged: Verdict = "unobserved" if not seen.requests else "ok" if seen.ratio >= target else "breach"
+    return Figure(
+        vantage=key[0],
+        level=key[3],
+        scope_kind=SERVICE_KINDS.get(key[1], key[1]),
+        scope=key[2],
+        view="sla",
+        n=seen.requests,
+        bad=seen.errors,
+        excluded=0,
+        ratio=float(seen.ratio),
+        objective=objective,
+        verdict=judged,
+        intervals=seen.intervals,
+        empty_intervals=seen.empty,
+        failing_intervals=seen.failing,
+        lost_seconds=seen.lost_seconds,
+        credit_percent=credit_percent(seen.ratio, agreement) if agreement and key[1] == "region" else None,
+        note=_letter_note(seen.empty, asked=bool(sla) and key[1] not in SERVICE_KINDS),
+        coverage=_share(seen.intervals - seen.empty, seen.intervals),
+        of_service=key[1] in SERVICE_KINDS,
+    )
+
+
+def _letter_note(empty: int, *, asked: bool) -> str:
+    notes = [] if asked else ["by the letter of DynamoDB's SLA, which was not asked for"]
+    return "; ".join([*notes, f"{empty} intervals without requests count as 100 %"] if empty else notes)
+
+
+def _counted_figure(key: ScopeKey, fold: Fold, objective: float, view: View) -> Figure:
+    rows = [counts for start, counts in fold.scopes[key].items() if start not in fold.excluded]
+    bad = sum(one.bad - (one.unanswered if view == "requests" else 0) for one in rows)
+    seen = request_availability(sum(one.good for one in rows), bad)
+    judged = verdict(seen, objective)
+    intervals = len(fold.starts) - len(fold.excluded_of(key).intersection(fold.starts))
+    return Figure(
+        vantage=key[0],
+        level=key[3],
+        scope_kind=SERVICE_KINDS.get(key[1], key[1]),
+        scope=key[2],
+        view=view,
+        n=seen.good + seen.bad,
+        bad=seen.bad,
+        excluded=sum(one.excluded for one in rows),
+        ratio=seen.ratio,
+        low=seen.low,
+        high=seen.high,
+        objective=objective,
+        verdict=judged,
+        intervals=intervals,
+        empty_intervals=intervals - len(rows),
+        failing_intervals=sum(_is_failing(one, view) for one in rows),
+        note=_resolvable_note(seen.good + seen.bad, objective) if judged == "not_enough_evidence" else "",
+        coverage=_share(len(rows), intervals),
+        of_service=key[1] in SERVICE_KINDS,
+    )
+
+
+def _is_failing(counts: Counts, view: View) -> bool:
+    return counts.bad > (counts.unanswered if view == "requests" else 0)
+
+
+def _resolvable_note(n: int, objective: float) -> str:
+    if objective == 1:
+        return "no number of requests proves 100 %"
+    needed = requests_needed(objective)
+    if n < needed:
+        return f"not resolvable with {n:,} requests: {needed:,} without a failure would prove {objective * 100:.10g} %"
+    return "the interval holds the objective: it may or may not have been met"
+
+
+def _share(part: int, whole: int) -> float:
+    return part / whole if whole else 0.0
+
+
+def _coverage(fold: Fold) -> Iterable[CoverageLine]:
+    for cell in sorted(set(fold.cells) | set(fold.unobserved)):
+        asked = fold.cells.get(cell, {})
+        observed = sum(operations >= fold.operations[cell[1]] for operations in asked.values())
+        reasons: dict[str, int] = dict(fold.unobserved.get(cell, {}))
+        is_customers = not asked and bool(reasons) and reasons.keys() <= CUSTOMERS_REASONS
+        yield CoverageLine(
+            zone=cell[0],
+            endpoint=cell[1],
+            intervals=len(fold.starts),
+            observed_intervals=observed,
+            unobserved_minutes=0 if is_customers else (len(fold.starts) - observed) * INTERVAL_SECONDS // 60,
+            attempts=fold.attempts[cell],
+            unobserved=sum(reasons.values()),
+            reasons=reasons,
+        )
+
+
+def _unwatched(fold: Fold) -> int:
+    """Intervals in which no canary asked anything at all."""
+    seen = {start for by_start in fold.cells.values() for start in by_start}
+    return len(fold.starts) - len(seen)
+
+
+def _provenance(fold: Fold) -> Provenance:
+    return Provenance(
+        rows=fold.rows,
+        rows_by_version={str(version): count for version, count in sorted(fold.rows_by_version.items())},
+        recused_rows=fold.recused_rows,
+        excluded_attempts=dict(sorted(fold.excluded_attempts.items())),
+        digest=fold.digest,
+    )

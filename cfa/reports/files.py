@@ -1,0 +1,105 @@
+"""The finished report: fetched from the alarm engine, and written as files (shell)."""
+
+import contextlib
+import io
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+import msgspec
+
+from cfa.config.report import FORMATS
+from cfa.reports.figures import Report
+from cfa.reports.page import render
+from cfa.reports.period import Period
+from cfa.reports.sheets import write_csv, write_parquet, write_xlsx
+
+REPORT_SECONDS = 900.0
+PDF_ROWS = 40
+
+
+class ReportUnavailable(OSError):
+    """The alarm engine did not give a report; the text says why and what to do."""
+
+
+async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None = None) -> Report:
+    """``GET /v1/report``; raises ``ValueError`` for an unknown week and :class:`ReportUnavailable`."""
+    period = Period.parse(week)
+    timeout = aiohttp.ClientTimeout(total=REPORT_SECONDS, connect=3.0)
+    try:
+        async with (
+            aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
+            session.get(f"{cfa_url.rstrip('/')}/v1/report", params={"week": period.name}) as answer,
+        ):
+            body = await answer.read()
+    except (aiohttp.ClientError, OSError, TimeoutError) as error:
+        raise ReportUnavailable(
+            f"no alarm engine at {cfa_url} ({error or 'no answer'}): start it with `fivenines up` or `fivenines cfa run`, set"
+            " cfa.host and cfa.port, or read the ledger's files with --history"
+        ) from error
+    if answer.status != 200:
+        raise ReportUnavailable(f"the alarm engine at {cfa_url} answered HTTP {answer.status}: {_reason(body)}")
+    try:
+        return msgspec.json.decode(body, type=Report)
+    except msgspec.DecodeError as error:
+        raise ReportUnavailable(
+            f"what answers at {cfa_url} is no alarm engine of this version ({error}): set cfa.host and cfa.port, or upgrade it"
+        ) from error
+
+
+def _reason(body: bytes) -> str:
+    """What went wrong, of a JSON answer or any other."""
+    try:
+        return str(msgspec.json.decode(body, type=dict[str, Any])["error"])
+    except (msgspec.DecodeError, KeyError):
+        return body[:300].decode(errors="replace")
+
+
+def write_report(report: Report, formats: Sequence[str], out_dir: Path) -> list[Path]:
+    """Writes the report in each format; the paths. Raises ``ValueError`` for an unknown format, ``OSError``."""
+    check_formats(formats)
+    out_dir.mkdir(parents=True, exist_ok=True)
+    stem = out_dir / f"fivenines-{report.period}"
+    tables = {"csv": write_csv, "xlsx": write_xlsx, "parquet": write_parquet}
+    whole = {"html": lambda one: render(one).encode(), "json": _json, "pdf": _pdf}
+    paths: list[Path] = []
+    for name in (one for one in FORMATS if one in formats):
+        if name in tables:
+            paths += tables[name](report, stem)
+        else:
+            paths.append(Path(f"{stem}.{name}"))
+            paths[-1].write_bytes(whole[name](report))
+        if name == "csv":
+            paths.append(Path(f"{stem}-provenance.json"))
+            paths[-1].write_bytes(_json(report.provenance))
+    return paths
+
+
+def check_formats(formats: Sequence[str]) -> None:
+    """Raises ``ValueError`` that names the formats there are, or what to install."""
+    unknown = [one for one in formats if one not in FORMATS]
+    if unknown or not formats:
+        raise ValueError(f"unknown format {', '.join(unknown) or '(none)'}: there are {', '.join(FORMATS)}")
+    if "pdf" in formats and not has_pdf():
+        raise ValueError("PDF needs WeasyPrint and Pango: pip install 'fivenines[pdf]', and see docs/guide/report.md")
+
+
+def has_pdf() -> bool:
+    """Whether PDF can be written here."""
+    try:
+        with contextlib.redirect_stdout(io.StringIO()):  # without Pango it prints advice there
+            import weasyprint  # noqa: F401, PLC0415 -- an extra
+    except (ImportError, OSError):
+        return False
+    return True
+
+
+def _json(value: object) -> bytes:
+    return msgspec.json.format(msgspec.json.encode(value)) + b"\n"
+
+
+def _pdf(report: Report) -> bytes:
+    import weasyprint  # noqa: PLC0415 -- an extra
+
+    return bytes(weasyprint.HTML(string=render(report, PDF_ROWS)).write_pdf())

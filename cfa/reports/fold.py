@@ -1,0 +1,263 @@
+"""The ledger's sums, in any order and any number of pieces, folded into integer counts per scope and interval (pure)."""
+
+import hashlib
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+
+import msgspec
+import numpy as np
+from numpy.typing import NDArray
+
+from cfa.reports.figures import source_of
+from cfa.reports.sla import ERRORS, PROCESSED, Tally
+from fivenines_core.wire.observation import BAD, Level, OperationClass, Outcome, Vantage
+from fivenines_core.wire.series import service_of
+from fivenines_core.wire.totals import TotalKey, Totals
+from fivenines_core.wire.codec import UnobservedRow
+
+ScopeKey = tuple[str, str, str, str]
+"""Vantage, kind of scope, scope, level: attempts and calls are never added up. Kinds: ``region``, ``side``, ``zone``; of a store
+``table`` and ``endpoint``; of services ``service``, ``part`` (all counts under one name, as ``shop/orders``) and ``check``."""
+
+
+class Counts:
+    """Integers of one scope in one interval. ``processed`` and ``errors`` are the SLA's; ``good`` and ``bad`` the customer's.
+
+    ``unanswered`` is the part of ``bad`` that has no answer: timeouts and the unreachable.
+    """
+
+    __slots__ = ("bad", "errors", "excluded", "good", "processed", "unanswered")
+
+    def __init__(self) -> None:
+        self.processed = self.errors = self.good = self.bad = self.unanswered = self.excluded = 0
+
+    def add(self, counts: dict[Outcome, int]) -> None:
+        """Adds one row's outcomes."""
+        for outcome, count in counts.items():
+            self.processed += count if outcome in PROCESSED else 0
+            self.errors += count if outcome in ERRORS else 0
+            self.unanswered += count if outcome not in PROCESSED else 0
+            self.bad += count if outcome.is_bad else 0
+            self.excluded += count if outcome.is_excluded else 0
+            self.good += count if outcome is Outcome.SUCCESS else 0
+
+    @property
+    def tally(self) -> Tally:
+        """The SLA's view."""
+        return Tally(self.processed, self.errors)
+
+    @property
+    def attempted(self) -> int:
+        """Every attempt, whatever came of it."""
+        return self.good + self.bad + self.excluded
+
+
+class Fold:
+    """Feed it with :meth:`add_totals` in pieces; what it holds grows with scopes × intervals, not with rows.
+
+    A recused witness's rows are counted and left out, and so is what an exclusion took out. Servers are counted at the
+    routers only: a router's request and the nodes' share in it are one request.
+    """
+
+    def __init__(self, starts: range, excluded: frozenset[int] = frozenset()) -> None:
+        self.starts = starts
+        self.excluded = excluded
+        self.scopes: dict[ScopeKey, dict[int, Counts]] = defaultdict(dict)
+        self.cells: dict[tuple[str, str], dict[int, set[str]]] = defaultdict(dict)
+        self.operations: dict[str, set[str]] = defaultdict(set)
+        self.attempts: Counter[tuple[str, str]] = Counter()
+        self.unobserved: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
+        self.versions: dict[tuple[str, int], int] = {}
+        self.rows_by_version: Counter[int] = Counter()
+        self.rows = 0
+        self.recused_rows = 0
+        self.excluded_attempts: Counter[str] = Counter()
+        self.taken_out: dict[ScopeKey, set[int]] = defaultdict(set)
+        """Intervals of which an exclusion took all or a part."""
+        self.left_out: dict[str, int] = {}
+        self.latency: dict[TotalKey, Ints] = {}
+        """Good answers by bucket, as far as they were measured."""
+        self._sums: dict[str, NamedSums] = defaultdict(NamedSums)
+        self._taken: dict[str, NamedSums] = defaultdict(partial(NamedSums, excluded=True))
+        self._digest = 0
+
+    def add_totals(self, cells: Totals, tables: Totals) -> None:
+        """Takes in the same attempts added up twice: by zone and endpoint, and by table."""
+        for kind, names in _names(tables.keys).items():
+            self._sums[kind].add(tables, names)
+            self._taken[kind].add(tables, names)
+        outcomes = tuple(Outcome)
+        columns = np.concatenate([[cells.key, cells.start, cells.version], cells.counts]).T.tolist()
+        for number, start, version, *counts in columns:
+            if start in self.starts:
+                key = cells.keys[number]
+                given = {outcome: count for outcome, count in zip(outcomes, counts, strict=True) if count}
+                self._add_cell(key, start, version, given)
+
+    def add_latency(self, totals: Totals) -> None:
+        """Takes in how long good answers took."""
+        sums = np.zeros((len(totals.keys), len(totals.counts)), dtype=np.int64)
+        np.add.at(sums, totals.key, totals.counts.T)
+        for key, buckets in zip(totals.keys, sums, strict=True):
+            if not (key.recused or key.excluded or key.level is Level.CONFIRM) and buckets.any():
+                self.latency[key] = self.latency.get(key, 0) + buckets
+
+    def _add_cell(self, key: TotalKey, start: int, version: int, counts: dict[Outcome, int]) -> None:
+        self._note_content([key, start, version, sorted(counts.items())], version)
+        if key.level is Level.CONFIRM:
+            return
+        if key.excluded:
+            self.excluded_attempts[source_of(key.vantage.value, key.level.value)] += sum(counts.values())
+        elif key.recused:
+            self.recused_rows += 1
+        if key.recused or key.at_node:
+            return
+        self._note_asked(key, start, counts)
+        if not key.excluded:
+            self._count_cell(key, start, version, counts)
+            return
+        for kind, scope in _scopes(key):
+            self.taken_out[key.vantage.value, kind, scope, key.level.value].add(start)
+
+    def take_named(self, most: int) -> None:
+        """Of services, their parts and tables, the ``most`` worst of each become scopes like the others."""
+        outcomes = tuple(Outcome)
+        for kind, sums in self._sums.items():
+            keys, known = sums.worst(most)
+            self.left_out[kind] = max(0, known - most)
+            for (vantage, level, name), start, counts in sums.rows(keys):
+                if start in self.starts and level != Level.CONFIRM.value:
+                    by_start = self.scopes[vantage, kind, name, level]
+                    by_start.setdefault(start, Counts()).add(dict(zip(outcomes, counts, strict=True)))
+
+            for (vantage, level, name), start, _ in self._taken[kind].rows(keys):
+                self.taken_out[vantage, kind, name, level].add(start)
+
+    def excluded_starts(self) -> frozenset[int]:
+        """The intervals of which nothing is left in the region's figures."""
+        regions = [key for key in {**self.scopes, **self.taken_out} if key[1] == "region"]
+        counted = {start for key in regions for start in self.scopes.get(key, {})}
+        return self.excluded | ({start for key in regions for start in self.taken_out.get(key, ())} - counted)
+
+    def excluded_of(self, key: ScopeKey) -> frozenset[int]:
+        """The intervals that are in no figure of a scope: of which nothing is left after exclusions."""
+        return self.excluded | (self.taken_out.get(key, set()) - self.scopes.get(key, {}).keys())
+
+    def add_unobserved(self, rows: Iterable[UnobservedRow]) -> None:
+        """Takes in what was not asked, or not believable."""
+        for row in rows:
+            if row.start in self.starts:
+                self.unobserved[row.zone, row.endpoint][row.reason] += row.count
+
+    def _note_content(self, content: list[object], version: int) -> None:
+        self.rows += 1
+        self.rows_by_version[version] += 1
+        digest = hashlib.sha256(msgspec.json.encode(content)).digest()
+        self._digest = (self._digest + int.from_bytes(digest)) % 2**256
+
+    @property
+    def digest(self) -> str:
+        """The sum of the rows' SHA-256, so that the order of the rows does not matter."""
+        return f"{self._digest:064x}"
+
+    def _count_cell(self, key: TotalKey, start: int, version: int, counts: dict[Outcome, int]) -> None:
+        vantage = key.vantage.value
+        for kind, scope in _scopes(key):
+            self.scopes[vantage, kind, scope, key.level.value].setdefault(start, Counts()).add(counts)
+        known = self.versions.get((vantage, start), version)
+        self.versions[vantage, start] = max(known, version) if known and version else 0
+
+    def _note_asked(self, key: TotalKey, start: int, counts: dict[Outcome, int]) -> None:
+        """What was looked at, also where an exclusion took out what was seen."""
+        attempts = sum(counts.values())
+        is_attempt = key.vantage is Vantage.CANARY and key.level is Level.ATTEMPT
+        if is_attempt and key.endpoint is not None and attempts:
+            cell = (key.zone or "", key.endpoint)
+            operation = key.operation.value
+            self.operations[key.endpoint].add(operation)
+            self.cells[cell].setdefault(start, set()).add(operation)
+            self.attempts[cell] += attempts
+
+
+def _scopes(key: TotalKey) -> Iterator[tuple[str, str]]:
+    yield "region", ""
+    yield "side", key.operation.side
+    if key.zone:
+        yield "zone", key.zone
+    if key.endpoint is not None:
+        yield "check" if key.operation is OperationClass.CHECK else "endpoint", key.endpoint
+
+
+Ints = NDArray[np.int64]
+NameKey = tuple[str, str, str]
+"""Vantage, level, name."""
+
+
+def _names(keys: Iterable[TotalKey]) -> dict[str, list[str | None]]:
+    """By kind of scope: under which name it adds up each key's counts, if they are its."""
+    known = [(key.table, service_of(key.table or "", key.operation)) for key in keys]
+    return {
+        "service": [service for _, service in known],
+        "part": [table if service else None for table, service in known],
+        "table": [None if service else table for table, service in known],
+    }
+
+
+_BAD = np.array([outcome in BAD for outcome in Outcome])
+
+
+class NamedSums:
+    """Tables or services by the thousand, added up under their names: kept as arrays until the report knows which of them it will show.
+
+    Feed it with :meth:`add` in pieces of time; what is recused or counted at a storage node is left out, and so is what was
+    excluded, or (``excluded``) all else.
+    """
+
+    def __init__(self, *, excluded: bool = False) -> None:
+        self._excluded = excluded
+        self._numbers: dict[NameKey, int] = {}
+        self._pieces: list[tuple[NDArray[np.int32], Ints, NDArray[np.int32 | np.int64]]] = []
+
+    def add(self, totals: Totals, names: Sequence[str | None]) -> None:
+        """Takes sums by table in, each key's under its name; None: it is left out."""
+        numbers = np.array(
+            [self._number(key, name) for key, name in zip(totals.keys, names, strict=True)], dtype=np.int64
+        )
+        number = numbers[totals.key] if len(totals.keys) else totals.key
+        chosen = np.flatnonzero(number >= 0)
+        if not len(chosen):
+            return
+        order = chosen[np.lexsort((totals.start[chosen], number[chosen]))]
+        number, start = number[order], totals.start[order]
+        firsts = np.flatnonzero(np.diff(number, prepend=-1) | np.diff(start, prepend=-1))
+        sums = np.add.reduceat(totals.counts[:, order], firsts, axis=1)
+        narrow = np.int32 if sums.max() < 2**31 else np.int64
+        self._pieces.append((number[firsts].astype(np.int32), start[firsts], sums.astype(narrow)))
+
+    def _number(self, key: TotalKey, name: str | None) -> int:
+        if not name or key.recused or key.at_node or key.excluded != self._excluded:
+            return -1
+        return self._numbers.setdefault((key.vantage.value, key.level.value, name), len(self._numbers))
+
+    def worst(self, most: int) -> tuple[list[NameKey], int]:
+        """The names to show: those with most bad attempts, whoever counted them, then in their order; and how many names there are."""
+        bad = np.zeros(len(self._numbers), dtype=np.int64)
+        for number, _, counts in self._pieces:
+            bad += np.bincount(number, weights=counts[_BAD].sum(axis=0), minlength=len(bad)).astype(np.int64)
+        by_name: dict[str, int] = {}
+        for (_, _, name), count in zip(self._numbers, bad.tolist(), strict=True):
+            by_name[name] = max(by_name.get(name, 0), count)
+        shown = set(sorted(by_name, key=lambda name: (-by_name[name], name))[:most])
+        return [key for key in self._numbers if key[2] in shown], len(by_name)
+
+    def rows(self, keys: list[NameKey]) -> Iterator[tuple[NameKey, int, list[int]]]:
+        """Of these names: key, interval and the count of each outcome."""
+        by_number = {self._numbers[key]: key for key in keys if key in self._numbers}
+        wanted = np.zeros(len(self._numbers), dtype=np.bool_)
+        wanted[list(by_number)] = True
+        for number, start, counts in self._pieces:
+            chosen = wanted[number]
+            table = np.concatenate([[number[chosen]], [start[chosen]], counts[:, chosen]])
+            for place, at, *outcomes in table.T.tolist():
+                yield by_number[place], at, outcomes

@@ -1,0 +1,36 @@
+"""Runs a job of :mod:`cfa.reports.jobs` in a process of its own (shell).
+
+A report computes for seconds and loads large libraries. In the alarm engine it would hold the interpreter's lock against the
+judging, and its memory would stay.
+"""
+
+import asyncio
+import contextlib
+import pickle
+import sys
+from asyncio.subprocess import PIPE
+from typing import Literal
+
+JOB_SECONDS = 1800.0
+
+
+class ReportFailed(OSError):
+    """A report was not made or not delivered; the text says why."""
+
+
+async def in_child(job: Literal["as_json", "publish", "copy"], *arguments: object) -> bytes:
+    """The job's output; raises :class:`ReportFailed`. Cancelling ends the process."""
+    command = (sys.executable, "-P", "-m", "cfa.reports.jobs", job)
+    child = await asyncio.create_subprocess_exec(*command, stdin=PIPE, stdout=PIPE, stderr=PIPE)
+    try:
+        output, errors = await asyncio.wait_for(child.communicate(pickle.dumps(arguments)), JOB_SECONDS)
+    except TimeoutError:
+        raise ReportFailed(f"the report's process did not finish within {JOB_SECONDS:.0f} s") from None
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            child.kill()
+        await child.wait()
+    if child.returncode:
+        last_line = errors.decode(errors="replace").strip().rpartition("\n")[2]
+        raise ReportFailed(last_line or f"the report's process ended with status {child.returncode}")
+    return output

@@ -1,0 +1,114 @@
+"""The heavy work of reports, as a program at low priority that :mod:`cfa.reports.job_process` starts (shell)."""
+
+import asyncio
+import os
+import pickle
+import sys
+import tempfile
+from collections.abc import Callable
+from contextlib import AsyncExitStack
+from pathlib import Path
+
+import msgspec
+
+from cfa.config import CfaConfig
+from cfa.config.report import Receiver
+from cfa.feeds.feed import CollectorClient
+from cfa.feeds.port import FeedUnavailable
+from cfa.incidents.incident import Incident
+from cfa.reports.compute import Several, week_report
+from cfa.reports.figures import Interruption, Report
+from cfa.reports.files import REPORT_SECONDS, has_pdf, write_report
+from cfa.reports.layout import outcome
+from cfa.reports.page import mail_body
+from cfa.reports.period import Period
+from cfa.reports.edition import DESCRIPTION, MAIL_HTML, MAIL_TEXT, Edition, media_type
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.durable_files import make_folder, replace_durably
+from fivenines_core.wire.totals import Totals
+
+NICENESS = 5
+
+
+async def _computed(config: CfaConfig, period: Period, incidents: list[Incident], now: float) -> Report:
+    async with AsyncExitStack() as stack:
+
+        def client(url: str) -> CollectorClient:
+            its = config.collector_tls
+            tls = client_tls(its.ca_file, its.certificate_file, its.key_file) if url.startswith("https:") else None
+            found = CollectorClient(url, config.collector_token_file, tls)
+            stack.push_async_callback(found.close)
+            return found
+
+        counters = None
+        if config.counters_feed and (starts := period.starts_until(now)):
+            span = {"start": str(starts.start), "end": str(starts.stop)}
+            counters = await client(config.counters_feed).ask(
+                "/v1/counters/totals", span, REPORT_SECONDS, Totals.decode
+            )
+        suffered = [Interruption.of(one) for one in incidents if one.category != "monitoring"]
+        ledgers = Several([client(url) for url in config.ledger_urls])
+        return await week_report(config, period, ledgers, suffered, now, counters=counters)
+
+
+def as_json(config: CfaConfig, period: Period, incidents: list[Incident], now: float, more: dict[str, object]) -> None:
+    """Prints the report, with ``more`` keys."""
+    report = asyncio.run(_computed(config, period, incidents, now))
+    sys.stdout.buffer.write(msgspec.json.encode(msgspec.to_builtins(report) | more))
+
+
+def publish(config: CfaConfig, period: Period, incidents: list[Incident], now: float, folder: Path) -> None:
+    """Makes the report, and keeps it in ``folder``."""
+    tempfile.tempdir = str(folder)  # in a container only the data folder may be writable
+    link = f"{config.console_url.rstrip('/')}/reports/{period.name}/fivenines-{period.name}.html"
+    keep(config, asyncio.run(_computed(config, period, incidents, now)), folder, link)
+
+
+def keep(config: CfaConfig, report: Report, folder: Path, link: str = "") -> Edition:
+    """Writes the report's files and the body of its mail."""
+    wanted = config.report.formats if config.report else ()
+    formats = ["html", *(wanted or ["xlsx", "csv", "json", *["pdf"] * has_pdf()])]
+    make_folder(folder)
+    with tempfile.TemporaryDirectory() as drafts:
+        files = [path.name for path in write_report(report, formats, Path(drafts))]
+        copy(Path(drafts), files, Receiver(folder=folder))
+    for name, body in zip((MAIL_TEXT, MAIL_HTML), mail_body(report, link), strict=True):
+        replace_durably(folder / name, [body.encode()])
+    edition = Edition(period=report.period, made_at=report.computed_at, headline=outcome(report), files=files)
+    replace_durably(folder / DESCRIPTION, [msgspec.json.encode(edition)])
+    return edition
+
+
+def copy(source: Path, files: list[str], to: Receiver) -> None:
+    """To a folder or a bucket; each file appears whole, and a second copy changes nothing. Raises ``OSError``."""
+    if to.folder is not None:
+        make_folder(to.folder)
+        for name in files:
+            replace_durably(to.folder / name, [(source / name).read_bytes()])
+    if to.bucket is not None:
+        from pyarrow import fs  # noqa: PLC0415 -- slow to load
+
+        region = to.region or ("us-east-1" if to.endpoint_url else None)
+        bucket = fs.S3FileSystem(
+            region=region, endpoint_override=to.endpoint_url, connect_timeout=5, request_timeout=30
+        )
+        for name in files:
+            path, kind = f"{to.bucket.removeprefix('s3://').rstrip('/')}/{name}", {"Content-Type": media_type(name)}
+            with bucket.open_output_stream(path, metadata=kind) as stream:
+                stream.write((source / name).read_bytes())
+
+
+def main(job: str) -> None:
+    """Runs one job with the arguments on standard input."""
+    os.nice(NICENESS)
+    jobs: dict[str, Callable[..., None]] = {"as_json": as_json, "publish": publish, "copy": copy}
+    try:
+        jobs[job](*pickle.load(sys.stdin.buffer))  # noqa: S301 -- a pipe from the parent
+    except FeedUnavailable as error:
+        sys.exit(f"the collector's ledger: {error}")
+    except (OSError, ValueError) as error:
+        sys.exit(str(error))
+
+
+if __name__ == "__main__":
+    main(sys.argv[1])

@@ -1,0 +1,73 @@
+"""The report for people: one self-contained page, and the body of its mail (shell)."""
+
+import datetime as dt
+from pathlib import Path
+from typing import Any
+
+import jinja2
+
+from cfa.reports import layout
+from cfa.reports import wording
+from cfa.reports.figures import Report
+from cfa.reports.strip import SHADES, runs, shade, strip
+
+PAGE_ROWS = 1000
+MAIL_ROWS = 10
+"""Gmail clips a long body."""
+
+
+def render(report: Report, most: int = PAGE_ROWS) -> str:
+    """The page; it fetches nothing. A list ends after ``most`` rows, and says where the others are."""
+    sources = layout.sources(report)
+    return _filled(
+        "report.html.j2",
+        report,
+        most=most,
+        has_store=layout.has_store(report),
+        sources=sources,
+        by_letter=layout.by_letter(report),
+        sections=layout.sections(report),
+        strips=[(name, _strip(report, name)) for name in sources],
+        incident_seconds=layout.paged_seconds(report),
+    )
+
+
+def mail_body(report: Report, link: str) -> tuple[str, str]:
+    """As text and as HTML. Mail programs drop SVG and style sheets, so the HTML has tables with inline styles."""
+    text, html = (_filled(f"mail.{kind}.j2", report, most=MAIL_ROWS, link=link) for kind in ("txt", "html"))
+    return text, html
+
+
+def _filled(template: str, report: Report, **values: Any) -> str:
+    environment = jinja2.Environment(
+        loader=jinja2.FileSystemLoader(Path(__file__).with_name("templates")),
+        autoescape=jinja2.select_autoescape(["html.j2"]),
+        trim_blocks=True,
+        lstrip_blocks=True,
+        undefined=jinja2.StrictUndefined,
+    )
+    names = ("against", "availability", "budget", "coverage", "duration", "felt", "interval", "percent", "within")
+    filters: dict[str, Any] = {
+        "utc": lambda at: f"{dt.datetime.fromtimestamp(at, tz=dt.UTC):%Y-%m-%d %H:%M:%S}",
+        "local": report.span.when,
+        "day": lambda text: f"{dt.date.fromisoformat(text):%a}",
+        "number": lambda value: f"{value:,}",
+        "what": wording.what,
+        "in_time": wording.in_time,
+        "facts": lambda page: layout.facts(page, report.span),
+        "story": lambda page: layout.story(page, report),
+    }
+    environment.filters |= filters | {name: getattr(wording, name) for name in names}
+    environment.globals |= {"wording": wording, "strip": strip, "shade": shade, "SHADES": SHADES}
+    return environment.get_template(template).render(
+        report=report,
+        subject=layout.subject(report),
+        headlines=layout.headlines(report),
+        lists={kind: found for kind in ("service", "table") if (found := layout.listed(report, kind))},
+        **values,
+    )
+
+
+def _strip(report: Report, source: str) -> str:
+    counts = {one.start: (one.good, one.bad) for one in report.timeline if one.source == source}
+    return strip(runs(counts, report.span.starts_until(report.until)), report.span)

@@ -1,0 +1,145 @@
+"""Sums beside the five-minute figures: every name's total, the last weeks, the error budget, the slowest hour (pure)."""
+
+from collections.abc import Callable, Iterable, Iterator
+
+import numpy as np
+
+from cfa.statistics.objective import budget_remaining
+from cfa.reports.figures import Figure, Summary, TotalLine, rank_of, source_of
+from cfa.reports.fold import Fold, Ints, ScopeKey
+from cfa.reports.period import Period
+from cfa.reports.sla import PROCESSED, verdict_of
+from cfa.reports.strip import runs
+from fivenines_core.wire.counts import OUTCOMES
+from fivenines_core.wire.observation import BAD, Level, Outcome
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, service_of
+from fivenines_core.wire.totals import Totals
+
+BUDGET_SECONDS = 30 * 86400
+WEEKS = 4
+_BOUNDS_MS = np.array([*LATENCY_BOUNDS_MS, 2 * LATENCY_BOUNDS_MS[-1]])
+
+ObjectiveOf = Callable[[str, str], float]
+
+
+class Bins:
+    """Counts of some kinds of scope, added up between points in time."""
+
+    def __init__(self, edges: Iterable[int], *kinds: str) -> None:
+        self.edges, self._kinds = sorted(set(edges)), kinds
+        self.sums: dict[ScopeKey, Ints] = {}
+
+    def add(self, totals: Totals) -> None:
+        """Takes in a piece of the ledger; it leaves out what :class:`Fold` leaves out."""
+        places = np.searchsorted(self.edges, totals.start, side="right") - 1
+        wanted = list(self._scopes(totals))
+        numbers = np.unique([number for number, _ in wanted])
+        rows = (places >= 0) & (places < len(self.edges) - 1) & np.isin(totals.key, numbers.astype(np.int64))
+        sums = np.zeros((len(totals.counts), len(numbers), len(self.edges) - 1), dtype=np.int64)
+        cells = np.searchsorted(numbers, totals.key[rows]) * sums.shape[2] + places[rows]
+        for column, counts in zip(sums, totals.counts, strict=True):
+            np.add.at(column.reshape(-1), cells, counts[rows])
+        for number, scope in wanted:
+            if (its := sums[:, numbers.searchsorted(number)].T).any():
+                self.sums[scope] = self.sums.get(scope, 0) + its
+
+    def _scopes(self, totals: Totals) -> Iterator[tuple[int, ScopeKey]]:
+        for number, key in enumerate(totals.keys):
+            if key.recused or key.excluded or key.at_node or key.level is Level.CONFIRM:
+                continue
+            service = service_of(key.table or "", key.operation)
+            names = {"region": "" if totals.kind == "cells" else None, "service": service}
+            if key.table and key.table != service:
+                names["part" if service else "table"] = key.table
+            for kind in self._kinds:
+                if (name := names.get(kind)) is not None:
+                    yield number, (key.vantage.value, kind, name, key.level.value)
+
+    def good_and_bad(self, key: ScopeKey, start: int, end: int) -> tuple[int, int]:
+        """Between two edges. Servers are judged by the requests that they answered."""
+        if key not in self.sums:
+            return 0, 0
+        between = self.sums[key][self.edges.index(start) : self.edges.index(end)]
+        counts = dict(zip(OUTCOMES, between.sum(axis=0).tolist(), strict=True))
+        return counts[Outcome.SUCCESS], sum(counts[one] for one in BAD if key[0] != "server" or one in PROCESSED)
+
+
+class Sums:
+    """All bins of one report. Feed it the ledger from ``since`` on."""
+
+    def __init__(self, period: Period, until: int) -> None:
+        self.period, self.until = period, until
+        self.weeks = Period.week_of(max(period.start, until - 1), period.zone).weeks(WEEKS)
+        self.since = until - BUDGET_SECONDS
+        self.whole = Bins((period.start, until), "service", "part", "table")
+        self.trend = Bins((self.since, *(week.start for week in self.weeks), until), "service", "region")
+        self.hours = Bins((*range(period.start, until, 3600), until), "service")
+
+    def add(self, *pieces: Totals) -> None:
+        """Takes in sums of any kind."""
+        for piece in pieces:
+            for bins in (self.hours,) if piece.kind == "latency" else (self.whole, self.trend):
+                bins.add(piece)
+
+    @property
+    def has_services(self) -> bool:
+        """Whether any service was seen so far."""
+        return any(key[1] == "service" for key in self.whole.sums)
+
+
+def worst_first(line: Figure | TotalLine) -> tuple[int, float, str]:
+    """A key for sorting: broken promises, then what nobody watched, each by the share of its budget that it spent."""
+    rank = ("breach", "unobserved", "not_enough_evidence", "ok").index(line.verdict)
+    return rank, -line.bad / max(line.n, 1) / max(1 - line.objective, 1e-12), line.scope
+
+
+def totals(sums: Sums, objective_of: ObjectiveOf, services: Iterable[str]) -> tuple[TotalLine, ...]:
+    """A line for each name and source, worst first; ``services`` get one even without a request."""
+    unseen = set(services) - {key[2] for key in sums.whole.sums if key[1] == "service"}
+    lines = []
+    for key in (*sorted(sums.whole.sums), *(("canary", "service", name, "attempt") for name in unseen)):
+        good, bad = sums.whole.good_and_bad(key, sums.period.start, sums.until)
+        objective = objective_of(key[1], key[2])
+        lines.append(
+            TotalLine(
+                vantage=key[0],
+                level=key[3],
+                scope_kind=key[1],
+                scope=key[2],
+                n=good + bad,
+                bad=bad,
+                ratio=good / (good + bad) if good + bad else None,
+                objective=objective,
+                verdict=verdict_of(good, bad, objective),
+            )
+        )
+    return tuple(sorted(lines, key=worst_first))
+
+
+def summaries(fold: Fold, sums: Sums, objective_of: ObjectiveOf) -> Iterator[Summary]:
+    """Of the region and of each service that has a page, by the source of its headline."""
+    keys = [key for key in fold.scopes if key[1] in ("service", "region")]
+    keys.sort(key=lambda key: -rank_of(source_of(key[0], key[3])))
+    for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
+        weeks = {one.name: sums.trend.good_and_bad(key, one.start, min(one.end, sums.until)) for one in sums.weeks}
+        month, allowed = sums.trend.good_and_bad(key, sums.since, sums.until), 1 - objective_of(kind, scope)
+        hours = sums.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
+        slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
+        counts = {start: (one.good, one.bad) for start, one in fold.scopes[key].items()}
+        yield Summary(
+            vantage=key[0],
+            level=key[3],
+            scope_kind=kind,
+            scope=scope,
+            budget_left=budget_remaining(*month, allowed) if allowed else None,
+            weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
+            runs=runs(counts, fold.starts, fold.excluded_of(key)),
+            slowest_hour=sums.hours.edges[slowest] if hours.any() else None,
+            slowest_p99_ms=_p99_ms(hours[slowest]),
+            p99_ms=_p99_ms(hours.sum(axis=0)),
+        )
+
+
+def _p99_ms(buckets: Ints) -> float | None:
+    place = int(np.searchsorted(buckets.cumsum() * 100, buckets.sum() * 99))
+    return (*LATENCY_BOUNDS_MS, None)[place] if buckets.any() else None

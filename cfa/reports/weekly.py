@@ -1,0 +1,97 @@
+"""Makes each week's report when it is due, and hands it to each receiver once (shell).
+
+The alarm engine's state holds the last week that each receiver got, so a restart and the other engine of a pair know it. The
+files are not in the state: an engine that lacks them makes them again.
+"""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable
+
+from cfa.config import CfaConfig
+from cfa.config.report import Receiver, Schedule
+from cfa.reports.period import Period
+from cfa.engine.state.database import ALL, StateStore
+from cfa.reports.job_process import ReportFailed, in_child
+from cfa.reports.edition import Edition, edition_in
+from cfa.reports.receivers import deliver, receivers
+from cfa.reports.schedule import due_weeks, next_at, number_of
+
+logger = logging.getLogger("cfa.weekly")
+
+BEFORE_FIRST = "before_first"
+"""Remembered like a receiver: the last week that was due before there was a schedule."""
+START_SECONDS = 10.0
+"""The collector may start at the same time."""
+LOOK_SECONDS = 60.0
+"""A sleep does not notice that the machine was suspended, or that its clock was set."""
+FINISH_SECONDS = 2.0
+
+
+class WeeklyReports:
+    """A background task: when it raises, the alarm engine opens a ticket and starts it again."""
+
+    def __init__(
+        self, config: CfaConfig, store: StateStore, clock: Callable[[], float], permit: Callable[[], float]
+    ) -> None:
+        """``permit``: for how many seconds this engine is still the active one."""
+        self._config, self._store, self._clock, self._permit = config, store, clock, permit
+
+    async def run(self, sleep: Callable[[float], Awaitable[None]] = asyncio.sleep) -> None:
+        """Runs until cancelled; returns at once without a schedule."""
+        schedule, store = self._config.report, self._store
+        if schedule is None:
+            await store.run(store.expect_reports, [], 0)
+            return
+        names = [BEFORE_FIRST, *(name for _, its in receivers(self._config) for name in its)]
+        await store.run(store.expect_reports, names, number_of(due_weeks(schedule, self._clock())[-1]))
+        await sleep(START_SECONDS)
+        while True:
+            then = next_at(schedule, self._clock())
+            await self._catch_up(schedule)
+            while (left := then - self._clock()) > 0:
+                await sleep(min(LOOK_SECONDS, left))
+
+    async def _catch_up(self, schedule: Schedule) -> None:
+        """A receiver that fails waits with its later weeks; the others go on."""
+        store, problems = self._store, dict[str, str]()
+        before_first = (await store.run(store.reports_sent))[BEFORE_FIRST]
+        for week in due_weeks(schedule, self._clock()):
+            if number_of(week) <= before_first:
+                continue
+            edition = await self._edition(week)
+            for receiver, names in receivers(self._config):
+                sent = await store.run(store.reports_sent)
+                if waiting := [name for name in names if sent[name] < number_of(week) and name not in problems]:
+                    problems |= await _to_its_end(self._send(week, edition, receiver, waiting))
+        if problems:
+            raise ReportFailed("; ".join(problems.values()))
+
+    async def _edition(self, week: Period) -> Edition:
+        folder = self._config.reports_dir / week.name
+        if (found := await asyncio.to_thread(edition_in, folder)) is None:
+            incidents = await self._store.run(self._store.incidents, week.start, week.end, ALL)
+            await in_child("publish", self._config, week, incidents, self._clock(), folder)
+            if (found := await asyncio.to_thread(edition_in, folder)) is None:
+                raise ReportFailed(f"the report in {folder} cannot be read")
+        return found
+
+    async def _send(self, week: Period, edition: Edition, to: Receiver, names: list[str]) -> dict[str, str]:
+        if self._permit() <= 0:
+            raise ReportFailed("this alarm engine is not the active one")
+        failed = await deliver(edition, self._config.reports_dir / week.name, to, names, self._clock())
+        done = [name for name in names if name not in failed or failed[name].for_good]
+        await self._store.run(self._store.note_report, done, number_of(week))
+        if reached := [name for name in names if name not in failed]:
+            logger.info("sent the report of %s to %s", week.name, ", ".join(reached))
+        return {name: f"{name} did not get the report of {week.name}: {error}" for name, error in failed.items()}
+
+
+async def _to_its_end(sending: Awaitable[dict[str, str]]) -> dict[str, str]:
+    """A reload between the server's answer and our note of it would send the mail twice: it waits a moment for both."""
+    task = asyncio.ensure_future(sending)
+    try:
+        return await asyncio.shield(task)
+    except asyncio.CancelledError:
+        await asyncio.gather(asyncio.wait_for(task, FINISH_SECONDS), return_exceptions=True)
+        raise

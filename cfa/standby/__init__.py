@@ -1,1 +1,0 @@
-"""Two judgements side by side, of which one speaks."""

@@ -1,1 +1,0 @@
-"""What other rooms may import: observations, series, intervals, and how they travel."""

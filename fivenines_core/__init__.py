@@ -1,0 +1,1 @@
+"""Code that all components share. It imports no other package of fivenines."""

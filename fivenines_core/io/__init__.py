@@ -1,0 +1,1 @@
+"""Shared input and output: YAML files, secrets, TLS, HTTP listeners and durable files."""

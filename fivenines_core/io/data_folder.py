@@ -1,0 +1,51 @@
+"""A part's data folder: one process at a time, and one sentence when it cannot be used (shell; a contract module)."""
+
+import contextlib
+import fcntl
+import sqlite3
+from collections.abc import Iterator
+from pathlib import Path
+from typing import IO
+
+from fivenines_core.io.durable_files import make_folder
+
+_REMEDIES = {
+    sqlite3.SQLITE_FULL: "the disk is full; free some space",
+    sqlite3.SQLITE_IOERR: "the disk is full or failing; check its free space",
+    sqlite3.SQLITE_CANTOPEN: "check its permissions and the disk's free space",
+    sqlite3.SQLITE_READONLY: "check its permissions",
+    sqlite3.SQLITE_NOTADB: "move the folder away, or restore it from a copy",
+    sqlite3.SQLITE_CORRUPT: "move the folder away, or restore it from a copy",
+}
+"""By primary result code, the low byte of the extended one (https://www.sqlite.org/rescode.html)."""
+
+
+def lock(folder: Path, part: str) -> IO[str]:
+    """Holds ``folder`` until the returned file is closed; raises ``OSError`` with a sentence if that is not possible."""
+    try:
+        make_folder(folder)
+        held = (folder / "lock").open("w")
+    except OSError as error:
+        raise OSError(f"{folder} cannot be written ({error.strerror}): choose another data_dir") from error
+    try:
+        fcntl.flock(held, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:
+        held.close()
+        raise OSError(f"{folder} is in use by another {part}; stop it or choose another data_dir") from error
+    return held
+
+
+@contextlib.contextmanager
+def data_folder(folder: Path, part: str) -> Iterator[None]:
+    """Holds ``folder`` inside the block. SQLite's errors about its disk or file become an ``OSError`` with the remedy."""
+    with lock(folder, part):
+        try:
+            yield
+        except (sqlite3.Error, ExceptionGroup) as raised:
+            error: Exception = raised
+            while isinstance(error, ExceptionGroup):
+                error = error.exceptions[0]
+            remedy = _REMEDIES.get(getattr(error, "sqlite_errorcode", 0) & 0xFF)
+            if remedy is None:
+                raise
+            raise OSError(f"the {part} cannot use {folder} ({error}): {remedy}") from raised

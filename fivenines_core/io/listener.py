@@ -1,0 +1,257 @@
+"""The HTTP listener of every part: idle and slow clients cannot keep others out (shell; a contract module).
+
+A listener has a limited number of places. When all are taken, the connection that has waited longest for its client gives way
+(RFC 9112 §9.5). The listener accepts connections itself, so that unfinished TLS handshakes take a place, too.
+"""
+
+import asyncio
+import contextlib
+import errno
+import logging
+import os
+import resource
+import socket
+import ssl
+from collections.abc import AsyncIterator, Callable, Mapping
+from dataclasses import dataclass, field
+from typing import cast
+
+from aiohttp import web
+from aiohttp.typedefs import Handler
+
+from fivenines_core.io.access import READING
+from fivenines_core.io.responses import Refused
+
+logger = logging.getLogger("fivenines")
+
+KEEPALIVE_SECONDS = 75.0
+LONG_READ_SECONDS = 1.0
+"""A read that takes longer is a long poll or has a slow client. It gives way if no connection is idle."""
+GRACE_SECONDS = 0.5
+"""A handler with its own deadline for the body answers first."""
+_FULL = (
+    b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 69\r\nRetry-After: 1\r\nConnection: close\r\n\r\n"
+    b'{"error": "busy", "detail": "too many connections: try again later."}'
+)
+_OF_THIS_PROCESS: set["_Listener"] = set()
+"""They share the process's file descriptors, even if they run on different threads."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Options:
+    """What differs between listeners."""
+
+    connections_max: int = 256
+    request_seconds: float = 10.0
+    """For a new connection's handshake and headers, and for each body."""
+    tls: ssl.SSLContext | None = None
+    headers: Mapping[str, str] = field(default_factory=dict)
+    """Added to every answer."""
+    decompress: bool = True
+    """Off where handlers inflate bodies themselves."""
+    cancel_on_hangup: bool = False
+    on_dropped: Callable[[str], None] = lambda _reason: None
+    """Counts a connection that was closed as ``idle`` or refused as ``too_many``."""
+    on_answer: Callable[[web.BaseRequest, int], None] = lambda _request, _status: None
+
+
+@contextlib.asynccontextmanager
+async def listening(app: web.Application, host: str, port: int, options: Options | None = None) -> AsyncIterator[None]:
+    """Serves ``app`` inside the block; then requests in flight get a second. Raises ``OSError`` if the address is taken."""
+    listener = _Listener(app, options or Options())
+    async with contextlib.AsyncExitStack() as stack:
+        await listener.runner.setup()
+        stack.push_async_callback(listener.close)
+        _OF_THIS_PROCESS.add(listener)
+        listener.sweep()
+        for bound in await _bind(host, port, stack):
+            listener.loop.add_reader(bound, listener.accept, bound)
+            stack.callback(listener.loop.remove_reader, bound)
+        yield
+
+
+async def _bind(host: str, port: int, stack: contextlib.AsyncExitStack) -> list[socket.socket]:
+    """A socket for each address of ``host`` that this machine has: ``localhost`` may name ::1 where IPv6 is off."""
+    loop = asyncio.get_running_loop()
+    found = await loop.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+    sockets = []
+    for family, *_, address in dict.fromkeys(found):
+        try:
+            sockets.append(stack.enter_context(socket.create_server(address, family=family, backlog=1024)))
+            sockets[-1].setblocking(False)
+        except OSError as error:
+            if error.errno not in (errno.EADDRNOTAVAIL, errno.EAFNOSUPPORT):
+                reason = os.strerror(error.errno or 0).lower()
+                raise OSError(error.errno, f"cannot listen on {host}:{port}: {reason}") from error
+    if not sockets:
+        raise OSError(errno.EADDRNOTAVAIL, f"cannot listen on {host}: it is not an address of this machine")
+    return sockets
+
+
+class _Connection(web.RequestHandler):
+    """aiohttp's protocol, and since when the connection is idle or busy with ``request``."""
+
+    def __init__(self, listener: "_Listener", accepted: socket.socket) -> None:
+        super().__init__(
+            cast("web.Server", listener.runner.server),
+            loop=listener.loop,
+            auto_decompress=listener.options.decompress,
+            keepalive_timeout=KEEPALIVE_SECONDS,
+            lingering_time=1.0,
+        )
+        self._listener, self._socket = listener, accepted
+        self.request: web.Request | None = None
+        self.since = listener.loop.time()
+        self.idle_seconds = listener.options.request_seconds
+
+    async def open(self) -> None:
+        try:
+            await self._listener.loop.connect_accepted_socket(
+                lambda: self, self._socket, ssl=self._listener.options.tls
+            )
+        except OSError:  # the TLS handshake failed, or the client is gone
+            self._listener.connections.discard(self)
+
+    def drop(self) -> None:
+        """Ends the connection at once, also in a handshake or with an answer that the client does not read."""
+        self._listener.connections.discard(self)
+        with contextlib.suppress(OSError):
+            self._socket.shutdown(socket.SHUT_RDWR)
+        if self.transport is not None:
+            self.transport.abort()
+
+    def connection_lost(self, exc: BaseException | None) -> None:
+        self._listener.connections.discard(self)
+        super().connection_lost(exc)
+
+    def log_access(self, request: web.BaseRequest, response: web.StreamResponse, time: float | None) -> None:  # noqa: ARG002
+        self._listener.options.on_answer(request, response.status)
+
+    def handle_error(
+        self, request: web.BaseRequest, status: int = 500, exc: BaseException | None = None, message: str | None = None
+    ) -> web.StreamResponse:
+        """Answers malformed HTTP itself: aiohttp would log and repeat the offending line, which may hold a token."""
+        if status != 400:
+            return super().handle_error(request, status, exc, message)
+        response = Refused(400, "not_http", "the request is not valid HTTP, or a line of it is too long").answer()
+        response.headers.update(self._listener.headers)
+        response.force_close()
+        return response
+
+
+class _Listener:
+    """The connections of one application."""
+
+    def __init__(self, app: web.Application, options: Options) -> None:
+        self.options = options
+        self.headers = {"Server": "fivenines", "X-Content-Type-Options": "nosniff", **options.headers}
+        self.loop = asyncio.get_running_loop()
+        self.connections: set[_Connection] = set()
+        self._opening: set[asyncio.Task[None]] = set()
+        app.middlewares.insert(0, self._track)
+        app.on_response_prepare.append(self._add_headers)
+        self.runner = web.AppRunner(app, shutdown_timeout=1.0, handler_cancellation=options.cancel_on_hangup)
+
+    def accept(self, bound: socket.socket) -> None:
+        """One connection in each turn of the loop: a dropped one is closed, and a new one is read, before many follow."""
+        try:
+            accepted, _ = bound.accept()
+        except OSError as error:
+            if error.errno in (errno.EMFILE, errno.ENFILE) and not self._make_room():
+                logger.warning("cannot accept connections: %s", error.strerror)
+                self.loop.remove_reader(bound)
+                self.loop.call_later(1.0, self._resume, bound)
+            return
+        accepted.setblocking(False)
+        if self._is_full() and not self._make_room():
+            self.options.on_dropped("too_many")
+            with accepted, contextlib.suppress(OSError):
+                if self.options.tls is None:
+                    accepted.send(_FULL)
+                    accepted.recv(65536)  # closing with unread bytes would reset the connection
+            return
+        connection = _Connection(self, accepted)
+        self.connections.add(connection)
+        task = self.loop.create_task(connection.open())
+        self._opening.add(task)
+        task.add_done_callback(self._opening.discard)
+
+    def _resume(self, bound: socket.socket) -> None:
+        if bound.fileno() >= 0:
+            self.loop.add_reader(bound, self.accept, bound)
+
+    def _is_full(self) -> bool:
+        """Once all listeners hold a third of the descriptors, each grows only to its equal share of that third.
+
+        So together they stay below two thirds, and a third is left for probes, feeds, files and pages.
+        """
+        held, limit = len(self.connections), resource.getrlimit(resource.RLIMIT_NOFILE)[0]
+        counts = [len(one.connections) for one in _OF_THIS_PROCESS.copy()]
+        scarce = limit != resource.RLIM_INFINITY and min(sum(counts), held * len(counts)) >= limit // 3
+        return scarce or held >= self.options.connections_max
+
+    def _make_room(self) -> bool:
+        long_ago = self.loop.time() - LONG_READ_SECONDS
+        spare = [one for one in self.connections if one.request is None or not one.request.content.is_eof()] or [
+            one
+            for one in self.connections
+            if one.request is not None and one.request.method in READING and one.since < long_ago
+        ]
+        if spare:
+            self.options.on_dropped("idle")
+            min(spare, key=lambda one: one.since).drop()
+        return bool(spare)
+
+    def sweep(self) -> None:
+        """Closes the connections that have been idle for too long, now and every second."""
+        self._next_sweep = self.loop.call_later(1.0, self.sweep)
+        now = self.loop.time()
+        for one in [one for one in self.connections if one.request is None and now - one.since > one.idle_seconds]:
+            self.options.on_dropped("idle")
+            one.drop()
+
+    async def close(self) -> None:
+        _OF_THIS_PROCESS.discard(self)
+        self._next_sweep.cancel()
+        try:
+            await self.runner.cleanup()
+        finally:
+            for one in list(self.connections):
+                one.drop()
+        await asyncio.gather(*self._opening)
+
+    async def _add_headers(self, _request: web.Request, response: web.StreamResponse) -> None:
+        response.headers.update(self.headers)
+
+    @web.middleware
+    async def _track(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        connection = cast("_Connection", request.protocol)
+        connection.request, connection.since = request, self.loop.time()
+        try:
+            return await (handler(request) if request.content.is_eof() else self._with_deadline(request, handler))
+        except Refused as refused:
+            response = refused.answer()
+            if not request.content.is_eof():
+                response.force_close()
+            return response
+        finally:
+            connection.request, connection.since, connection.idle_seconds = None, self.loop.time(), KEEPALIVE_SECONDS
+
+    async def _with_deadline(self, request: web.Request, handler: Handler) -> web.StreamResponse:
+        """The deadline is for the body alone (RFC 9110 §15.5.9): once it is here, the handler takes the time it needs."""
+        seconds, deadline = self.options.request_seconds, asyncio.timeout(None)
+
+        def expire() -> None:
+            if not request.content.is_eof():
+                deadline.reschedule(self.loop.time())
+
+        timer = self.loop.call_later(seconds + GRACE_SECONDS, expire)
+        try:
+            async with deadline:
+                return await handler(request)
+        except (TimeoutError, ConnectionError) as error:
+            if request.content.is_eof() and not deadline.expired():
+                raise
+            raise Refused(408, "body_timeout", f"the body did not arrive within {seconds:g} s") from error
+        finally:
+            timer.cancel()

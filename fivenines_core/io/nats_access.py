@@ -1,0 +1,77 @@
+"""The way to a NATS server, and who we are there: the same settings for canaries and collectors (shell; a contract module)."""
+
+import asyncio
+import random
+from importlib.util import find_spec
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Self
+
+from pydantic import BaseModel, ConfigDict, Field, model_validator
+
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.secret_file import token_in
+
+if TYPE_CHECKING:
+    from nats.aio.client import Client
+
+
+class NatsAccess(BaseModel):
+    """Needs the extra ``nats``."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    servers: tuple[str, ...] = Field(
+        min_length=1, description="nats://host:4222 or tls://host:4222, one or more of a cluster"
+    )
+    token_file: Path | None = Field(None, description="file with the server's authorization token")
+    credentials_file: Path | None = Field(None, description="the .creds file of a user, as nsc writes it (needs nkeys)")
+    nkey_file: Path | None = Field(None, description="file with the seed of a user's NKey (needs nkeys)")
+    ca_file: Path | None = Field(
+        None, description="certificates that the server's certificate must come from; none: the system's"
+    )
+    certificate_file: Path | None = Field(None, description="our certificate, for a server that asks for one")
+    key_file: Path | None = Field(None, description="the certificate's key")
+
+    @model_validator(mode="after")
+    def _one_way_in(self) -> Self:
+        if sum(file is not None for file in (self.token_file, self.credentials_file, self.nkey_file)) > 1:
+            raise ValueError("one of token_file, credentials_file and nkey_file")
+        if (self.certificate_file is None) != (self.key_file is None):
+            raise ValueError("certificate_file and key_file belong together")
+        return self
+
+
+def need_packages(access: NatsAccess, setting: str) -> None:
+    """Raises ``ValueError`` that names what ``setting`` needs and is not installed."""
+    if find_spec("nats") is None:
+        raise ValueError(f"{setting} needs nats-py: python -m pip install 'nats-py>=2.10'")
+    if (access.credentials_file or access.nkey_file) and find_spec("nkeys") is None:
+        raise ValueError(f"{setting}: credentials and NKeys need nkeys: python -m pip install 'nats-py[nkeys]'")
+
+
+async def connect(access: NatsAccess, **options: Any) -> "Client":
+    """To the first server that lets us in, with what is in the files now; raises ``ConnectionError`` with what the last one said.
+
+    The client does not connect again by itself, for it would show what was in the files before.
+    """
+    import nats  # noqa: PLC0415 - an extra
+
+    refused = None
+    for server in random.sample(access.servers, len(access.servers)):
+        try:
+            shown = await asyncio.to_thread(_credentials, access)
+            return await nats.connect(server, **shown, allow_reconnect=False, **options)
+        except Exception as error:  # noqa: BLE001  # half a file makes nkeys raise errors of its own
+            refused = error
+    raise ConnectionError(f"no NATS server at {', '.join(access.servers)} lets us in: {refused!r}") from refused
+
+
+def _credentials(access: NatsAccess) -> dict[str, Any]:
+    """What shows who we are, and how we know the server, as ``nats.connect`` wants it."""
+    files = (access.ca_file, access.certificate_file, access.key_file)
+    return {
+        "token": None if access.token_file is None else token_in(access.token_file),
+        "user_credentials": None if access.credentials_file is None else str(access.credentials_file),
+        "nkeys_seed": None if access.nkey_file is None else str(access.nkey_file),
+        "tls": client_tls(*files) if any(files) else None,
+    }

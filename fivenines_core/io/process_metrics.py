@@ -1,0 +1,19 @@
+"""Metrics of the process itself, which every part in it shows beside its own (shell; a contract module)."""
+
+import os
+from importlib.metadata import PackageNotFoundError, version
+
+from prometheus_client import CollectorRegistry, Gauge
+
+from fivenines_core.wire.versions import version_text
+
+
+def _build_version() -> str:
+    try:
+        return version_text(os.environ.get("FIVENINES_VERSION", "")) or version("fivenines")
+    except PackageNotFoundError:
+        return "unknown"
+
+
+PROCESS = CollectorRegistry()
+Gauge("fivenines_build_info", "Always 1", ("version",), registry=PROCESS).labels(_build_version()).set(1)

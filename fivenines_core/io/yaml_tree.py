@@ -1,0 +1,202 @@
+"""The reader of every YAML file: a tree of texts that know their lines (pure; a contract module).
+
+PyYAML parses. Its own tree would keep the last of two equal keys, turn ``10:00`` into 600, and follow aliases without a limit.
+"""
+
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any
+
+import yaml
+
+from fivenines_core.io.encodings import FileError
+
+DEPTH_MOST = 64
+_FAST = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+_ODD_BLANK = re.compile("[\xa0\u2000-\u200a\u202f\u3000]")
+_TEXT_TAGS = {"!", "str", "timestamp"}
+_OTHER_TAGS = {"int", "float", "bool", "null", "map", "seq"}
+
+
+@dataclass(slots=True)
+class Node:
+    """A mapping, a list or a text. ``plain``: a text without quotes, which may also be a number."""
+
+    file: str
+    line: int
+    value: "dict[str, Node] | list[Node] | str"
+    plain: bool = False
+    key_lines: dict[str, int] = field(default_factory=dict)
+    size: int = 1
+    depth: int = 1
+
+    def refuse(self, problem: str, remedy: str) -> FileError:
+        """The error to raise about this node."""
+        return FileError(self.file, self.line, f"{problem}; {remedy}")
+
+    @property
+    def is_null(self) -> bool:
+        """Whether nothing is written here, or a word for nothing."""
+        return self.plain and self.value in ("", "~", "null", "Null", "NULL")
+
+    def mapping(self) -> "dict[str, Node]":
+        """Its keys and values; raises :class:`FileError` for another kind of node, as ``items`` and ``text`` do."""
+        if not isinstance(self.value, dict):
+            raise self.refuse("a mapping is needed here", "write key: value")
+        return self.value
+
+    def items(self) -> "list[Node]":
+        """Its entries."""
+        if not isinstance(self.value, list):
+            raise self.refuse("a list is needed here", "begin each entry with a dash")
+        return self.value
+
+    def text(self) -> str:
+        """Its text as written."""
+        if not isinstance(self.value, str):
+            raise self.refuse("a single value is needed here", "write one word or number, or put it in quotes")
+        return self.value
+
+    def several(self) -> "list[Node]":
+        """Its entries; anything but a list is a list of one."""
+        return self.value if isinstance(self.value, list) else [self]
+
+    def get(self, key: str, *below: str) -> "Node | None":
+        """The value at these keys, if it has one."""
+        found = self.mapping().get(key)
+        if found is None or found.is_null:
+            return None
+        return found.get(*below) if below else found
+
+    def leaves(self, *at: str | int) -> "Iterator[tuple[tuple[str | int, ...], Node]]":
+        """Every text below it, with the keys that lead there."""
+        if isinstance(self.value, str):
+            yield at, self
+        else:
+            for key, child in self.value.items() if isinstance(self.value, dict) else enumerate(self.value):
+                yield from child.leaves(*at, key)
+
+
+def documents(text: str, file: str) -> list[Node]:
+    """The documents in ``text`` that are not empty. Raises :class:`FileError`."""
+    text = re.sub(r"(?m)^\ufeff", "", text).rstrip("\x1a")  # files that were joined; the end mark of DOS
+    if odd := yaml.reader.Reader.NON_PRINTABLE.search(text):
+        line = text.count("\n", 0, odd.start()) + 1
+        raise FileError(file, line, f"not YAML: the control character U+{ord(odd[0]):04X}; remove it")
+    try:
+        text = _with_plain_blanks(text)
+        return _Composer(text, file, _FAST).documents()
+    except yaml.MarkedYAMLError as error:
+        if isinstance(error, yaml.scanner.ScannerError):  # only the slow parser takes an emoji as JSON escapes it
+            with suppress(yaml.YAMLError, ValueError, OverflowError):
+                return _Composer(text, file, yaml.SafeLoader).documents()
+        raise _syntax_error(error, text, file) from None
+
+
+def document(text: str, file: str) -> Node:
+    """The one mapping in ``text``; an empty file has an empty one. Raises :class:`FileError`."""
+    first, *others = documents(text, file) or [Node(file, 1, {})]
+    if others:
+        raise others[0].refuse("a second document begins here", "remove the --- above it")
+    if not isinstance(first.value, dict):
+        raise first.refuse("the file must hold keys and values", "write a mapping, key: value")
+    return first
+
+
+def _with_plain_blanks(text: str) -> str:
+    """Web pages indent their examples with non-breaking blanks. Those within a value stay."""
+    if not _ODD_BLANK.search(text):
+        return text
+    text = re.sub(r"(?m)^\s+", lambda indent: _ODD_BLANK.sub(" ", indent[0]), text)
+    plain = list(_ODD_BLANK.sub(" ", text))
+    for token in yaml.scan("".join(plain), _FAST):
+        if isinstance(token, yaml.ScalarToken):
+            span = slice(token.start_mark.index, token.end_mark.index)
+            plain[span] = text[span]
+    return "".join(plain)
+
+
+def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileError:
+    """Without the line itself, which may hold a password."""
+    line = error.problem_mark.line + 1 if error.problem_mark else 1
+    begun = error.context_mark.line + 1 if error.context_mark else line
+    written = "".join(text.splitlines()[line - 1 : line])
+    if written.startswith("```"):
+        return FileError(file, line, "not YAML: a Markdown fence; remove the lines with ```")
+    if re.match(r"[ -]*\t", written):
+        return FileError(file, line, "not YAML: a tab indents this line; use spaces")
+    remedy = "check the syntax: indentation, brackets, and quotes around a value with : # * @ or %"
+    if "escape" in str(error.problem) or "hex" in str(error.problem):
+        remedy = "put a value with backslashes in single quotes"
+    within = f" in what begins on line {begun}" if begun != line else ""
+    return FileError(file, line, f"not YAML: {error.problem}{within}; {remedy}")
+
+
+class _Composer:
+    """Makes nodes of the parser's events."""
+
+    def __init__(self, text: str, file: str, parser: Any) -> None:
+        self._events: Iterator[Any] = yaml.parse(text, parser)
+        self._file = file
+        self._anchors: dict[str, Node] = {}
+        self._aliases_may_add = 100_000 + len(text)
+
+    def documents(self) -> list[Node]:
+        found = (self._node(event, 0) for event in self._events if isinstance(event, yaml.NodeEvent))
+        return [node for node in found if not node.is_null]
+
+    def _node(self, event: Any, depth: int) -> Node:
+        node = Node(self._file, event.start_mark.line + 1, "")
+        if isinstance(event, yaml.AliasEvent):
+            return self._aliased(node, str(event.anchor), depth)
+        if depth > DEPTH_MOST:
+            raise node.refuse(f"nested more than {DEPTH_MOST} levels deep", "check the brackets")
+        tag = (event.tag or "").removeprefix("tag:yaml.org,2002:")
+        if tag and tag not in _TEXT_TAGS | _OTHER_TAGS:
+            raise node.refuse("not YAML that fivenines reads: a tag", "put a value that begins with ! in quotes")
+        if isinstance(event, yaml.ScalarEvent):
+            node.value, node.size = event.value, 1 + len(event.value) // 100
+            node.plain = tag in _OTHER_TAGS if tag else not event.style
+            if node.plain and re.fullmatch("[“„‘].*[”“’]", event.value):
+                raise node.refuse("typographic quotes", 'write straight ones: "…"')
+        else:
+            children = []
+            while not isinstance(below := next(self._events), yaml.CollectionEndEvent):
+                children.append(self._node(below, depth + 1))
+            node.size += sum(child.size for child in children)
+            node.depth += max((child.depth for child in children), default=0)
+            node.value = children
+            if isinstance(event, yaml.MappingStartEvent):
+                node.value, node.key_lines = _paired(children)
+        if event.anchor:
+            self._anchors[event.anchor] = node
+        return node
+
+    def _aliased(self, alias: Node, anchor: str, depth: int) -> Node:
+        node = self._anchors.get(anchor)
+        if node is None:
+            raise alias.refuse("an alias without an anchor above it", "put a value that begins with * in quotes")
+        self._aliases_may_add -= node.size
+        if self._aliases_may_add < 0 or depth + node.depth > DEPTH_MOST:
+            raise alias.refuse("the aliases make this file too large", "use fewer aliases within anchors")
+        return node
+
+
+def _paired(children: list[Node]) -> tuple[dict[str, Node], dict[str, int]]:
+    """Values and lines by key. A mapping's own keys win over those of ``<<``, then the earlier ones: yaml.org/type/merge.html."""
+    values: dict[str, Node] = {}
+    lines: dict[str, int] = {}
+    merged: list[Node] = []
+    for key, value in zip(children[::2], children[1::2], strict=True):
+        name = key.text()
+        if name in lines:
+            raise key.refuse(f"'{name}' is written twice, on line {lines[name]} and line {key.line}", "join the two")
+        if name == "<<" and key.plain:
+            merged = value.several() + merged
+        else:
+            values[name], lines[name] = value, key.line
+    for other in merged:
+        values, lines = other.mapping() | values, other.key_lines | lines
+    return values, lines

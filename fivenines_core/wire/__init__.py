@@ -1,0 +1,1 @@
+"""Data that components exchange: observations, series, batches and their encodings."""
