@@ -1,1 +1,1 @@
-"""Game days: scenarios, how they are run, and their verdicts."""
+"""Failure drills: inject faults from a scenario file and check that the expected incidents and pages follow."""

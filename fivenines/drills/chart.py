@@ -1,4 +1,7 @@
-"""A drill's figures as one SVG picture: the faults as bars, and below them a panel for each figure (pure)."""
+"""Render the metrics sampled during a drill as an SVG chart (pure).
+
+The faults are drawn as bars at the top. Below them is one panel for each figure, a metric that the scenario samples.
+"""
 
 import math
 from collections.abc import Iterator, Sequence
@@ -13,11 +16,11 @@ _WIDTH, _LEFT, _RIGHT, _PLOT, _ROW, _LETTER = 760, 56, 736, 96, 20, 7.4
 _COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#555555")
 _FAULT, _BOLD = "#eda93b", 'font-weight="bold"'
 _GAP_SECONDS = 3.5
-"""A line breaks where it has no sample for this long."""
+"""A line is interrupted if two consecutive samples are further apart than this."""
 
 
 def chart(scenario: Scenario, figures: Sequence[Measured]) -> str:
-    """A complete SVG document."""
+    """Return a complete SVG document with the scenario's faults and the sampled figures."""
     ends = [points[-1][0] for figure in figures for points in figure.lines.values() if points]
     drawing = _Drawing(scenario, max([1.0, *ends]))
     parts = [_text(_LEFT, 24, scenario.name, f'{_BOLD} font-size="15"'), *drawing.faults()]
@@ -33,26 +36,28 @@ def chart(scenario: Scenario, figures: Sequence[Measured]) -> str:
 
 
 class _Drawing:
-    """Draws from top to bottom; ``y`` is the first free row of pixels."""
+    """Lays out SVG elements from top to bottom; ``y`` is the first free row of pixels."""
 
     def __init__(self, scenario: Scenario, seconds: float) -> None:
         self._seconds = seconds
         self._spans: dict[str, list[tuple[float, float]]] = {}
-        for each in scenario.faults:
-            end = seconds if each.lasts is None else each.at + each.lasts
-            self._spans.setdefault(_label(each.fault), []).append((self._x(each.at), self._x(end)))
+        for scheduled in scenario.faults:
+            end = seconds if scheduled.lasts is None else scheduled.at + scheduled.lasts
+            self._spans.setdefault(_label(scheduled.fault), []).append((self._x(scheduled.at), self._x(end)))
         self.y = 36
 
     def _x(self, at: float) -> float:
         return _LEFT + (_RIGHT - _LEFT) * min(1.0, at / self._seconds)
 
     def faults(self) -> Iterator[str]:
+        """Yield one labelled row for each distinct fault, with bars for the times when it is scheduled."""
         for label, spans in self._spans.items():
             yield from (_box(left, right, self.y, _ROW - 3, 0.45) for left, right in spans)
             yield _text(max(_LEFT, min(spans[0][0] + 4, _WIDTH - len(label) * _LETTER)), self.y + 13, label)
             self.y += _ROW
 
     def panel(self, figure: Measured) -> Iterator[str]:
+        """Yield the title, legend, axes and lines of one figure."""
         self.y += _ROW
         yield _text(_LEFT, self.y, figure.name, _BOLD)
         yield from self._legend(figure)
@@ -91,7 +96,7 @@ class _Drawing:
 
 
 def _ticks(low: float, high: float, most: int) -> list[float]:
-    """Round numbers that cover the range in about ``most`` steps."""
+    """Return round axis values that cover the range in about ``max_steps`` steps."""
     rough = (high - low) / most
     power = 10.0 ** math.floor(math.log10(rough))
     step = next(power * factor for factor in (1, 2, 5, 10) if power * factor >= rough)
@@ -99,8 +104,8 @@ def _ticks(low: float, high: float, most: int) -> list[float]:
 
 
 def _label(fault: Fault) -> str:
-    given = fault.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude={"kind", "seed"})
-    details = ", ".join(f"{key} {_plain(value)}" for key, value in given.items())
+    fields = fault.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude={"kind", "seed"})
+    details = ", ".join(f"{key} {_plain(value)}" for key, value in fields.items())
     return f"{fault.kind}: {details}" if details else str(fault.kind)
 
 

@@ -1,4 +1,8 @@
-"""Is everything there that was acknowledged, and nothing that nobody wrote? The verdict of a power-off drill (pure)."""
+"""Check the operation history of a power-off drill for lost writes and impossible reads (pure).
+
+Every acknowledged write must survive, every value read must have been written, and the history of each key must be
+linearizable.
+"""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass, field
@@ -9,15 +13,18 @@ from fivenines.simulation.checkers.history import WRITES, Kind, Operation, Outco
 from fivenines.simulation.checkers.linearizable import explain
 
 SLOT = "item"
-"""The one sort key of each partition key that the drill writes."""
+"""The sort key of every item that the drill writes."""
 READS = frozenset({Kind.READ, Kind.EVENTUAL_READ})
 SHOWN = 20
-"""So many findings of a kind are shown in full; the counts are of all."""
+"""Maximum number of unreadable keys, and of keys with differing replicas, that a verdict lists."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LostWrite:
-    """An acknowledged write that is neither what a later strong read shows nor older than it. ``value`` None: a delete."""
+    """An acknowledged write that a later strong read did not return, although no newer write replaced it.
+
+    ``value`` is None for a delete. ``read`` is the value that the read returned instead.
+    """
 
     key: str
     value: str | None
@@ -28,7 +35,11 @@ class LostWrite:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Durability:
-    """What a power-off drill has found. Times in UTC epoch seconds, lengths in seconds."""
+    """The findings of a power-off drill. Timestamps are UTC epoch seconds, durations are seconds.
+
+    A replication group is "whole" when it has all its replicas and one leader. ``whole_after_seconds`` counts from the
+    last power-off, and is None if some group did not recover in time.
+    """
 
     power_offs: int
     operations: int
@@ -47,30 +58,31 @@ class Durability:
     whole_after_seconds: float | None = None
 
     def to_json(self) -> dict[str, Any]:
-        """As a part of the verdict."""
+        """Return the findings as the JSON object that is embedded in the verdict."""
         return asdict(self)
 
     def problems(self, *, durable: bool, whole: bool) -> list[str]:
-        """What is not as it must be, in words; ``durable`` and ``whole`` say what was promised."""
-        found = []
+        """Return a message for each failed check; ``durable`` and ``whole`` select the checks that the scenario expects."""
+        messages = []
         if self.power_offs == 0:
-            found.append("no power-off fitted into the time; let it last longer")
+            messages.append("no power-off fitted into the time; let it last longer")
         if self.writes_acknowledged == 0:
-            found.append("no write was acknowledged, so that nothing is proved")
+            messages.append("no write was acknowledged, so that nothing is proved")
         if durable:
-            found += _counted(len(self.lost), "acknowledged write(s) lost", (_told(each) for each in self.lost))
-            found += _counted(len(self.never_written), "value(s) read that nobody wrote", self.never_written)
-            found += _counted(len(self.unlinearizable), "key(s) not linearizable", self.unlinearizable)
-            found += _counted(len(self.replicas_differ), "key(s) differ between replicas", self.replicas_differ)
-            found += _counted(len(self.keys_not_read_back), "key(s) could not be read back", self.keys_not_read_back)
-            found += [] if self.scrub in ("clean", "not built yet") else [f"scrub: {self.scrub}"]
+            messages += _counted(len(self.lost), "acknowledged write(s) lost", (_told(write) for write in self.lost))
+            messages += _counted(len(self.never_written), "value(s) read that nobody wrote", self.never_written)
+            messages += _counted(len(self.unlinearizable), "key(s) not linearizable", self.unlinearizable)
+            messages += _counted(len(self.replicas_differ), "key(s) differ between replicas", self.replicas_differ)
+            messages += _counted(len(self.keys_not_read_back), "key(s) could not be read back", self.keys_not_read_back)
+            messages += [] if self.scrub in ("clean", "not built yet") else [f"scrub: {self.scrub}"]
         if whole:
-            told = (f"{group} ({why})" for group, why in self.groups_not_whole.items())
-            found += _counted(len(self.groups_not_whole), "group(s) not whole", told)
-        return found
+            groups = (f"{group} ({why})" for group, why in self.groups_not_whole.items())
+            messages += _counted(len(self.groups_not_whole), "group(s) not whole", groups)
+        return messages
 
 
 def _counted(count: int, what: str, told: Iterable[str]) -> list[str]:
+    """Return one message with the count and up to three examples, or no message if the count is zero."""
     return [f"{count} {what}: {', '.join(list(told)[:3])}{' …' if count > 3 else ''}"] if count else []
 
 
@@ -79,7 +91,7 @@ def _told(lost: LostWrite) -> str:
 
 
 def by_key(history: Iterable[Operation]) -> dict[str, list[Operation]]:
-    """The operations of each key in the order of their calls."""
+    """Group operations by partition key, each group sorted by call time."""
     keys: dict[str, list[Operation]] = {}
     for operation in history:
         keys.setdefault(operation.pk, []).append(operation)
@@ -87,25 +99,35 @@ def by_key(history: Iterable[Operation]) -> dict[str, list[Operation]]:
 
 
 def lost_writes(operations: Iterable[Operation], epoch: float) -> list[LostWrite]:
-    """Acknowledged writes of one key that its last strong read proves to be lost; ``epoch`` makes UTC of the clock's times.
+    """Return the latest acknowledged write of one key that the key's last strong read proves lost, if there is one.
 
-    The read shows a value; that value's write may be the last one of an order only if no acknowledged write was called after it
-    had returned. (Whether every read in between can be explained is for the search for an order to say.)
+    The write whose value was read can only be the final one if no acknowledged write started after it had returned.
+    Earlier reads are left to the linearizability check. ``epoch`` is the offset from the history's clock to UTC.
     """
-    known = list(operations)
-    reads = [o for o in known if o.kind is Kind.READ and o.outcome is Outcome.OK]
+    history = list(operations)
+    reads = [o for o in history if o.kind is Kind.READ and o.outcome is Outcome.OK]
     if not reads:
         return []
     last = max(reads, key=lambda o: o.called_at)
-    shown = last.seen[SLOT]
-    made = [o for o in known if o.kind in WRITES and o.outcome is Outcome.OK and o.returned_at < last.called_at]
-    sources = [o for o in known if o.kind in WRITES and o.value == shown and o.outcome in _PERHAPS_MADE]
-    began = shown is None and not sources  # nothing was ever deleted: it shows the state before the first write
+    read_value = last.seen[SLOT]
+    acknowledged = [
+        o for o in history if o.kind in WRITES and o.outcome is Outcome.OK and o.returned_at < last.called_at
+    ]
+    sources = [o for o in history if o.kind in WRITES and o.value == read_value and o.outcome in _PERHAPS_MADE]
+    is_initial_state = (
+        read_value is None and not sources
+    )  # no delete explains the missing item: it predates the first write
     latest = max((o.returned_at if o.outcome is Outcome.OK else float("inf") for o in sources), default=0.0)
-    lost = [o for o in made if o.value != shown and (began or (sources and o.called_at > latest))]
+    lost = [
+        o for o in acknowledged if o.value != read_value and (is_initial_state or (sources and o.called_at > latest))
+    ]
     return [
         LostWrite(
-            key=o.pk, value=o.value, acknowledged_at=epoch + o.returned_at, read=shown, read_at=epoch + last.called_at
+            key=o.pk,
+            value=o.value,
+            acknowledged_at=epoch + o.returned_at,
+            read=read_value,
+            read_at=epoch + last.called_at,
         )
         for o in sorted(lost, key=lambda o: o.returned_at)[-1:]
     ]
@@ -115,41 +137,44 @@ _PERHAPS_MADE = frozenset({Outcome.OK, Outcome.UNKNOWN, Outcome.OPEN})
 
 
 def never_written(operations: Iterable[Operation]) -> list[str]:
-    """Answers of one key that show a value which nobody (or nobody yet) had asked to be written, or which was refused."""
-    known = list(operations)
-    asked = {o.value: o for o in known if o.kind in WRITES and o.value is not None}
-    found = []
-    for operation in known:
-        for shown in operation.seen.values():
-            if shown is None:
+    """Describe each response for one key whose value was never written, not yet written, or rejected."""
+    history = list(operations)
+    writes_by_value = {o.value: o for o in history if o.kind in WRITES and o.value is not None}
+    problems = []
+    for operation in history:
+        for value in operation.seen.values():
+            if value is None:
                 continue
-            write = asked.get(shown)
+            write = writes_by_value.get(value)
             if (
                 write is not None
                 and write.called_at <= operation.returned_at
                 and (write.outcome in _PERHAPS_MADE or write is operation)
             ):
                 continue
-            why = "never asked for" if write is None else f"written by {write}"
-            found.append(f"{operation.pk} showed {shown} to a {operation.kind} ({why})")
-    return found
+            reason = "never asked for" if write is None else f"written by {write}"
+            problems.append(f"{operation.pk} showed {value} to a {operation.kind} ({reason})")
+    return problems
 
 
 def unlinearizable(keys: Mapping[str, list[Operation]]) -> dict[str, str]:
-    """Keys whose history no order explains, and where the longest attempt got stuck."""
-    found = {key: explain(operations, (SLOT,)) for key, operations in keys.items()}
-    return {key: problem for key, problem in found.items() if problem is not None}
+    """Map each key whose history is not linearizable to the point at which the search for an order got stuck."""
+    explanations = {key: explain(operations, (SLOT,)) for key, operations in keys.items()}
+    return {key: problem for key, problem in explanations.items() if problem is not None}
 
 
 def longest_gaps(
     successes: Iterable[tuple[str, float]], partitions: Iterable[str], began: float, ended: float
 ) -> dict[str, float]:
-    """By partition the longest time without a write that succeeded. ``successes``: partition and when it was answered."""
+    """Return the longest time without a successful write for each partition.
+
+    ``successes`` holds the partition and the time of the response for each successful write.
+    """
     times: dict[str, list[float]] = {partition: [began] for partition in partitions}
     for partition, at in successes:
         times.setdefault(partition, [began]).append(at)
     gaps = {}
-    for partition, answered in sorted(times.items()):
-        ordered = [*sorted(answered), ended]
+    for partition, success_times in sorted(times.items()):
+        ordered = [*sorted(success_times), ended]
         gaps[partition] = round(max(after - before for before, after in pairwise(ordered)), 3)
     return gaps

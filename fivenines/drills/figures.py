@@ -1,4 +1,8 @@
-"""Figures that a drill samples from the servers' metrics, and what a scenario expects of them (pure)."""
+"""Build time series from the store's metrics during a drill, and check them against expected bounds (pure).
+
+A *figure* is a metric query that a scenario lists under ``figures``. It is sampled once a second, and has one *line*
+for each value of its ``by`` label.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -12,7 +16,7 @@ from collector.config.selector import hold, selector
 from fivenines.config.durations import seconds_of
 
 Pages = Mapping[str, Sequence[Metric]]
-"""The metrics of each server that answered."""
+"""The scraped metric families of each server that responded."""
 
 
 def _checked(text: str) -> str:
@@ -25,7 +29,7 @@ Duration = Annotated[float, BeforeValidator(seconds_of)]
 
 
 class Figure(BaseModel):
-    """One panel of a drill's chart."""
+    """A metric query that is sampled during a drill and drawn as one panel of its chart."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -46,12 +50,12 @@ class Figure(BaseModel):
 
     @property
     def metrics(self) -> list[str]:
-        """The names of the samples that it needs."""
+        """The names of the metrics that the query reads."""
         return [selector(text)[0] for text in (self.value, self.rate, self.per) if text]
 
 
 class ExpectedFigure(BaseModel):
-    """Bounds on a figure over a stretch. Times count from the start of the drill."""
+    """Bounds on a figure over a time range. Times count from the start of the drill."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -73,7 +77,7 @@ class ExpectedFigure(BaseModel):
 
 
 class Point(NamedTuple):
-    """``weight`` is what the value was divided by, so that the mean of a ratio is the ratio of the totals."""
+    """One sample of a line. ``weight`` is the value's divisor, so that the mean of a ratio is the ratio of the totals."""
 
     at: float
     value: float
@@ -82,7 +86,7 @@ class Point(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """One expectation on one line. ``found`` is None without a sample."""
+    """The result of checking one expectation on one line. ``found`` is the measured value, or None without samples."""
 
     text: str
     found: float | None
@@ -91,7 +95,7 @@ class Check:
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """A figure after the drill: seconds and values of each line, and how the expectations fared."""
+    """A figure after the drill: the (seconds, value) points of each line, and the results of its checks."""
 
     name: str
     lines: dict[str, list[tuple[float, float]]]
@@ -99,7 +103,7 @@ class Measured:
 
 
 class _Reading:
-    """One selector over successive pages."""
+    """Evaluates one metric selector on successive scrapes."""
 
     def __init__(self, text: str, figure: Figure) -> None:
         self.name, self._matchers = selector(text)
@@ -108,17 +112,20 @@ class _Reading:
         self.exists = False
 
     def take(self, pages: Pages) -> dict[str, float]:
-        """For each line the value, or a counter's increase since the last pages."""
-        found: dict[str, list[float]] = defaultdict(list)
+        """Return each line's current value or, for a rate, its increase since the previous scrape."""
+        values_by_line: dict[str, list[float]] = defaultdict(list)
         for server, families in pages.items():
             before, self._last[server] = self._last.get(server), {}
             for labels, value in self._samples(server, families):
                 series = tuple(labels.items())
                 self._last[server][series] = value
                 last = value if before is None else before.get(series, 0.0)
-                counts_on = self._figure.rate and value >= last
-                found[labels.get(self._figure.by, "")].append(value - last if counts_on else value)
-        return {line: max(each) if self._figure.combine == "max" else sum(each) for line, each in found.items()}
+                use_increase = self._figure.rate and value >= last
+                values_by_line[labels.get(self._figure.by, "")].append(value - last if use_increase else value)
+        return {
+            line: max(values) if self._figure.combine == "max" else sum(values)
+            for line, values in values_by_line.items()
+        }
 
     def _samples(self, server: str, families: Iterable[Metric]) -> Iterator[tuple[dict[str, str], float]]:
         for family in families:
@@ -134,18 +141,20 @@ _SUFFIXES = {"counter": ("_total",), "histogram": ("_bucket", "_count", "_sum")}
 
 
 class Recording:
-    """The samples of one figure."""
+    """Collects the samples of one figure during a drill."""
 
     def __init__(self, figure: Figure) -> None:
         self.figure = figure
-        self._readings = [_Reading(text, figure) for text in (figure.value, figure.rate, figure.per) if text]
+        self._readings = [
+            _Reading(expression, figure) for expression in (figure.value, figure.rate, figure.per) if expression
+        ]
         self._samples: list[tuple[float, dict[str, float], dict[str, float]]] = []
-        """Time, amounts and divisors, by line. The divisor of "" applies to lines without their own."""
+        """The time, amounts by line and divisors by line of each sample. The divisor under "" is the default."""
         self._at: float | None = None
 
     def take(self, at: float, pages: Pages) -> None:
-        """Add a sample, ``at`` seconds after the start."""
-        amounts, *divisors = [reading.take(pages) for reading in self._readings]
+        """Add a sample taken ``at`` seconds after the start of the drill."""
+        amounts, *divisors = [reader.take(pages) for reader in self._readings]
         if self.figure.value:
             self._samples.append((at, amounts, dict.fromkeys(amounts, 1.0)))
         elif self._at is not None:
@@ -153,9 +162,9 @@ class Recording:
         self._at = at
 
     def measured(self, expectations: Iterable[ExpectedFigure]) -> Measured:
-        """The lines, judged by the expectations that name this figure."""
+        """Return the figure's lines, checked against the expectations that name this figure."""
         name = self.figure.name
-        if unknown := [reading.name for reading in self._readings if not reading.exists]:
+        if unknown := [reader.name for reader in self._readings if not reader.exists]:
             return Measured(name, {}, [Check(f"{name}: no server has the metric {unknown[0]}", None, False)])
         lines = sorted({line for _, amounts, _ in self._samples for line in amounts}) or [""]
         checks = [
@@ -164,8 +173,8 @@ class Recording:
             if expected.name == name
             for line in (lines if expected.line is None else [expected.line])
         ]
-        shown = {line: [(round(p.at, 2), round(p.value, 6)) for p in self._points(line)] for line in lines}
-        return Measured(name, shown, checks)
+        points_by_line = {line: [(round(p.at, 2), round(p.value, 6)) for p in self._points(line)] for line in lines}
+        return Measured(name, points_by_line, checks)
 
     def _points(self, line: str) -> list[Point]:
         return [
@@ -178,14 +187,16 @@ class Recording:
 def _check(expected: ExpectedFigure, line: str, points: list[Point]) -> Check:
     start, end, low, high = expected.start, expected.end, expected.at_least, expected.at_most
     inside = [point for point in points if start < round(point.at) and (end is None or round(point.at) <= end)]
-    what = f"{expected.name}{f' ({line})' if line else ''}, {start:g} s to {'the end' if end is None else f'{end:g} s'}"
+    label = (
+        f"{expected.name}{f' ({line})' if line else ''}, {start:g} s to {'the end' if end is None else f'{end:g} s'}"
+    )
     if not inside:
-        return Check(f"{what}: no sample", None, False)
+        return Check(f"{label}: no sample", None, False)
     values = [point.value for point in inside]
     mean = sum(point.value * point.weight for point in inside) / sum(point.weight for point in inside)
-    found = round({"mean": mean, "min": min(values), "max": max(values)}[expected.of], 6)
+    actual = round({"mean": mean, "min": min(values), "max": max(values)}[expected.of], 6)
     bounds = " and ".join(
         f"at {word} {bound:g}" for word, bound in (("least", low), ("most", high)) if bound is not None
     )
-    passed = (low is None or found >= low) and (high is None or found <= high)
-    return Check(f"{what}: {expected.of} {found:.4g}, expected {bounds}", found, passed)
+    passed = (low is None or actual >= low) and (high is None or actual <= high)
+    return Check(f"{label}: {expected.of} {actual:.4g}, expected {bounds}", actual, passed)

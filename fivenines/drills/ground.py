@@ -1,4 +1,4 @@
-"""Where a drill is run: what it needs of the world, be it the stack on this machine or a simulated one (pure)."""
+"""The interfaces through which a drill reaches the system under test, real or simulated (pure)."""
 
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
@@ -11,87 +11,92 @@ from fivenines.drills.figures import Pages
 
 
 class Control(Protocol):
-    """Puts faults in force; :class:`fivenines.embedded.control.ControlClient` does. Raises ControlError when it refuses."""
+    """Injects and removes faults, and raises ControlError if a request is rejected.
+
+    Implemented by :class:`fivenines.embedded.control.ControlClient`.
+    """
 
     async def add(self, fault: Fault, lasts: float | None = None) -> dict[str, Any]:
-        """``id``, and ``in_force_at`` (UTC epoch seconds)."""
+        """Inject a fault; return its ``id`` and ``in_force_at``, the time it took effect in UTC epoch seconds."""
         ...
 
     async def remove(self, identity: str) -> dict[str, Any]:
-        """Take one away."""
+        """Remove the fault with this id."""
         ...
 
     async def faults(self) -> list[dict[str, Any]]:
-        """What is in force."""
+        """Return the active faults."""
         ...
 
 
 class Judgement(Protocol):
-    """What an on-call engineer can ask; :class:`fivenines.clients.alarm_engine.JudgementClient` does."""
+    """The alarm engine's read API, implemented by :class:`fivenines.clients.alarm_engine.JudgementClient`."""
 
     def status(self) -> dict[str, Any]:
-        """``GET /v1/status``."""
+        """Return the response to ``GET /v1/status``."""
         ...
 
     def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
-        """``GET /v1/incidents``, newest first."""
+        """Return the incidents from ``GET /v1/incidents``, newest first."""
         ...
 
     def pages(self, since: float) -> list[dict[str, Any]]:
-        """``GET /v1/pages``."""
+        """Return the pages from ``GET /v1/pages``."""
         ...
 
     def gate(self, query: dict[str, Any]) -> dict[str, Any]:
-        """``GET /v1/gate``."""
+        """Return the deployment gate's decision from ``GET /v1/gate``."""
         ...
 
     def mitigation(self) -> dict[str, Any]:
-        """``GET /v1/mitigations``."""
+        """Return the response to ``GET /v1/mitigations``."""
         ...
 
     def mitigations(self) -> list[dict[str, Any]]:
-        """What was done about incidents by itself, newest first."""
+        """Return the automatic mitigation actions, newest first."""
         ...
 
 
 class Zones(Protocol):
-    """What the store's zones say of themselves; :class:`fivenines.embedded.zone_states.ZoneStates` asks them."""
+    """The admin API of the store's zones, implemented by :class:`fivenines.embedded.zone_states.ZoneStates`."""
 
     @property
     def count(self) -> int:
-        """How many there are."""
+        """The number of zones."""
         ...
 
     async def states(self) -> list[dict[str, Any] | None]:
-        """Of every zone; None of one that does not answer."""
+        """Return the state of every zone, or None for a zone that does not respond."""
         ...
 
     async def metrics(self, names: tuple[str, ...]) -> Pages:
-        """At least the samples of these names, from every router, storage node and zone that answers."""
+        """Scrape at least these metrics from every router, storage node and zone that responds."""
         ...
 
     async def scrub(self) -> str:
-        """``clean`` when all replicas were compared and nothing differs; or what does."""
+        """Compare all replicas; return ``clean`` if all were compared and none differs, or else the problem."""
         ...
 
     async def scrub_regions(self) -> list[dict[str, Any]]:
-        """The comparisons of all global tables with the other regions, now. Raises ControlError when a zone does not answer."""
+        """Compare all global tables with the other regions now. Raise ControlError if a zone does not respond."""
         ...
 
 
 class Customer(Protocol):
-    """Asks the store as a customer does; :class:`fivenines.drills.witness_client.WitnessClient` does."""
+    """A client of the store's DynamoDB API, implemented by :class:`fivenines.drills.witness_client.WitnessClient`."""
 
     async def ask(self, url: str, operation: str, parameters: dict[str, Any]) -> Any:
-        """One attempt at one router; a :class:`fivenines.drills.witness_client.Answer`."""
+        """Send one request to one router, without retries; return a :class:`fivenines.drills.witness_client.Answer`."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Ground:
-    """One world. ``customer``: makes one for as long as a block runs; ``first_endpoint``: whose plain HTTP it asks.
+    """The clients and the topology of the region in which a drill runs.
 
-    ``look_seconds``: how often a drill looks at the judgement. ``others``: the other regions, but for a witness.
+    ``judgement`` is the alarm engine's API, polled every ``look_seconds``. ``customer`` opens a store client as a
+    context manager; its requests go to the plain HTTP port of ``first_endpoint``. ``others`` are the other regions,
+    excluding a witness region.
     """
 
     control: Control

@@ -1,4 +1,4 @@
-"""A drill's deployment pipeline: it asks the gate about a version until the gate decides (shell)."""
+"""A stand-in deployment pipeline that polls the deployment gate about a version during a drill (shell)."""
 
 import asyncio
 import contextlib
@@ -12,21 +12,23 @@ POLL_SECONDS = 1.0
 
 
 class Pipeline:
-    """``decisions``: the gate's last answer for each version."""
+    """Polls the gate as a real pipeline would. ``decisions`` holds the gate's latest decision for each version."""
 
     def __init__(self, judgement: Judgement, progress: Progress) -> None:
         self._judgement, self._progress = judgement, progress
         self.decisions: dict[str, str] = {}
 
     async def until_rolled_back(self, version: str, since: float, finished: asyncio.Event) -> None:
-        """Returns when the answer is roll back. Any other version stays until the drill is finished."""
+        """Return when the gate decides to roll the version back, or otherwise when the drill has finished."""
         query = {"service": "store", "version": version, "since": since, "bake": BAKE_SECONDS}
         while not finished.is_set():
             with contextlib.suppress(Unreachable):
-                answer = await asyncio.to_thread(self._judgement.gate, query)
-                decision = self.decisions[version] = answer["decision"]
+                response = await asyncio.to_thread(self._judgement.gate, query)
+                decision = self.decisions[version] = response["decision"]
                 if decision != "hold":
-                    self._progress(f"gate after {answer['at'] - since:.0f} s: {decision} {version}: {answer['reason']}")
+                    self._progress(
+                        f"gate after {response['at'] - since:.0f} s: {decision} {version}: {response['reason']}"
+                    )
                     if decision == "promote":
                         await finished.wait()
                     return

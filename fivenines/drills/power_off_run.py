@@ -1,4 +1,4 @@
-"""Runs a power-off drill: customers write and read, the power goes and comes, and in the end everything is checked (shell)."""
+"""Run a power-off drill: cut power at random under read and write traffic, then verify the data (shell)."""
 
 import asyncio
 import contextlib
@@ -25,30 +25,30 @@ WHOLE_POLL_SECONDS = 0.5
 START_PATIENCE_SECONDS = 30.0
 
 
-async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progress) -> Verdict:
-    """Wait for a calm stack, let the power go and come under traffic, wait until all is whole again, read back, judge."""
+async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: Progress) -> Verdict:
+    """Wait for a healthy stack, run the power-offs under traffic, wait for recovery, read back and evaluate."""
     assert scenario.traffic is not None
-    await until_calm(ground.zones, ground.judgement, progress)
+    await until_calm(environment.zones, environment.judgement, progress)
     began = time.time()
-    async with ground.customer() as customer:
-        witness = Witness(customer, scenario.traffic, _routers(ground), run=f"{int(began)}", seed=seed)
-        power = _Power(_storms(scenario, ground.topology, seed), ground.control, progress)
-        watch = Watch(ground.judgement, began)
-        found = await _Drill(
+    async with environment.customer() as customer:
+        workload = Witness(customer, scenario.traffic, _routers(environment), run=f"{int(began)}", seed=seed)
+        power = _Power(_storms(scenario, environment.topology, seed), environment.control, progress)
+        watch = Watch(environment.judgement, began)
+        findings = await _Drill(
             scenario=scenario,
-            zones=ground.zones,
+            zones=environment.zones,
             power=power,
-            witness=witness,
+            witness=workload,
             watch=watch,
             progress=progress,
-            look_seconds=max(LOOK_SECONDS, ground.look_seconds),
+            look_seconds=max(LOOK_SECONDS, environment.look_seconds),
         ).run()
-        verdict = judge(scenario, _seen(watch, power), seed=seed, durability=found)
+        verdict = judge(scenario, _seen(watch, power), seed=seed, durability=findings)
         if verdict.passed:
-            await witness.clean()
+            await workload.clean()
         else:
             progress(
-                f"the items stay for whoever looks into it: table {scenario.traffic.table}, pk {witness.keys[0]} …"
+                f"the items stay for whoever looks into it: table {scenario.traffic.table}, pk {workload.keys[0]} …"
             )
         return verdict
 
@@ -60,10 +60,10 @@ def _storms(scenario: Scenario, topology: Topology, seed: int) -> tuple[Storm, .
     return plan(scenario.power_offs, zones, seed=seed, lasts=scenario.lasts)
 
 
-def _routers(ground: Ground) -> dict[str, tuple[str, ...]]:
-    """Base URLs of the first endpoint's plain HTTP, by zone."""
-    first = ground.first_endpoint
-    return {z.name: tuple(f"http://{router.http[first]}" for router in z.routers) for z in ground.topology.zones}
+def _routers(environment: Ground) -> dict[str, tuple[str, ...]]:
+    """Return the routers' plain HTTP base URLs for the first endpoint, by zone."""
+    first = environment.first_endpoint
+    return {z.name: tuple(f"http://{router.http[first]}" for router in z.routers) for z in environment.topology.zones}
 
 
 def _seen(watch: Watch, power: "_Power") -> Seen:
@@ -77,7 +77,7 @@ def _seen(watch: Watch, power: "_Power") -> Seen:
 
 
 class _Power:
-    """Carries out the plan: a storm begins when the last one's power is back and its pause is over."""
+    """Executes the planned storms (groups of power-offs). Each begins after the previous one and its own pause."""
 
     def __init__(self, storms: tuple[Storm, ...], control: Control, progress: Progress) -> None:
         self._storms, self._control, self._progress = storms, control, progress
@@ -88,14 +88,14 @@ class _Power:
         self.now_off: set[str] = set()
 
     async def run(self) -> None:
-        """All storms, one after the other."""
+        """Run all storms in sequence."""
         for number, storm in enumerate(self._storms, start=1):
             await asyncio.sleep(storm.pause)
-            places = ", ".join(f"{each.place} for {each.lasts:.1f} s" for each in storm.power_offs)
+            places = ", ".join(f"{power_off.place} for {power_off.lasts:.1f} s" for power_off in storm.power_offs)
             self._progress(f"{number}/{len(self._storms)} after {storm.pause:.1f} s of calm without power: {places}")
             async with asyncio.TaskGroup() as group:
-                for each in storm.power_offs:
-                    group.create_task(self._one(each))
+                for power_off in storm.power_offs:
+                    group.create_task(self._one(power_off))
 
     async def _one(self, power_off: PowerOff) -> None:
         await asyncio.sleep(power_off.after)
@@ -110,7 +110,7 @@ class _Power:
         self.now_off.discard(power_off.place)
 
     async def _strike(self, power_off: PowerOff) -> dict[str, Any]:
-        """In force. A node whose zone is only just starting cannot be told yet: it falls as soon as it stands."""
+        """Inject the power-off, with retries: a node cannot receive a fault while its zone is still starting."""
         deadline = time.monotonic() + START_PATIENCE_SECONDS
         while True:
             try:
@@ -120,20 +120,20 @@ class _Power:
                     raise DrillFailed(f"{power_off.place} could not be powered off: {error}") from error
                 await asyncio.sleep(0.2)
 
-    async def _on(self, identity: str) -> None:
+    async def _on(self, fault_id: str) -> None:
         with contextlib.suppress(ControlError, NotRunning):
-            await self._control.remove(identity)
-        self._off.discard(identity)
+            await self._control.remove(fault_id)
+        self._off.discard(fault_id)
 
     async def restore(self) -> None:
-        """Power everywhere, whatever happened."""
-        for identity in list(self._off):
-            await self._on(identity)
+        """Restore power to everything that is still off."""
+        for fault_id in list(self._off):
+            await self._on(fault_id)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _Drill:
-    """One run: traffic and power at the same time, then the checks."""
+    """One run of the drill: traffic and power-offs at the same time, then the checks. ``witness`` is the workload."""
 
     scenario: Scenario
     zones: Zones
@@ -143,33 +143,33 @@ class _Drill:
     look_seconds: float
     progress: Progress
     epoch: float = field(default_factory=lambda: time.time() - time.monotonic())
-    """Makes UTC of monotonic times."""
+    """The offset from monotonic time to UTC."""
 
     async def run(self) -> Durability:
-        """Break, heal, check."""
+        """Run the power-offs under traffic, wait for recovery, and return the durability findings."""
         began = time.monotonic()
-        until = asyncio.Event()
+        stop = asyncio.Event()
         try:
             async with asyncio.TaskGroup() as group:
-                group.create_task(self.witness.work(until))
+                group.create_task(self.witness.work(stop))
                 watching = group.create_task(self._look(began))
                 await self.power.run()
                 self.progress("all have power; waiting until every replication group is whole")
-                missing, whole_after = await self._until_whole()
+                missing, recovered_after = await self._until_whole()
                 await asyncio.sleep(max(0.0, began + (self.scenario.lasts or 0.0) - time.monotonic()))
-                until.set()
+                stop.set()
                 watching.cancel()
         finally:
             await self.power.restore()
         ended = time.monotonic()
         self.progress(f"reading {len(self.witness.keys)} keys back")
         unread, differ = await self.witness.read_back()
-        found = await asyncio.to_thread(self._judge_history, began, ended)
+        findings = await asyncio.to_thread(self._judge_history, began, ended)
         await self.watch.look()
         return replace(
-            found,
+            findings,
             groups_not_whole=missing,
-            whole_after_seconds=whole_after,
+            whole_after_seconds=recovered_after,
             keys_read_back=len(self.witness.keys) - len(unread),
             keys_not_read_back=unread[: durability.SHOWN],
             replicas_differ=differ[: durability.SHOWN],
@@ -177,7 +177,7 @@ class _Drill:
         )
 
     def _judge_history(self, began: float, ended: float) -> Durability:
-        history, witness = self.witness.history.operations, self.witness
+        history, workload = self.witness.history.operations, self.witness
         outcomes = [o.outcome for o in history if o.kind in WRITES]
         keys = durability.by_key(history)
         return Durability(
@@ -188,43 +188,47 @@ class _Drill:
             writes_refused=outcomes.count(Outcome.FAILED) + outcomes.count(Outcome.CONDITION_FALSE),
             keys_read_back=0,
             lost=[lost for operations in keys.values() for lost in durability.lost_writes(operations, self.epoch)],
-            never_written=[told for operations in keys.values() for told in durability.never_written(operations)],
+            never_written=[problem for operations in keys.values() for problem in durability.never_written(operations)],
             unlinearizable=durability.unlinearizable(keys),
-            longest_gap_seconds=durability.longest_gaps(witness.successes, witness.partitions, began, ended),
+            longest_gap_seconds=durability.longest_gaps(workload.successes, workload.partitions, began, ended),
         )
 
     async def _look(self, began: float) -> None:
-        """Ask the judgement now and then, and tell how it goes."""
-        told = 0.0
+        """Poll the alarm engine and report progress periodically, until cancelled."""
+        reported_at = 0.0
         while True:
             await self.watch.look()
             now = time.monotonic()
-            if now - told >= TELL_SECONDS:
-                told = now
+            if now - reported_at >= TELL_SECONDS:
+                reported_at = now
                 self.progress(self._how_it_goes(now - began))
             await asyncio.sleep(self.look_seconds)
 
     def _how_it_goes(self, seconds: float) -> str:
         outcomes = [o.outcome for o in self.witness.history.operations if o.kind in WRITES]
-        dark = ", ".join(sorted(self.power.now_off)) or "all have power"
+        powered_off = ", ".join(sorted(self.power.now_off)) or "all have power"
         return (
             f"{int(seconds) // 60:02}:{int(seconds) % 60:02}  {outcomes.count(Outcome.OK)} writes acknowledged, "
-            f"{outcomes.count(Outcome.UNKNOWN)} indeterminate; without power: {dark}"
+            f"{outcomes.count(Outcome.UNKNOWN)} indeterminate; without power: {powered_off}"
         )
 
     async def _until_whole(self) -> tuple[dict[str, str], float | None]:
-        """What is still missing when patience ends, and the seconds from the last power-off until nothing was."""
+        """Wait until every replication group is complete, or the timeout expires.
+
+        Return the groups that are still incomplete, and the seconds from the last power-off to recovery (None on
+        timeout).
+        """
         since = self.power.last_at or time.time()
-        patience = time.time() + self.scenario.expect.whole_within
-        told: dict[str, str] = {}
+        deadline = time.time() + self.scenario.expect.whole_within
+        reported: dict[str, str] = {}
         while True:
             missing = not_whole(await self.zones.states(), self.zones.count)
             if not missing:
                 return {}, round(time.time() - since, 3)
-            if time.time() > patience:
+            if time.time() > deadline:
                 return missing, None
-            if missing != told:
-                told = missing
+            if missing != reported:
+                reported = missing
                 self.progress(
                     f"{len(missing)} not whole yet: {'; '.join(f'{g}: {w}' for g, w in list(missing.items())[:3])}"
                 )

@@ -1,4 +1,4 @@
-"""What must be true when a whole region goes dark and returns, and what a drill measured of it (pure)."""
+"""The expectations and measurements of a drill in which a whole region goes down and comes back (pure)."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -12,17 +12,23 @@ NEEDS_REGIONS = "it needs two regions: set cluster.regions: [east, west] and res
 
 
 class ExpectedRegionLoss(BaseModel):
-    """The rest of ``expect`` is about the first region, which survives."""
+    """Time limits for the loss of a region. The rest of ``expect`` applies to the first region, which stays up."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    noticed_within: Duration = Field(25.0, description="from then on, the dark region's status is never OK")
-    converged_within: Duration = Field(90.0, description="so long after its return, all regions have every write")
+    noticed_within: Duration = Field(25.0, description="after this time, the failed region's status must never be OK")
+    converged_within: Duration = Field(
+        90.0, description="within this time of its return, all regions must have every write"
+    )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RegionLoss:
-    """``probes``, ``global_probes``: the survivor's good ones in the dark time. ``None``: it never happened."""
+    """The measurements of a region-loss drill.
+
+    ``probes`` counts the surviving region's successful probes during the outage, and ``global_probes`` those of them
+    that went to the global table. A duration is None if its event never happened.
+    """
 
     region: str
     probes: int
@@ -34,7 +40,7 @@ class RegionLoss:
     scrub: str
 
     def problems(self, expected: ExpectedRegionLoss) -> Iterator[str]:
-        """Why the drill fails."""
+        """Yield a message for each expectation that was not met."""
         if not 0 < self.global_probes < self.probes:
             yield "the survivor's canaries did not probe both the regional and the global table"
         if self.noticed_seconds is None or self.noticed_seconds > expected.noticed_within:
@@ -48,13 +54,16 @@ class RegionLoss:
 
 
 def agreement(comparisons: Sequence[Mapping[str, Any]], regions: Sequence[str]) -> str:
-    """``clean`` when each of ``regions`` was compared with another and nothing differs; or what is wrong."""
-    wrong = [
-        f"{one['table']} {one['partition']} in {one['destination']}: {one['problem'] or str(one['mismatches']) + ' differ'}"
-        for one in comparisons
-        if not one["clean"]
+    """Return ``clean`` if every region was compared with another and nothing differs, or else the problems."""
+    problems = [
+        f"{comparison['table']} {comparison['partition']} in {comparison['destination']}: {comparison['problem'] or str(comparison['mismatches']) + ' differ'}"
+        for comparison in comparisons
+        if not comparison["clean"]
     ]
-    compared = {one["destination"] for one in comparisons if one["compared"] > one["in_flight"]}
+    compared = {
+        comparison["destination"] for comparison in comparisons if comparison["compared"] > comparison["in_flight"]
+    }
     return (
-        "; ".join(wrong or [f"nothing was compared with {name}" for name in regions if name not in compared]) or "clean"
+        "; ".join(problems or [f"nothing was compared with {name}" for name in regions if name not in compared])
+        or "clean"
     )

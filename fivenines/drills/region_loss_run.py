@@ -1,4 +1,4 @@
-"""Darkens one region while the first is watched, and follows the drill's own writes into all regions (shell)."""
+"""Run a region-loss drill: take one region down, watch the first, and check that writes reach all regions (shell)."""
 
 import asyncio
 import time
@@ -16,44 +16,48 @@ from fivenines.embedded.global_canaries import SERVICES, table_of
 SERVICE = SERVICES["eventual"]
 LOOK_SECONDS = 1.0
 LAST_WRITES = 10
-"""In the region that is about to go dark: it may not have shipped them yet."""
+"""The number of writes to a region just before it goes down, which it may not have replicated yet."""
 
 
-async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progress) -> Verdict:
-    """The scenario has one fault, of a whole region. It is taken away again, whatever happens."""
+async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: Progress) -> Verdict:
+    """Run a scenario whose only fault takes down a whole region. The fault is always removed afterwards."""
     (scheduled,), expected = scenario.faults, scenario.expect.region_loss
     assert expected is not None
-    dark, everywhere, writes = _chosen(scheduled.fault.region, ground), (ground, *ground.others), _Writes()
-    for its in everywhere:
-        await until_calm(its.zones, its.judgement, progress)
-    watch = Watch(ground.judgement, time.time())
+    target, regions, writes = (
+        _chosen(scheduled.fault.region, environment),
+        (environment, *environment.others),
+        _Writes(),
+    )
+    for region in regions:
+        await until_calm(region.zones, region.judgement, progress)
+    watch = Watch(environment.judgement, time.time())
     await watch.look()
     await asyncio.sleep(scheduled.at)
-    await asyncio.gather(*(writes.put(dark, number) for number in range(LAST_WRITES)))
-    added = await dark.control.add(scheduled.fault.model_copy(update={"region": dark.region}))
+    await asyncio.gather(*(writes.put(target, number) for number in range(LAST_WRITES)))
+    added = await target.control.add(scheduled.fault.model_copy(update={"region": target.region}))
     try:
-        progress(f"{dark.region} is dark")
-        before = await _good_probes(ground)
-        noticed = await _in_the_dark(ground, dark, writes, added["in_force_at"], scheduled.lasts or 0.0)
-        after = await _good_probes(ground)
+        progress(f"{target.region} is dark")
+        before = await _good_probes(environment)
+        noticed = await _in_the_dark(environment, target, writes, added["in_force_at"], scheduled.lasts or 0.0)
+        after = await _good_probes(environment)
     finally:
-        await dark.control.remove(added["id"])
-    progress(f"{dark.region} returns; waiting for {len(writes.items)} items in every region")
-    converged = await _converged(everywhere, writes, expected.converged_within)
+        await target.control.remove(added["id"])
+    progress(f"{target.region} returns; waiting for {len(writes.items)} items in every region")
+    converged = await _converged(regions, writes, expected.converged_within)
     progress("scrubbing across regions")
-    comparisons = [one for its in everywhere for one in await its.zones.scrub_regions()]
+    comparisons = [comparison for region in regions for comparison in await region.zones.scrub_regions()]
     await watch.look()
     loss = RegionLoss(
-        region=dark.region,
+        region=target.region,
         probes=after[0] - before[0],
         global_probes=after[1] - before[1],
         noticed_seconds=noticed,
         writes=writes.acknowledged,
         writes_failed=writes.failed,
         converged_seconds=converged,
-        scrub=agreement(comparisons, [its.region for its in everywhere]),
+        scrub=agreement(comparisons, [region.region for region in regions]),
     )
-    seen = Seen(
+    observations = Seen(
         in_force_at=added["in_force_at"],
         ended_at=time.time(),
         incidents=watch.incidents,
@@ -62,37 +66,44 @@ async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progre
         failed_probes=watch.failed_probes,
         region_loss=loss,
     )
-    return judge(scenario, seen, seed=seed)
+    return judge(scenario, observations, seed=seed)
 
 
-def _chosen(name: str | None, ground: Ground) -> Ground:
-    if not ground.others:
+def _chosen(name: str | None, environment: Ground) -> Ground:
+    if not environment.others:
         raise DrillFailed(NEEDS_REGIONS)
-    known = {"second": ground.others[0]} | {its.region: its for its in ground.others}
-    if name not in known:
-        raise DrillFailed(f"the drill watches {ground.region}, and can darken: {', '.join(known)}; not '{name}'")
-    return known[name]
+    candidates = {"second": environment.others[0]} | {other.region: other for other in environment.others}
+    if name not in candidates:
+        raise DrillFailed(
+            f"the drill watches {environment.region}, and can darken: {', '.join(candidates)}; not '{name}'"
+        )
+    return candidates[name]
 
 
 class _Writes:
-    """``items``: the last acknowledged item of each number. Every run uses the same keys, with new values."""
+    """The drill's writes to the global table.
+
+    ``items`` holds the last acknowledged item for each key number. Every run uses the same keys, with new values.
+    """
 
     def __init__(self) -> None:
         self.items: dict[int, dict[str, Any]] = {}
         self.acknowledged = self.failed = 0
 
-    async def put(self, ground: Ground, number: int) -> None:
-        item = _key(number) | {"written": {"S": f"{ground.region} {time.time()}"}}
-        if (await _ask(ground, "PutItem", {"Item": item})).status == 200:
+    async def put(self, environment: Ground, number: int) -> None:
+        item = _key(number) | {"written": {"S": f"{environment.region} {time.time()}"}}
+        if (await _ask(environment, "PutItem", {"Item": item})).status == 200:
             self.items[number] = item
             self.acknowledged += 1
         else:
             self.items.pop(number, None)  # it may or may not have taken effect
             self.failed += 1
 
-    async def are_in(self, ground: Ground) -> bool:
+    async def are_in(self, environment: Ground) -> bool:
         for number, item in self.items.items():
-            if (await _ask(ground, "GetItem", {"Key": _key(number), "ConsistentRead": True})).body.get("Item") != item:
+            if (await _ask(environment, "GetItem", {"Key": _key(number), "ConsistentRead": True})).body.get(
+                "Item"
+            ) != item:
                 return False
         return True
 
@@ -101,46 +112,49 @@ def _key(number: int) -> dict[str, Any]:
     return {"pk": {"S": f"drill-{number}"}, "sk": {"S": "region-loss"}}
 
 
-async def _ask(ground: Ground, operation: str, parameters: dict[str, Any]) -> Any:
-    url = f"http://{ground.topology.routers[0].http[ground.first_endpoint]}"
-    async with ground.customer() as customer:
+async def _ask(environment: Ground, operation: str, parameters: dict[str, Any]) -> Any:
+    url = f"http://{environment.topology.routers[0].http[environment.first_endpoint]}"
+    async with environment.customer() as customer:
         return await customer.ask(url, operation, {"TableName": table_of(SERVICE), **parameters})
 
 
-async def _in_the_dark(ground: Ground, dark: Ground, writes: _Writes, since: float, lasts: float) -> float | None:
-    """Write in the survivor, also over half of the dark region's items. Seconds after which that was never OK again."""
+async def _in_the_dark(survivor: Ground, dark: Ground, writes: _Writes, since: float, lasts: float) -> float | None:
+    """Write to the surviving region during the outage, overwriting half of the failed region's items.
+
+    Return the seconds after which the failed region's status was never OK again, or None if it was OK at the end.
+    """
     noticed, number = None, LAST_WRITES // 2
     while time.time() - since < lasts:
-        await writes.put(ground, number)
+        await writes.put(survivor, number)
         if (await _status(dark))["state"] == "OK":
             noticed = None
         elif noticed is None:
             noticed = round(time.time() - since, 3)
         number += 1
-        await asyncio.sleep(max(LOOK_SECONDS, ground.look_seconds))
+        await asyncio.sleep(max(LOOK_SECONDS, survivor.look_seconds))
     return noticed
 
 
-async def _converged(everywhere: tuple[Ground, ...], writes: _Writes, patience: float) -> float | None:
-    """Seconds until every region has all its replicas and every write."""
+async def _converged(regions: tuple[Ground, ...], writes: _Writes, patience: float) -> float | None:
+    """Return the seconds until every region has all its replicas and every write, or None on timeout."""
     began = time.monotonic()
-    for its in everywhere:
-        while not_whole(await its.zones.states(), its.zones.count) or not await writes.are_in(its):
+    for region in regions:
+        while not_whole(await region.zones.states(), region.zones.count) or not await writes.are_in(region):
             if time.monotonic() - began > patience:
                 return None
             await asyncio.sleep(LOOK_SECONDS)
     return round(time.monotonic() - began, 3)
 
 
-async def _good_probes(ground: Ground) -> list[int]:
-    """So far: of all tables, and of the global one."""
-    status = await _status(ground)
+async def _good_probes(environment: Ground) -> list[int]:
+    """Return the number of successful probes so far: of all tables, and of the global table."""
+    status = await _status(environment)
     rows, scopes = status["availability"], ({"region": status["region"]}, {"service": SERVICE})
     return [sum(row["windows"]["30d"]["good"] for row in rows if row["scope"] == scope) for scope in scopes]
 
 
-async def _status(ground: Ground) -> dict[str, Any]:
+async def _status(environment: Ground) -> dict[str, Any]:
     try:
-        return await asyncio.to_thread(ground.judgement.status)
+        return await asyncio.to_thread(environment.judgement.status)
     except Unreachable as error:
-        raise DrillFailed(f"{ground.region}: {error}") from error
+        raise DrillFailed(f"{environment.region}: {error}") from error

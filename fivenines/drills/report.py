@@ -1,4 +1,4 @@
-"""A drill's verdict for people: some lines for one, a table for many (pure)."""
+"""Format drill verdicts for the terminal: a few lines for one drill, a table for several (pure)."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,7 +10,7 @@ from fivenines.drills.verdict import Verdict, describe
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One drill of a series. ``verdict`` None: it was skipped, for ``reason``; ``took`` in seconds."""
+    """One drill in the summary table. ``verdict`` is None if it was skipped for ``reason``; ``took`` is in seconds."""
 
     scenario: str
     verdict: Verdict | None
@@ -19,16 +19,16 @@ class Row:
 
 
 def lines(verdict: Verdict) -> list[str]:
-    """One verdict."""
+    """Return a summary line for the verdict, followed by the details of its checks."""
     times = (
         ("detected", verdict.detected_seconds),
         ("paged", verdict.paged_seconds),
         ("cleared", verdict.cleared_seconds),
     )
-    shown = "  ".join(f"{what} {seconds:.1f} s" for what, seconds in times if seconds is not None)
+    timings = "  ".join(f"{label} {seconds:.1f} s" for label, seconds in times if seconds is not None)
     scope = describe(verdict.scope) if verdict.scope else "no incident"
-    word = "pass" if verdict.passed else "FAIL"
-    first = f"{word}  {verdict.scenario:<26} {verdict.pages} pages  {scope:<24} {shown}  {verdict.reason}"
+    status = "pass" if verdict.passed else "FAIL"
+    first = f"{status}  {verdict.scenario:<26} {verdict.pages} pages  {scope:<24} {timings}  {verdict.reason}"
     checks = [f"      {check.text}" for figure in verdict.figures or () for check in figure.checks]
     checks += _region_loss(verdict.region_loss) if verdict.region_loss else []
     return [first, *checks, *(_durability(verdict.durability) if verdict.durability else [])]
@@ -48,11 +48,11 @@ def _region_loss(loss: RegionLoss) -> list[str]:
         ("converged", converged),
         ("scrub", loss.scrub),
     )
-    return [f"      {what:<18} {value}" for what, value in rows]
+    return [f"      {label:<18} {value}" for label, value in rows]
 
 
 def _durability(found: Durability) -> list[str]:
-    whole = "not whole" if found.whole_after_seconds is None else f"{found.whole_after_seconds:.1f} s"
+    recovery = "not whole" if found.whole_after_seconds is None else f"{found.whole_after_seconds:.1f} s"
     gap = max(found.longest_gap_seconds.items(), key=lambda entry: entry[1], default=("–", 0.0))
     writes = (
         f"{found.writes_acknowledged} acknowledged, {found.writes_indeterminate} indeterminate, "
@@ -68,13 +68,13 @@ def _durability(found: Durability) -> list[str]:
         ("replicas differ", f"{len(found.replicas_differ)}"),
         ("scrub", found.scrub),
         ("longest gap", f"{gap[1]:.1f} s without a write (partition {gap[0]})"),
-        ("whole again", f"{whole} after the last power-off"),
+        ("whole again", f"{recovery} after the last power-off"),
     )
-    return [f"      {what:<18} {value}" for what, value in rows]
+    return [f"      {label:<18} {value}" for label, value in rows]
 
 
 def table(rows: Sequence[Row], real_seconds: float | None = None) -> list[str]:
-    """A series of drills, a line each, and the count. ``real_seconds``: how long a simulated series took."""
+    """Return a table with one line per drill, and the totals. ``real_seconds`` is the wall time of a simulated run."""
     cells = [
         ("", "scenario", "pages", "detected", "paged", "cleared", "took", "verdict"),
         *(_cells(row) for row in rows),
@@ -86,11 +86,11 @@ def table(rows: Sequence[Row], real_seconds: float | None = None) -> list[str]:
     verdicts = [row.verdict for row in rows]
     passed = sum(1 for verdict in verdicts if verdict is not None and verdict.passed)
     skipped = verdicts.count(None)
-    counted = f"{passed} passed, {len(rows) - passed - skipped} failed, {skipped} skipped"
+    totals = f"{passed} passed, {len(rows) - passed - skipped} failed, {skipped} skipped"
     took = f"in {_minutes(sum(row.took for row in rows))}"
     if real_seconds is None:
-        return [*drawn, f"{counted}, {took}, waiting for calm included"]
-    return [*drawn, f"{counted}, {took} of simulated time; it took {_minutes(real_seconds)}"]
+        return [*drawn, f"{totals}, {took}, waiting for calm included"]
+    return [*drawn, f"{totals}, {took} of simulated time; it took {_minutes(real_seconds)}"]
 
 
 def _minutes(seconds: float) -> str:
@@ -103,5 +103,5 @@ def _cells(row: Row) -> tuple[str, ...]:
         return ("skip", row.scenario, "", "", "", "", "", row.reason)
     verdict = row.verdict
     times = (verdict.detected_seconds, verdict.paged_seconds, verdict.cleared_seconds, row.took)
-    word = "pass" if verdict.passed else "FAIL"
-    return (word, row.scenario, str(verdict.pages), *("–" if t is None else f"{t:.1f} s" for t in times), row.reason)
+    status = "pass" if verdict.passed else "FAIL"
+    return (status, row.scenario, str(verdict.pages), *("–" if t is None else f"{t:.1f} s" for t in times), row.reason)

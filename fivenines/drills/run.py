@@ -1,7 +1,7 @@
-"""Runs a scenario and sees what the judgement makes of it, on the stack or in its simulation (shell).
+"""Run a scenario with scheduled faults, on a real or simulated stack, and evaluate the alarms that follow (shell).
 
-The drill sees only what an on-call engineer sees: incidents and pages by the judgement's API. The time of each fault comes
-from whoever put it in force.
+The drill sees only what an on-call engineer sees: the incidents and pages in the alarm engine's API. The time at which
+a fault took effect is reported by the component that applied it.
 """
 
 import asyncio
@@ -30,26 +30,26 @@ from fivenines.embedded.wiring import ACCESS_KEY_ID, secrets_dir
 from fivenines.embedded.zone_states import ZoneStates, admin_headers
 
 SETTLE_SECONDS = 20.0
-"""After the last fault is gone, a drill that expects nobody to be paged watches this much longer."""
+"""A drill that expects no page keeps watching for this long after the last fault is removed."""
 DEFAULT_CLEAR_SECONDS = 60.0
 
 
 @asynccontextmanager
 async def a_stack(config: Config, progress: Progress) -> AsyncIterator[Ground]:
-    """The running stack of this folder, or one of our own for the time being."""
-    async with contextlib.AsyncExitStack() as own:
+    """Yield the environment of the stack that runs in this folder, or start a stack for the duration of the block."""
+    async with contextlib.AsyncExitStack() as cleanup:
         try:
             await ControlClient(config.state_dir).state()
         except NotRunning:
             progress("no stack is running here: starting one for this drill")
-            await own.enter_async_context(running_regions(config, progress))
-        first, *others = [await _ground(its) for its in regions(config).values() if not is_witness(its)]
+            await cleanup.enter_async_context(running_regions(config, progress))
+        first, *others = [await _ground(region) for region in regions(config).values() if not is_witness(region)]
         yield replace(first, others=tuple(others))
 
 
 async def _ground(config: Config) -> Ground:
     control = ControlClient(config.state_dir)
-    judgement_url = (await control.state())["cfa"]
+    alarm_engine_url = (await control.state())["cfa"]
     topology = load_topology(config.cluster)
 
     @asynccontextmanager
@@ -60,7 +60,7 @@ async def _ground(config: Config) -> Ground:
 
     return Ground(
         control=control,
-        judgement=JudgementClient.of(config.cfa, judgement_url),
+        judgement=JudgementClient.of(config.cfa, alarm_engine_url),
         zones=ZoneStates(topology, admin_headers(config)),
         topology=topology,
         first_endpoint=config.cluster.endpoints[0],
@@ -69,28 +69,28 @@ async def _ground(config: Config) -> Ground:
     )
 
 
-async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progress) -> Verdict:
-    """Wait for a calm stack, break it as the scenario says, watch, judge. Every fault is taken away again, whatever happens."""
-    await until_calm(ground.zones, ground.judgement, progress)
-    watch = Watch(ground.judgement, time.time())
+async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: Progress) -> Verdict:
+    """Wait for a healthy stack, inject the faults, watch the alarms and evaluate. Faults are always removed."""
+    await until_calm(environment.zones, environment.judgement, progress)
+    watch = Watch(environment.judgement, time.time())
     await watch.look()
-    pipeline = Pipeline(ground.judgement, progress)
-    faults = _Faults(seeded(scenario, seed), ground.control, pipeline, progress)
-    sampler = Sampler(scenario, ground.zones, watch)
+    pipeline = Pipeline(environment.judgement, progress)
+    faults = _Faults(seeded(scenario, seed), environment.control, pipeline, progress)
+    sampler = Sampler(scenario, environment.zones, watch)
     started = time.monotonic()
     try:
         async with asyncio.TaskGroup() as group:
             group.create_task(faults.run())
             sampling = group.create_task(sampler.run())
             await _watch_until_settled(
-                scenario, watch, faults, started, look_seconds=ground.look_seconds, progress=progress
+                scenario, watch, faults, started, look_seconds=environment.look_seconds, progress=progress
             )
             sampling.cancel()
             faults.finish()
         await watch.look()
     finally:
         await faults.clear()
-    seen = Seen(
+    observations = Seen(
         in_force_at=faults.in_force_at,
         ended_at=time.time(),
         incidents=watch.incidents,
@@ -102,11 +102,11 @@ async def run(scenario: Scenario, ground: Ground, *, seed: int, progress: Progre
         figures=sampler.measured(),
         gate=pipeline.decisions,
     )
-    return judge(scenario, seen, seed=seed)
+    return judge(scenario, observations, seed=seed)
 
 
 def seeded(scenario: Scenario, seed: int) -> Scenario:
-    """The scenario with the drill's seed in every fault that is a matter of chance and has none of its own."""
+    """Return the scenario with ``seed`` set on every probabilistic fault that has no seed of its own."""
     faults = tuple(
         scheduled.model_copy(update={"fault": scheduled.fault.model_copy(update={"seed": seed})})
         if scheduled.fault.probability is not None and scheduled.fault.seed is None
@@ -117,7 +117,11 @@ def seeded(scenario: Scenario, seed: int) -> Scenario:
 
 
 class _Faults:
-    """The scenario's faults, each at its time."""
+    """Injects and removes the scenario's faults on schedule.
+
+    ``in_force_at`` is the time at which the first fault took effect, ``over_at`` the time at which the last was
+    removed.
+    """
 
     def __init__(self, scenario: Scenario, control: Control, pipeline: Pipeline, progress: Progress) -> None:
         self._scenario = scenario
@@ -130,7 +134,7 @@ class _Faults:
         self.over_at: float | None = None if scenario.faults else time.time()
 
     async def run(self) -> None:
-        """Put every fault in force at its time and take it away at its time."""
+        """Inject and remove every fault at its scheduled times."""
         async with asyncio.TaskGroup() as group:
             for scheduled in self._scenario.faults:
                 group.create_task(self._one(scheduled))
@@ -154,32 +158,32 @@ class _Faults:
         await self._remove(added["id"])
         self._progress(f"taken away: {scheduled.fault.kind}")
 
-    async def _remove(self, identity: str) -> None:
-        if identity in self._installed and identity in {fault["id"] for fault in await self._control.faults()}:
-            await self._control.remove(identity)
-        self._installed.discard(identity)
+    async def _remove(self, fault_id: str) -> None:
+        if fault_id in self._installed and fault_id in {fault["id"] for fault in await self._control.faults()}:
+            await self._control.remove(fault_id)
+        self._installed.discard(fault_id)
 
     def finish(self) -> None:
-        """Take away what has no end of its own."""
+        """End the schedule early, which also removes the faults that have no duration."""
         self._finished.set()
 
     async def clear(self) -> None:
-        """Whatever is still there."""
-        for identity in list(self._installed):
+        """Remove any fault that is still active."""
+        for fault_id in list(self._installed):
             with contextlib.suppress(NotRunning):
-                await self._remove(identity)
+                await self._remove(fault_id)
 
 
 async def _watch_until_settled(
     scenario: Scenario, watch: Watch, faults: _Faults, started: float, *, look_seconds: float, progress: Progress
 ) -> None:
-    told: dict[str, tuple[Any, ...]] = {}
+    reported: dict[str, tuple[Any, ...]] = {}
     while True:
         await watch.look()
         for incident in watch.incidents:
-            now_known = (incident["state"], incident["severity"], incident["scope"], incident["side"])
-            if told.get(incident["id"]) != now_known:
-                told[incident["id"]] = now_known
+            current = (incident["state"], incident["severity"], incident["scope"], incident["side"])
+            if reported.get(incident["id"]) != current:
+                reported[incident["id"]] = current
                 progress(f"incident {incident['state']} ({incident['severity']}): {incident['summary']}")
         now = time.time()
         if now - faults_start(faults, now) > _give_up_seconds(scenario):
@@ -194,7 +198,7 @@ async def _watch_until_settled(
 
 
 def faults_start(faults: _Faults, now: float) -> float:
-    """When the faults began, or now when they have not."""
+    """Return the time at which the first fault took effect, or ``now`` if none has yet."""
     return faults.in_force_at or now
 
 
@@ -203,10 +207,10 @@ def _endless(scenario: Scenario) -> bool:
 
 
 def _all_told(scenario: Scenario, watch: Watch) -> bool:
-    """Whether every page that is expected has come, and every ticket is there."""
+    """Return whether the scenario expects incidents, and all have opened and, if they should, paged."""
     pairs = matched(scenario.expect.expected, watch.incidents)
-    told = (i is not None and (e.severity != "page" or i["paged_at"] is not None) for e, i in pairs)
-    return bool(pairs) and all(told)
+    raised = (i is not None and (e.severity != "page" or i["paged_at"] is not None) for e, i in pairs)
+    return bool(pairs) and all(raised)
 
 
 def _give_up_seconds(scenario: Scenario) -> float:
@@ -217,13 +221,13 @@ def _give_up_seconds(scenario: Scenario) -> float:
 
 
 def settled(scenario: Scenario, watch: Watch, in_force_at: float | None, over_at: float | None, now: float) -> bool:
-    """Whether nothing more is to be expected."""
+    """Return whether the drill can stop: the faults are over, and the expected incidents have opened and closed."""
     if over_at is None:
         return False
     opened = [incident for incident in watch.incidents if incident["state"] == "open"]
     expected = scenario.expect.expected
     if not expected:
-        # With its own length a scenario has said how long to watch.
+        # A scenario with ``lasts`` sets its own observation time.
         quiet = scenario.lasts is not None or now - over_at >= SETTLE_SECONDS
         return not opened and not watch.is_blind and quiet
     if in_force_at is None:

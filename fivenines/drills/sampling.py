@@ -1,4 +1,4 @@
-"""Samples a scenario's figures every second while its drill runs (shell)."""
+"""Sample the metrics that a scenario lists under ``figures``, once a second while its drill runs (shell)."""
 
 import asyncio
 import time
@@ -12,7 +12,7 @@ from fivenines.drills.watch import Watch
 
 
 class Sampler:
-    """Reads the servers' metrics, and the alarm engine's count of failed probes as ``failed_probes_total``."""
+    """Scrapes the store's servers, and adds the alarm engine's count of failed probes as ``failed_probes_total``."""
 
     def __init__(self, scenario: Scenario, zones: Zones, watch: Watch) -> None:
         self._scenario, self._zones, self._watch = scenario, zones, watch
@@ -25,12 +25,12 @@ class Sampler:
         while self._recordings:
             at = time.monotonic() - started
             probes = CounterMetricFamily("failed_probes", "", self._watch.failed_probes or 0)
-            pages = {**await self._zones.metrics(names), "canaries": [probes]}
-            for recording in self._recordings:
-                recording.take(at, pages)
+            scrape = {**await self._zones.metrics(names), "canaries": [probes]}
+            for recorder in self._recordings:
+                recorder.take(at, scrape)
             second = max(second, int(time.monotonic() - started)) + 1
             await asyncio.sleep(started + second - time.monotonic())
 
     def measured(self) -> list[Measured]:
-        """Every figure, judged."""
-        return [recording.measured(self._scenario.expect.figures) for recording in self._recordings]
+        """Return every figure, checked against the scenario's expectations."""
+        return [recorder.measured(self._scenario.expect.figures) for recorder in self._recordings]

@@ -1,4 +1,8 @@
-"""Game days: a scenario is a file with its expected verdict (pure). What was seen is judged in ``verdict``."""
+"""The schema and YAML parser of drill scenarios (pure).
+
+A scenario lists the faults to inject and the incidents and pages that must follow. A *scope* is the set of labels that
+names the affected part of the system, such as ``{zone: az1}``. ``verdict`` compares a run with the scenario.
+"""
 
 from typing import Annotated, Literal, Self
 
@@ -18,7 +22,10 @@ MAX_SCENARIO_BYTES = 256 * 1024
 
 
 def flat(scope: object) -> object:
-    """A two-ended scope as incidents write it: ``{from: {zone: az1, role: router}, to: az2-node-1}`` is ``{from: az1, node: az2-node-1}``."""
+    """Convert the scope of a network path from fault notation to incident notation; return other scopes unchanged.
+
+    ``{from: {zone: az1, role: router}, to: az2-node-1}`` becomes ``{from: az1, node: az2-node-1}``.
+    """
     if not isinstance(scope, dict) or set(scope) != {"from", "to"}:
         return scope
     routers = RolePlace.model_validate(scope["from"])
@@ -33,13 +40,13 @@ Scope = Annotated[dict[str, str], BeforeValidator(flat)]
 
 
 class Frozen(BaseModel):
-    """Scenarios are read once and never changed."""
+    """Base class of the scenario models: immutable, and rejects unknown keys."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 class ScheduledFault(Frozen):
-    """A fault with its time: ``at`` from the start of the scenario, ``for`` how long (none: until the end)."""
+    """A fault that begins ``at`` a time after the start and lasts ``for`` a duration, or until the end if unset."""
 
     at: Duration = 0.0
     lasts: Duration | None = None
@@ -47,19 +54,19 @@ class ScheduledFault(Frozen):
 
 
 class Scoped(Frozen):
-    """Which incidents are meant: those that are all that is said here. What is left out may be anything."""
+    """A filter that matches incidents having all the given values. Fields that are left out match anything."""
 
     scope: Scope | None = None
     severity: Literal["page", "ticket", "watch"] | None = None
     category: str | None = Field(None, description="availability or durability")
-    finding: str | None = Field(None, description="what the views say together: gray_failure, never_arrived, outage …")
+    finding: str | None = Field(None, description="the combined diagnosis: gray_failure, never_arrived, outage …")
 
 
 class ExpectedIncident(Frozen):
-    """What the page must say. What is left out is not judged."""
+    """An incident that the drill must cause. Fields that are left out are not checked."""
 
     scope: Scope
-    scope_or: tuple[Scope, ...] = Field((), description="scopes that are as right: one router of one zone")
+    scope_or: tuple[Scope, ...] = Field((), description="other acceptable scopes, such as one router of one zone")
     operations: tuple[Literal["read", "write"], ...] | None = None
     side: Literal["client", "server", "both", "client-only", "server-only"] | None = None
     severity: Literal["page", "ticket"] = "page"
@@ -69,46 +76,50 @@ class ExpectedIncident(Frozen):
 
     @property
     def expected_side(self) -> str | None:
-        """The side in the words of an incident."""
+        """The expected side as incidents spell it, without ``-only``."""
         return self.side.removesuffix("-only") if self.side else None
 
     @property
     def scopes(self) -> tuple[dict[str, str], ...]:
-        """Every scope that is right."""
+        """All acceptable scopes."""
         return (self.scope, *self.scope_or)
 
 
 class Mitigated(Frozen):
-    """What was done about the incident by itself, and how soon canaries saw no failure any more after that."""
+    """An automatic mitigation hook that must run, and the time within which probes must stop failing."""
 
     hook: str
     within: Duration = 60.0
 
 
 class Expectation(Frozen):
-    """The verdict that the scenario wants. ``incident: any``: whoever is paged is told, and not judged."""
+    """The expected outcome of a scenario. With ``incident: any``, pages are reported but not checked."""
 
     incident: ExpectedIncident | Literal["none", "any"] = "none"
-    incidents: tuple[ExpectedIncident, ...] = Field((), description="several, instead of 'incident'", max_length=8)
-    must_not_fire: tuple[Scoped, ...] = Field((), description="no incident that is all that one of these says")
+    incidents: tuple[ExpectedIncident, ...] = Field(
+        (), description="several expected incidents, instead of 'incident'", max_length=8
+    )
+    must_not_fire: tuple[Scoped, ...] = Field((), description="no incident may match any of these filters")
     pages_at_most: int | None = Field(None, ge=0)
-    tickets_at_most: int | None = Field(None, ge=0, description="incidents that never became a page")
+    tickets_at_most: int | None = Field(None, ge=0, description="limit on incidents that never became a page")
     clears_within: Duration | None = None
     clears_after: Duration | None = Field(
-        None, description="an expected incident that closes sooner was told to be over while its fault was in force"
+        None, description="an expected incident must not close sooner, because its fault is still active"
     )
     blind_within: Duration | None = Field(
-        None, description="the alarm engine says so soon that it sees nothing any more"
+        None, description="the alarm engine must report within this time that it has no data"
     )
-    mitigated: Mitigated | None = Field(None, description="skipped where the configuration does not act by itself")
-    gate: dict[str, Decision] = Field({}, description="version → the gate's answer, which ends that version's fault")
-    failed_probes_at_most: int | None = Field(None, ge=0, description="attempts of canaries that count as bad")
+    mitigated: Mitigated | None = Field(None, description="skipped unless automatic mitigation is enabled")
+    gate: dict[str, Decision] = Field(
+        {}, description="version → the gate's expected decision, which ends that version's fault"
+    )
+    failed_probes_at_most: int | None = Field(None, ge=0, description="limit on the number of failed probes")
     figures: tuple[ExpectedFigure, ...] = ()
-    region_loss: ExpectedRegionLoss | None = Field(None, description="skipped where only one region runs")
+    region_loss: ExpectedRegionLoss | None = Field(None, description="skipped if only one region is running")
     recused: tuple[str, ...] = ()
-    durable: bool = Field(False, description="nothing acknowledged is lost, nothing is read that nobody wrote")
+    durable: bool = Field(False, description="no acknowledged write is lost, and every value read was written")
     whole: bool = Field(False, description="in the end every replication group has its replicas and a leader")
-    whole_within: Duration = Field(120.0, description="so long after the last power-off")
+    whole_within: Duration = Field(120.0, description="time limit for 'whole' after the last power-off")
 
     @model_validator(mode="after")
     def _one_or_several(self) -> Self:
@@ -118,25 +129,25 @@ class Expectation(Frozen):
 
     @property
     def expected(self) -> tuple[ExpectedIncident, ...]:
-        """The incidents that must be there."""
+        """The incidents that must open."""
         return (self.incident,) if isinstance(self.incident, ExpectedIncident) else self.incidents
 
     @property
     def expected_incident(self) -> ExpectedIncident | None:
-        """The first incident that must be there, if one must."""
+        """The first incident that must open, if there is one."""
         return next(iter(self.expected), None)
 
 
 class DrillTraffic(Frozen):
-    """Customers of the drill's own, who remember all that they were told. ``rate``: operations a second, in all."""
+    """The traffic that a power-off drill sends and records. ``rate`` is the total of operations per second."""
 
-    table: str = Field("canary", description="one with partitions on every storage node")
+    table: str = Field("canary", description="a table with partitions on every storage node")
     keys: int = Field(200, ge=1, le=10_000)
     rate: float = Field(60.0, gt=0, le=2000)
 
 
 class DrillTable(Frozen):
-    """A table that exists only during the drill. ``units``: reads and writes a second, provisioned or at most."""
+    """A table that exists only during the drill. ``units`` is its provisioned or maximum reads and writes per second."""
 
     name: str
     mode: Literal["provisioned", "on_demand"]
@@ -144,12 +155,12 @@ class DrillTable(Frozen):
 
 
 class Scenario(Frozen):
-    """One game day."""
+    """One drill: the faults to inject, optional tables, traffic and sampled metrics, and the expected outcome."""
 
     name: str = Field(pattern=r"^[a-z0-9][a-z0-9-]{0,63}$")
     about: str = ""
     lasts: Duration | None = Field(
-        None, description="at least this long; a calm day has nothing else to say when it is over"
+        None, description="minimum duration; a scenario without faults needs it to know when to end"
     )
     tables: tuple[DrillTable, ...] = ()
     faults: tuple[ScheduledFault, ...] = ()
@@ -168,7 +179,9 @@ class Scenario(Frozen):
             raise ValueError("'durable' and 'whole' can be judged where there are random power-offs and traffic")
         if self.figures and self.power_offs is not None:
             raise ValueError("'figures' need faults at fixed times, not random power-offs")
-        if missing := self.expect.gate.keys() - {one.fault.version for one in self.faults if one.lasts}:
+        if missing := self.expect.gate.keys() - {
+            scheduled.fault.version for scheduled in self.faults if scheduled.lasts
+        }:
             raise ValueError(f"expect.gate: add a fault {{kind: version, version: {min(missing)}, for: 45s, …}}")
         for expected in self.expect.figures:
             if expected.name not in {figure.name for figure in self.figures}:
@@ -186,28 +199,30 @@ class Scenario(Frozen):
 
     @property
     def faults_over_seconds(self) -> float:
-        """When the last fault with a known length is removed, from the start."""
+        """The time at which the last fault with a known duration is removed, in seconds from the start."""
         return max((fault.at + (fault.lasts or 0.0) for fault in self.faults), default=0.0)
 
 
 class _Time(Frozen):
+    """The scheduling keys that an entry of ``faults`` may have."""
+
     at: Duration
     lasts: Duration = Field(alias="for")
     random: RandomPowerOffs
 
 
 class _Faults(Frozen):
-    """``faults`` as the file has them: a fault's keys stand beside those of its time."""
+    """The shape of ``faults`` in the file, where a fault's own keys and its scheduling keys share one mapping."""
 
     faults: tuple[Fault | _Time, ...]
 
 
 class ScenarioError(ValueError):
-    """A scenario file that cannot be run; one line a problem."""
+    """An invalid scenario file; the message has one line per problem."""
 
 
 def parse(text: str, name: str) -> Scenario:
-    """The scenario in ``text`` (YAML); ``name`` is what errors call the file. Raises :class:`ScenarioError`."""
+    """Parse a YAML scenario, or raise :class:`ScenarioError`. ``name`` is the file name for error messages."""
     if len(text) > MAX_SCENARIO_BYTES:
         raise ScenarioError(f"{name}:1: larger than {MAX_SCENARIO_BYTES} bytes")
     try:
@@ -216,27 +231,27 @@ def parse(text: str, name: str) -> Scenario:
         raise ScenarioError(str(error)) from error
     shape = shape_of(Scenario | _Faults)
     values = values_of(tree, shape)
-    places, random = _places(values.get("faults"))
+    fault_indexes, random_index = _places(values.get("faults"))
     try:
         return Scenario.model_validate({**values, **_sorted(values.get("faults"), tree)})
     except ValidationError as error:
         problems = [
-            {**one, "loc": _location(one["loc"], places, random)}
-            for one in error.errors()
-            if not _of_another_branch(one["loc"], one["type"], one["input"])
+            {**problem, "loc": _location(problem["loc"], fault_indexes, random_index)}
+            for problem in error.errors()
+            if not _of_another_branch(problem["loc"], problem["type"], problem["input"])
         ]
         raise ScenarioError(explained(problems, tree, shape)) from error
 
 
 def _places(faults: object) -> tuple[list[int], int]:
-    """Where in the file's list each scheduled fault stands, and the random one, which the models keep apart."""
+    """Return the indexes in the file's list of the scheduled faults, and the index of the random fault."""
     entries = faults if isinstance(faults, list) else []
     random = [index for index, fault in enumerate(entries) if isinstance(fault, dict) and "random" in fault]
     return [index for index in range(len(entries)) if index not in random], next(iter(random), 0)
 
 
 def _location(location: tuple[str | int, ...], places: list[int], random: int) -> tuple[str | int, ...]:
-    """A place in the models as a place in the file."""
+    """Translate the location of a validation error in the models to its location in the file."""
     if location[:1] == ("power_offs",):
         return ("faults", random, "random", *location[1:])
     if len(location) > 1 and location[0] == "faults" and isinstance(location[1], int) and location[1] < len(places):
@@ -246,7 +261,7 @@ def _location(location: tuple[str | int, ...], places: list[int], random: int) -
 
 
 def _of_another_branch(location: tuple[str | int, ...], kind: str, given: object) -> bool:
-    """Whether an error speaks of the choice of a union that was not meant: a word where a mapping stands, or the reverse."""
+    """Return whether an error is about the union branch that the input was not meant for (string or mapping)."""
     branch = next((part for part in location if part in _UNION_BRANCHES), None)
     if branch is None:
         return False
@@ -254,28 +269,30 @@ def _of_another_branch(location: tuple[str | int, ...], kind: str, given: object
 
 
 _UNION_BRANCHES = frozenset({"ExpectedIncident", "literal['none','any']"})
-"""Words that pydantic puts into a location for the choices of a union, and that are in no file."""
+"""Names that pydantic adds to an error location for the branches of a union. They do not occur in the file."""
 
 
 def _sorted(faults: object, tree: Node) -> dict[str, object]:
-    """The file's faults: each within its schedule, random ones apart; what is no list is left to the model to refuse."""
+    """Split the file's faults into scheduled ones and the random one. A non-list is left for the model to reject."""
     if not isinstance(faults, list):
         return {"faults": () if faults is None else faults}
-    drawn = [index for index, fault in enumerate(faults) if isinstance(fault, dict) and "random" in fault]
-    scheduled: dict[str, object] = {"faults": [_schedule(f) for index, f in enumerate(faults) if index not in drawn]}
-    if not drawn:
+    random_indexes = [index for index, fault in enumerate(faults) if isinstance(fault, dict) and "random" in fault]
+    scheduled: dict[str, object] = {
+        "faults": [_schedule(f) for index, f in enumerate(faults) if index not in random_indexes]
+    }
+    if not random_indexes:
         return scheduled
-    first = faults[drawn[0]]
-    if len(drawn) > 1 or first.get("kind") != "power_off" or set(first) != {"kind", "random"}:
+    first = faults[random_indexes[0]]
+    if len(random_indexes) > 1 or first.get("kind") != "power_off" or set(first) != {"kind", "random"}:
         raise ScenarioError(
-            f"{tree.file}:{tree.mapping()['faults'].items()[drawn[-1]].line}: faults: "
+            f"{tree.file}:{tree.mapping()['faults'].items()[random_indexes[-1]].line}: faults: "
             "at most one is random, and it is written {kind: power_off, random: {…}}"
         )
     return scheduled | {"power_offs": first["random"]}
 
 
 def _schedule(fault: object) -> object:
-    """``{at, for, kind, …}`` as a schedule around a fault."""
+    """Convert a flat ``{at, for, kind, …}`` entry to the nested form of :class:`ScheduledFault`."""
     if not isinstance(fault, dict):
         return fault
     rest = {key: value for key, value in fault.items() if key not in ("at", "for")}
@@ -283,21 +300,21 @@ def _schedule(fault: object) -> object:
 
 
 def for_region(scenario: Scenario, region: str) -> Scenario:
-    """The scenario with this name wherever it expects ``region: local``."""
+    """Return the scenario with ``region: local`` in its expected scopes replaced by this region's name."""
 
     def renamed(value: object) -> object:
         if isinstance(value, dict):
-            return {key: region if (key, one) == ("region", "local") else renamed(one) for key, one in value.items()}
+            return {key: region if (key, item) == ("region", "local") else renamed(item) for key, item in value.items()}
         return tuple(map(renamed, value)) if isinstance(value, tuple) else value
 
     expect = scenario.expect
     scoped = expect.model_dump(include={"incident", "incidents", "must_not_fire"})
-    values = dict(expect) | {key: renamed(one) for key, one in scoped.items()}
+    values = dict(expect) | {key: renamed(value) for key, value in scoped.items()}
     return scenario.model_copy(update={"expect": Expectation.model_validate(values)})
 
 
 def not_built(scenario: Scenario) -> list[str]:
-    """Kinds of fault that the scenario needs and the store cannot do yet."""
+    """Return the fault kinds that the scenario uses but the store does not implement yet."""
     return sorted(
         {scheduled.fault.kind.value for scheduled in scenario.faults if scheduled.fault.kind in NOT_BUILT_YET}
     )

@@ -1,4 +1,4 @@
-"""Finds a scenario, and runs it: by its incident, or by what customers of its own have kept account of (shell)."""
+"""Load a built-in or user-written scenario, and run it with the runner for its kind of drill (shell)."""
 
 from pathlib import Path
 
@@ -15,12 +15,12 @@ FOLDER = Path(__file__).parent / "scenarios"
 
 
 def names() -> list[str]:
-    """The scenarios that come with fivenines."""
+    """Return the names of the built-in scenarios."""
     return sorted(path.stem for path in FOLDER.glob("*.yaml"))
 
 
 def named(name: str) -> Scenario:
-    """A scenario that comes with fivenines; raises :class:`ScenarioError`."""
+    """Load a built-in scenario; raise :class:`ScenarioError` if there is none of that name."""
     if name not in names():
         raise ScenarioError(
             f"there is no scenario '{name}'; there is: {', '.join(names())}; or run your own with --file"
@@ -29,19 +29,19 @@ def named(name: str) -> Scenario:
 
 
 def from_file(path: Path) -> Scenario:
-    """The scenario in ``path``; raises :class:`ScenarioError` naming the file."""
+    """Load the scenario in ``path``; raise :class:`ScenarioError`, naming the file, if it is invalid."""
     try:
         return parse(text_in(path, MAX_SCENARIO_BYTES), str(path))
     except ValueError as error:
         raise ScenarioError(str(error)) from error
 
 
-async def run_one(scenario: Scenario, ground: Ground, *, seed: int, progress: Progress) -> Verdict:
-    """Run one scenario; raises :class:`~fivenines.drills.watch.DrillFailed` when it cannot begin."""
+async def run_one(scenario: Scenario, environment: Ground, *, seed: int, progress: Progress) -> Verdict:
+    """Run one scenario; raise :class:`~fivenines.drills.watch.DrillFailed` if it cannot start."""
     run = drill_run.run if scenario.power_offs is None else power_off_run.run
     if scenario.expect.region_loss:
         run = region_loss_run.run
     if scenario.tables:
-        await until_calm(ground.zones, ground.judgement, progress)
-    async with own_tables(scenario.tables, ground, progress):
-        return await run(for_region(scenario, ground.region), ground, seed=seed, progress=progress)
+        await until_calm(environment.zones, environment.judgement, progress)
+    async with own_tables(scenario.tables, environment, progress):
+        return await run(for_region(scenario, environment.region), environment, seed=seed, progress=progress)

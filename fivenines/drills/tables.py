@@ -1,4 +1,4 @@
-"""Creates a scenario's own tables, and deletes them afterwards (shell)."""
+"""Create the tables that a drill's scenario declares, and delete them after the drill (shell)."""
 
 from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
@@ -15,23 +15,23 @@ _KEYS = {
 
 
 @asynccontextmanager
-async def own_tables(tables: Sequence[DrillTable], ground: Ground, progress: Progress) -> AsyncIterator[None]:
-    """The tables exist inside the block. One that exists already is left alone, and raises :class:`DrillFailed`."""
-    url = f"http://{ground.topology.routers[0].http[ground.first_endpoint]}"
+async def own_tables(tables: Sequence[DrillTable], environment: Ground, progress: Progress) -> AsyncIterator[None]:
+    """Create the tables for the duration of the block. If one exists, leave it and raise :class:`DrillFailed`."""
+    url = f"http://{environment.topology.routers[0].http[environment.first_endpoint]}"
 
-    async def ask(operation: str, name: str, **parameters: Any) -> Any:
-        async with ground.customer() as customer:
+    async def request(operation: str, name: str, **parameters: Any) -> Any:
+        async with environment.customer() as customer:
             return await customer.ask(url, operation, {"TableName": name, **parameters})
 
     async def delete(name: str) -> None:
-        if (answer := await ask("DeleteTable", name)).status != 200:
-            progress(f"cannot delete the table {name}: {answer.reason}")
+        if (response := await request("DeleteTable", name)).status != 200:
+            progress(f"cannot delete the table {name}: {response.reason}")
 
     async with AsyncExitStack() as stack:
         for table in tables:
-            answer = await ask("CreateTable", table.name, **_KEYS, **_throughput(table))
-            if answer.status != 200:
-                raise DrillFailed(f"cannot create the table {table.name}: {answer.reason}. If it exists, delete it")
+            response = await request("CreateTable", table.name, **_KEYS, **_throughput(table))
+            if response.status != 200:
+                raise DrillFailed(f"cannot create the table {table.name}: {response.reason}. If it exists, delete it")
             stack.push_async_callback(delete, table.name)
         yield
 
@@ -39,5 +39,5 @@ async def own_tables(tables: Sequence[DrillTable], ground: Ground, progress: Pro
 def _throughput(table: DrillTable) -> dict[str, Any]:
     if table.mode == "provisioned":
         return {"ProvisionedThroughput": {"ReadCapacityUnits": table.units, "WriteCapacityUnits": table.units}}
-    most = {"MaxReadRequestUnits": table.units, "MaxWriteRequestUnits": table.units}
-    return {"BillingMode": "PAY_PER_REQUEST", "OnDemandThroughput": most}
+    limits = {"MaxReadRequestUnits": table.units, "MaxWriteRequestUnits": table.units}
+    return {"BillingMode": "PAY_PER_REQUEST", "OnDemandThroughput": limits}

@@ -1,4 +1,4 @@
-"""What a drill saw, judged against what its scenario expects (pure)."""
+"""Compare the incidents and pages observed in a drill with the scenario's expectations, giving a verdict (pure)."""
 
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
@@ -10,14 +10,18 @@ from fivenines.drills.region_loss import RegionLoss
 from fivenines.drills.scenario import ExpectedIncident, Scenario, Scoped
 
 Told = dict[str, Any]
-"""An incident, or a page, as the judgement's API gives it."""
+"""An incident, page or mitigation action as the alarm engine's API returns it."""
 
 _RANK = {"page": 0, "ticket": 1, "watch": 2}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Seen:
-    """What a run has seen. Times in UTC epoch seconds; ``incidents`` and ``pages`` as the judgement's API gives them."""
+    """Everything observed during one drill. Times are UTC epoch seconds.
+
+    ``in_force_at`` is the time at which the first fault took effect. ``recused`` lists the canary hosts that the alarm
+    engine reported as untrusted.
+    """
 
     in_force_at: float | None
     ended_at: float
@@ -26,18 +30,18 @@ class Seen:
     recused: tuple[str, ...] = ()
     failed_probes: int | None = None
     actions: tuple[Told, ...] = ()
-    """What was done about incidents by itself, as the judgement's API gives it."""
+    """The automatic mitigation actions."""
     blind_at: float | None = None
-    """When the judgement first said that it has no data; None: it never did."""
+    """The time at which the alarm engine first reported that it has no data, or None if it never did."""
     figures: Sequence[Measured] = ()
     region_loss: RegionLoss | None = None
     gate: dict[str, str] = field(default_factory=dict)
-    """The gate's last answer for each version."""
+    """The deployment gate's latest decision for each version."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Found:
-    """One of several expected incidents, and what was there instead."""
+    """The scope and timings of the incident that was matched to one of several expected incidents."""
 
     expected_scope: dict[str, str]
     scope: dict[str, str] | None
@@ -48,7 +52,7 @@ class Found:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Verdict:
-    """The result of a drill. Seconds run from the instant the (first) fault was really in force."""
+    """The result of a drill. Durations count from the moment at which the first fault took effect."""
 
     scenario: str
     seed: int
@@ -71,9 +75,9 @@ class Verdict:
     region_loss: RegionLoss | None = None
 
     def to_json(self) -> dict[str, Any]:
-        """The verdict as a JSON object, keys in the documented order; what was not judged is left out at the end."""
-        shown = asdict(self)
-        for last in (
+        """Return the verdict as a JSON object in the documented key order, without optional results that are unset."""
+        fields = asdict(self)
+        for optional in (
             "failed_probes",
             "blind_seconds",
             "mitigated_seconds",
@@ -82,13 +86,13 @@ class Verdict:
             "figures",
             "region_loss",
         ):
-            if shown[last] is None:
-                del shown[last]
-        return shown
+            if fields[optional] is None:
+                del fields[optional]
+        return fields
 
 
 def judge(scenario: Scenario, seen: Seen, *, seed: int, durability: Durability | None = None) -> Verdict:
-    """Whether what was seen is what the scenario expects, and why not."""
+    """Check the observations against the scenario; the verdict's ``reason`` lists every unmet expectation."""
     expect = scenario.expect
     pairs = matched(expect.expected, seen.incidents)
     incident = pairs[0][1] if pairs else _severest(seen.incidents)
@@ -103,8 +107,8 @@ def judge(scenario: Scenario, seen: Seen, *, seed: int, durability: Durability |
         problems += seen.region_loss.problems(expect.region_loss)
     if durability is not None:
         problems += durability.problems(durable=expect.durable, whole=expect.whole)
-    for expected, told in pairs:
-        problems += incident_problems(scenario, expected, told, seen)
+    for expected, actual in pairs:
+        problems += incident_problems(scenario, expected, actual, seen)
     paged = expect.incident == "none" and any(i["severity"] == "page" for i in seen.incidents)
     return Verdict(
         scenario=scenario.name,
@@ -130,7 +134,7 @@ def judge(scenario: Scenario, seen: Seen, *, seed: int, durability: Durability |
 
 
 def could_not_run(scenario: Scenario, seed: int, reason: str) -> Verdict:
-    """The verdict of a drill that could not begin."""
+    """Return the failed verdict of a drill that could not start."""
     expected = scenario.expect.expected_incident
     return Verdict(
         scenario=scenario.name,
@@ -147,22 +151,22 @@ def could_not_run(scenario: Scenario, seed: int, reason: str) -> Verdict:
     )
 
 
-# --- which incident is meant --------------------------------------------------------------------------------------------
+# --- matching incidents to expectations ---------------------------------------------------------------------------
 
 
 def matched(
     expected: Sequence[ExpectedIncident], incidents: Sequence[Told]
 ) -> list[tuple[ExpectedIncident, Told | None]]:
-    """Each expected incident with the one that is it, or that is there in its place: the severest, then the earliest."""
-    left = sorted(incidents, key=lambda i: (_RANK.get(i["severity"], 3), i["opened_at"]))
-    found: dict[int, Told | None] = {}
+    """Pair each expected incident with an actual one: by scope if possible, else the most severe, then the earliest."""
+    unmatched = sorted(incidents, key=lambda i: (_RANK.get(i["severity"], 3), i["opened_at"]))
+    matches: dict[int, Told | None] = {}
     for exact in (True, False):
-        for index, each in enumerate(expected):
-            if found.get(index) is None:
-                told = next((i for i in left if not exact or i["scope"] in each.scopes), None)
-                found[index] = told
-                left = [i for i in left if i is not told]
-    return [(each, found[index]) for index, each in enumerate(expected)]
+        for index, wanted in enumerate(expected):
+            if matches.get(index) is None:
+                incident = next((i for i in unmatched if not exact or i["scope"] in wanted.scopes), None)
+                matches[index] = incident
+                unmatched = [i for i in unmatched if i is not incident]
+    return [(wanted, matches[index]) for index, wanted in enumerate(expected)]
 
 
 def _severest(incidents: Sequence[Told]) -> Told | None:
@@ -170,18 +174,18 @@ def _severest(incidents: Sequence[Told]) -> Told | None:
 
 
 def pick(scenario: Scenario, incidents: Sequence[Told]) -> Told | None:
-    """The (first) incident that the scenario speaks of."""
+    """Return the incident that matches the first expectation, or the most severe one if none is expected."""
     pairs = matched(scenario.expect.expected, incidents)
     return pairs[0][1] if pairs else _severest(incidents)
 
 
 def page_count(pages: Sequence[Told]) -> int:
-    """How often people were paged: triggers, each counted once however many destinations it went to."""
+    """Count the triggered pages, each once regardless of how many destinations it went to."""
     return len({(page["incident"], page["created_at"]) for page in pages if page["event"] == "trigger"})
 
 
 def since(seen: Seen, incident: Told | None, key: str) -> float | None:
-    """Seconds from the fault in force to the incident's ``key``; None when either is not there."""
+    """Return the seconds from the first fault to the incident's timestamp ``key``, or None if either is missing."""
     return _after(seen, None if incident is None else incident.get(key))
 
 
@@ -190,7 +194,7 @@ def _after(seen: Seen, at: float | None) -> float | None:
 
 
 def describe(scope: dict[str, str]) -> str:
-    """A scope in a few words: ``zone az1, endpoint fips``."""
+    """Format a scope as text, such as ``zone az1, endpoint fips``."""
     return ", ".join(f"{kind} {name}" for kind, name in scope.items()) or "nothing"
 
 
@@ -204,11 +208,11 @@ def _found(seen: Seen, expected: ExpectedIncident, told: Told | None) -> Found:
     )
 
 
-# --- what is wrong ------------------------------------------------------------------------------------------------------
+# --- unmet expectations -------------------------------------------------------------------------------------------
 
 
 def _counted(scenario: Scenario, seen: Seen) -> list[str]:
-    """Pages and tickets beyond what is allowed. Without a limit of its own a scenario allows a page for each that it expects."""
+    """Report pages and tickets above the limits. By default, one page is allowed for each expected paging incident."""
     expect, pages = scenario.expect, page_count(seen.pages)
     limit = expect.pages_at_most
     if limit is None:
@@ -222,7 +226,7 @@ def _counted(scenario: Scenario, seen: Seen) -> list[str]:
 
 
 def _unwanted(scenario: Scenario, seen: Seen) -> list[str]:
-    """Incidents that must not be there."""
+    """Report incidents that must not have opened."""
     expect = scenario.expect
     problems = []
     if expect.incident == "none" and not expect.incidents:
@@ -233,14 +237,16 @@ def _unwanted(scenario: Scenario, seen: Seen) -> list[str]:
     return problems
 
 
-def _is(incident: Told, meant: Scoped) -> bool:
+def _is(incident: Told, incident_filter: Scoped) -> bool:
     return all(
-        incident.get(name) == value for name, value in meant.model_dump(exclude_none=True).items() if value is not None
+        incident.get(name) == value
+        for name, value in incident_filter.model_dump(exclude_none=True).items()
+        if value is not None
     )
 
 
 def _witnesses(scenario: Scenario, seen: Seen) -> list[str]:
-    """What the witnesses should have said of themselves, and how many of their attempts may have failed."""
+    """Report unmet expectations on untrusted canary hosts, missing data, mitigation and failed probes."""
     expect = scenario.expect
     missing = sorted(set(expect.recused) - set(seen.recused))
     problems = [f"not reported as sick: {', '.join(missing)}"] if missing else []
@@ -257,19 +263,19 @@ def _witnesses(scenario: Scenario, seen: Seen) -> list[str]:
 
 
 def _mitigated(scenario: Scenario, seen: Seen) -> float | None:
-    """Seconds from the fault in force until canaries saw no failure any more, after the hook that is expected was done."""
+    """Return the seconds from the first fault until probes stopped failing after the expected hook had run."""
     wanted = scenario.expect.mitigated
     begun = seen.in_force_at or 0.0
-    well = (
+    recovery_times = (
         action["recovered_at"]
         for action in seen.actions
         if wanted is not None and action["hook"] == wanted.hook and not action["dry_run"] and action["recovered_at"]
     )
-    return _after(seen, min((at for at in well if at > begun), default=None))
+    return _after(seen, min((at for at in recovery_times if at > begun), default=None))
 
 
 def incident_problems(scenario: Scenario, expected: ExpectedIncident, incident: Told | None, seen: Seen) -> list[str]:
-    """What is wrong with the incident, against the expected one."""
+    """Report each way in which the incident differs from the expected one."""
     if incident is None:
         return [f"no incident; expected {describe(expected.scope)}"]
     problems = []
@@ -278,14 +284,14 @@ def incident_problems(scenario: Scenario, expected: ExpectedIncident, incident: 
         problems.append(f"scope is {describe(incident['scope'])}, expected {wanted}")
     if expected.operations is not None and sorted(incident["operations"]) != sorted(expected.operations):
         problems.append(f"operations are {incident['operations']}, expected {list(expected.operations)}")
-    for what, wanted_word in (
+    for attribute, wanted_value in (
         ("side", expected.expected_side),
         ("severity", expected.severity),
         ("category", expected.category),
         ("finding", expected.finding),
     ):
-        if wanted_word is not None and incident.get(what) != wanted_word:
-            problems.append(f"{what} is {incident.get(what)}, expected {wanted_word}")
+        if wanted_value is not None and incident.get(attribute) != wanted_value:
+            problems.append(f"{attribute} is {incident.get(attribute)}, expected {wanted_value}")
     key = "paged_at" if expected.severity == "page" else "opened_at"
     problems += _late(since(seen, incident, key), expected.within, "paged" if key == "paged_at" else "opened")
     if scenario.expect.clears_within is not None:
@@ -293,10 +299,10 @@ def incident_problems(scenario: Scenario, expected: ExpectedIncident, incident: 
     return [*problems, *_too_early(since(seen, incident, "closed_at"), scenario.expect.clears_after)]
 
 
-def _too_early(took: float | None, least: float | None) -> list[str]:
-    if took is None or least is None or took >= least:
+def _too_early(took: float | None, minimum: float | None) -> list[str]:
+    if took is None or minimum is None or took >= minimum:
         return []
-    return [f"told to be over after {took:.1f} s, while its fault was in force (expected: not before {least:g} s)"]
+    return [f"told to be over after {took:.1f} s, while its fault was in force (expected: not before {minimum:g} s)"]
 
 
 def _late(took: float | None, within: float, what: str) -> list[str]:

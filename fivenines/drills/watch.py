@@ -1,4 +1,4 @@
-"""What a drill sees by the judgement's API, as an on-call engineer does: first that all is well, then incidents and pages (shell)."""
+"""Poll the alarm engine during a drill: wait for a healthy stack, then collect incidents and pages (shell)."""
 
 import asyncio
 import contextlib
@@ -14,18 +14,18 @@ Progress = Callable[[str], None]
 
 CALM_SECONDS = 5.0
 PATIENCE_SECONDS = 180.0
-"""A zone that was down catches up, and its lost replicas are built anew, within two minutes."""
+"""Long enough for a zone that was down to catch up and rebuild lost replicas, which takes up to two minutes."""
 LOOK_SECONDS = 0.5
 TELL_SECONDS = 10.0
-"""An open incident's figures differ at every look; the same kind of trouble is told again only after so long."""
+"""Minimum time between reports of the same kind of problem; an open incident's numbers change at every poll."""
 
 
 class DrillFailed(Exception):
-    """The drill could not be run at all; says why."""
+    """The drill could not be run at all; the message gives the reason."""
 
 
 class Watch:
-    """What the judgement has said since the drill began."""
+    """Collects the incidents, pages, mitigations and untrusted canary hosts reported since the drill began."""
 
     def __init__(self, judgement: Judgement, since: float) -> None:
         self._judgement = judgement
@@ -35,17 +35,17 @@ class Watch:
         self.recused: set[str] = set()
         self.actions: tuple[dict[str, Any], ...] = ()
         self.blind_at: float | None = None
-        """When the judgement first said that no canary is heard."""
+        """The time at which the alarm engine first reported that it receives no canary results."""
         self.is_blind = False
         self._bad: tuple[int, int] | None = None
 
     @property
     def failed_probes(self) -> int | None:
-        """Attempts of canaries that were bad, from the first look to the last; None before there was one."""
+        """The number of probes that failed between the first and the latest poll, or None before the first poll."""
         return None if self._bad is None else self._bad[1] - self._bad[0]
 
     async def look(self) -> None:
-        """Ask again; a judgement that is away for a moment is asked at the next look."""
+        """Refresh the collected state. If the alarm engine is unreachable, keep the old state until the next poll."""
         with contextlib.suppress(Unreachable):
             status, incidents, pages, actions = await asyncio.to_thread(self._ask)
             self.incidents, self.pages, self.actions = tuple(incidents), tuple(pages), tuple(actions)
@@ -57,47 +57,47 @@ class Watch:
             self._bad = (self._bad[0] if self._bad else bad, bad)
 
     def _ask(self) -> tuple[dict[str, Any], list[dict[str, Any]], list[dict[str, Any]], list[dict[str, Any]]]:
-        judgement = self._judgement
-        incidents = [i for i in judgement.incidents("all", self._since) if i["opened_at"] >= self._since]
-        return judgement.status(), incidents, judgement.pages(self._since), judgement.mitigations()
+        alarm_engine = self._judgement
+        incidents = [i for i in alarm_engine.incidents("all", self._since) if i["opened_at"] >= self._since]
+        return alarm_engine.status(), incidents, alarm_engine.pages(self._since), alarm_engine.mitigations()
 
 
 def bad_ever(status: dict[str, Any]) -> int:
-    """Bad attempts in the whole region in the longest window, of a ``GET /v1/status``."""
+    """Return the region's failed probes in the longest window (30 days) of a ``GET /v1/status`` response."""
     rows = [row for row in status["availability"] if set(row["scope"]) == {"region"}]
     return sum(row["windows"]["30d"]["bad"] for row in rows)
 
 
 async def until_calm(zones: Zones, judgement: Judgement, progress: Progress) -> None:
-    """Until the stack has been well for :data:`CALM_SECONDS`: what went before must not be blamed on a drill.
+    """Wait until the stack has been healthy for :data:`CALM_SECONDS`, so that earlier problems do not affect a drill.
 
-    Well means: every cell has answered, canaries are heard, no incident is open, every server is up, no witness is recused,
-    no probe has failed meanwhile, and every replication group has its replicas and one leader.
-    Raises :class:`DrillFailed` when patience ends.
+    Healthy means that every cell of the probe matrix has a response, canary results arrive, no incident is open, every
+    server is up, no canary host is untrusted, no new probe has failed, and every replication group has its replicas and
+    one leader. Raise :class:`DrillFailed` on timeout.
     """
-    deadline, calm_since, failed = time.monotonic() + PATIENCE_SECONDS, None, -1
-    told, told_at = "", 0.0
+    deadline, steady_since, failed = time.monotonic() + PATIENCE_SECONDS, None, -1
+    reported, reported_at = "", 0.0
     while True:
-        trouble, bad = await asyncio.to_thread(_trouble, judgement)
-        if trouble is None and bad != failed:
-            trouble, failed = (None if failed < 0 else "probes fail"), bad
-        if trouble is None and (missing := not_whole(await zones.states(), zones.count)):
-            trouble = "; ".join(f"{group}: {why}" for group, why in list(missing.items())[:2])
+        problem, bad = await asyncio.to_thread(_trouble, judgement)
+        if problem is None and bad != failed:
+            problem, failed = (None if failed < 0 else "probes fail"), bad
+        if problem is None and (missing := not_whole(await zones.states(), zones.count)):
+            problem = "; ".join(f"{group}: {why}" for group, why in list(missing.items())[:2])
         now = time.monotonic()
-        calm_since = None if trouble else (calm_since or now)
-        if calm_since is not None and now - calm_since >= CALM_SECONDS:
+        steady_since = None if problem else (steady_since or now)
+        if steady_since is not None and now - steady_since >= CALM_SECONDS:
             return
         if now > deadline:
-            raise DrillFailed(f"the stack is not calm: {trouble}")
-        alike = trouble and trouble.partition(":")[0] == told.partition(":")[0]
-        if trouble and trouble != told and (not alike or now - told_at >= TELL_SECONDS):
-            progress(f"waiting for a calm stack: {trouble}")
-            told, told_at = trouble, now
+            raise DrillFailed(f"the stack is not calm: {problem}")
+        same_kind = problem and problem.partition(":")[0] == reported.partition(":")[0]
+        if problem and problem != reported and (not same_kind or now - reported_at >= TELL_SECONDS):
+            progress(f"waiting for a calm stack: {problem}")
+            reported, reported_at = problem, now
         await asyncio.sleep(LOOK_SECONDS)
 
 
 def _trouble(judgement: Judgement) -> tuple[str | None, int]:
-    """What is wrong as far as the judgement knows, and how many probes have ever failed."""
+    """Return the first problem that the alarm engine reports, if any, and the total number of failed probes."""
     try:
         status, opened = judgement.status(), judgement.incidents("open")
     except Unreachable as error:
@@ -109,7 +109,7 @@ def _trouble(judgement: Judgement) -> tuple[str | None, int]:
         return "no canary is heard", bad
     silent = [target["target"] for target in status["targets"] if not target["up"]]
     recused = [entry["host"] for entry in status["recused"]]
-    for what, names in (("open", [i["summary"] for i in opened]), ("silent", silent), ("recused", recused)):
+    for label, names in (("open", [i["summary"] for i in opened]), ("silent", silent), ("recused", recused)):
         if names:
-            return f"{what}: {', '.join(names)}", bad
+            return f"{label}: {', '.join(names)}", bad
     return None, bad

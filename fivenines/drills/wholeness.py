@@ -1,4 +1,4 @@
-"""Is every replication group whole: three storage replicas that are up to date, and one leader? From what the zones say (pure)."""
+"""Check from the zones' state that every replication group has three up-to-date replicas and one leader (pure)."""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
@@ -6,27 +6,30 @@ from typing import Any
 
 REPLICAS = 3
 MAX_LAG = 50
-"""Log entries that a replica may be behind while writes go on."""
+"""The number of log entries by which a replica may lag while writes continue."""
 
 
 def not_whole(states: Iterable[Mapping[str, Any] | None], zones: int) -> dict[str, str]:
-    """By group what is missing; ``states``: each zone's ``GET /state`` (None: it did not answer). Empty: all is well."""
-    answered = [state for state in states if state is not None]
+    """Return the problem of each incomplete group; the result is empty if all are healthy.
+
+    ``states`` holds each zone's response to ``GET /state``, or None if the zone did not respond.
+    """
+    responses = [state for state in states if state is not None]
     problems: dict[str, str] = {}
-    if len(answered) < zones:
-        problems["every group"] = f"{zones - len(answered)} zone(s) do not answer"
-    for state in answered:
-        down = [node for node, is_ in state["nodes"].items() if not is_["up"]]
+    if len(responses) < zones:
+        problems["every group"] = f"{zones - len(responses)} zone(s) do not answer"
+    for state in responses:
+        down = [node for node, node_state in state["nodes"].items() if not node_state["up"]]
         problems |= {f"groups on {node}": "the storage node is down" for node in down}
-    return problems | {group: why for group, views in _by_group(answered).items() if (why := _missing(views))}
+    return problems | {group: problem for group, views in _by_group(responses).items() if (problem := _missing(views))}
 
 
 def _by_group(states: Iterable[Mapping[str, Any]]) -> dict[str, dict[str, Mapping[str, Any]]]:
-    """What each node says of each group."""
+    """Return each node's view of each group, keyed by group and then by node."""
     groups: dict[str, dict[str, Mapping[str, Any]]] = defaultdict(dict)
     for state in states:
-        for node, said in state["nodes"].items():
-            for view in said["groups"]:
+        for node, node_state in state["nodes"].items():
+            for view in node_state["groups"]:
                 groups[view["group"]][node] = view
     return dict(sorted(groups.items()))
 
@@ -39,12 +42,12 @@ def _missing(views: Mapping[str, Mapping[str, Any]]) -> str | None:
     if len(leaders) != 1:
         return f"{len(leaders)} replicas lead"
     members = storage[leaders[0]].get("members") or tuple(storage)
-    storage = {node: view for node, view in storage.items() if node in members}  # what else is there was left behind
+    storage = {node: view for node, view in storage.items() if node in members}  # ignore leftover replicas
     if len(storage) < REPLICAS or len(members) > REPLICAS:
         return f"{len(storage)} storage replicas of {REPLICAS}, members are {', '.join(sorted(members))}"
-    astray = [node for node, view in storage.items() if view["leader"] not in (None, leaders[0])]
-    if astray:
-        return f"{', '.join(astray)} follow another leader than {leaders[0]}"
+    other_followers = [node for node, view in storage.items() if view["leader"] not in (None, leaders[0])]
+    if other_followers:
+        return f"{', '.join(other_followers)} follow another leader than {leaders[0]}"
     committed = storage[leaders[0]]["committed"]
     behind = [node for node, view in storage.items() if max(view["lag"], committed - view["applied"]) > MAX_LAG]
     return f"{', '.join(behind)} behind the leader" if behind else None

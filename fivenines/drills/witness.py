@@ -1,4 +1,7 @@
-"""Customers of a power-off drill: unique values written and read all the time, and everything read back at the end (shell)."""
+"""The workload of a power-off drill: write and read unique values, record the history, read everything back (shell).
+
+``durability`` checks the recorded history afterwards.
+"""
 
 import asyncio
 import hashlib
@@ -21,24 +24,27 @@ MIX = (
     (0.86, Kind.READ),
     (1.00, Kind.EVENTUAL_READ),
 )
-"""Shares of the operations, added up."""
+"""The cumulative probability of each kind of operation."""
 HOT_SHARE, HOT_KEYS = 0.3, 8
-"""Some keys are asked for much more often than others, so that operations on them overlap."""
+"""A few hot keys get a large fraction of the operations, so that operations on them overlap."""
 MAX_IN_FLIGHT = 400
 READ_BACK_PATIENCE_SECONDS = 30.0
 READ_BACK_AT_ONCE = 8
 _REFUSED = frozenset({"ProvisionedThroughputExceededException", "ThrottlingException", "ValidationException"})
-"""Errors that say that nothing was written."""
+"""Errors which guarantee that nothing was written."""
 
 
 def padded(value: str) -> str:
-    """What goes with a value, so that a damaged item shows: from 64 to 1,024 characters that follow from it."""
+    """Return 64 to 1,024 characters derived from the value. They are stored with it to reveal a corrupted item."""
     digest = hashlib.sha256(value.encode()).hexdigest()
     return digest * (1 + int(digest[0], 16))
 
 
 class Witness:
-    """The customers. ``routers``: base URLs by zone; ``run``: a word that no other run has."""
+    """Sends random reads and writes to the store, and records each with its outcome in ``history``.
+
+    ``routers`` holds the base URLs by zone. ``run`` is an identifier unique to this run, used in keys and values.
+    """
 
     def __init__(
         self,
@@ -60,7 +66,7 @@ class Witness:
         self.keys = tuple(f"drill-{run}-{number:04}" for number in range(traffic.keys))
 
     async def work(self, until: asyncio.Event) -> None:
-        """Open loop: a slow store does not slow its customers. Returns when everything asked was answered."""
+        """Send requests at a fixed rate, however slow the store is, until the event is set; then await the responses."""
         started, sent = time.monotonic(), 0
         async with asyncio.TaskGroup() as group:
             in_flight: set[asyncio.Task[None]] = set()
@@ -74,8 +80,8 @@ class Witness:
                 await asyncio.sleep(0.02)
 
     async def _one(self) -> None:
-        share = self._random.random()
-        kind = next(kind for limit, kind in MIX if share < limit)
+        draw = self._random.random()
+        kind = next(kind for limit, kind in MIX if draw < limit)
         hot = self._random.random() < HOT_SHARE
         key = self.keys[self._random.randrange(min(HOT_KEYS, len(self.keys)) if hot else len(self.keys))]
         await self._ask(kind, key, next(self._urls))
@@ -86,23 +92,23 @@ class Witness:
             operation.value = f"{self._run}-{operation.number}"
         if kind is Kind.PUT_IF:
             operation.expected = self._believed.get(key)
-        answer = await self._client.ask(url, *self._question(operation))
-        self._conclude(operation, answer)
-        return operation, answer
+        response = await self._client.ask(url, *self._question(operation))
+        self._conclude(operation, response)
+        return operation, response
 
     def _question(self, operation: Operation) -> tuple[str, dict[str, Any]]:
         key = {"pk": {"S": operation.pk}, "sk": {"S": SLOT}}
-        asked: dict[str, Any] = {"TableName": self._traffic.table}
+        parameters: dict[str, Any] = {"TableName": self._traffic.table}
         if operation.kind in (Kind.READ, Kind.EVENTUAL_READ):
-            return "GetItem", asked | {"Key": key, "ConsistentRead": operation.kind is Kind.READ}
-        asked |= {"ReturnValues": "ALL_OLD"}
+            return "GetItem", parameters | {"Key": key, "ConsistentRead": operation.kind is Kind.READ}
+        parameters |= {"ReturnValues": "ALL_OLD"}
         if operation.kind is Kind.DELETE:
-            return "DeleteItem", asked | {"Key": key}
+            return "DeleteItem", parameters | {"Key": key}
         value = operation.value or ""
-        asked |= {"Item": {**key, "v": {"S": value}, "padding": {"S": padded(value)}}}
+        parameters |= {"Item": {**key, "v": {"S": value}, "padding": {"S": padded(value)}}}
         if operation.kind is Kind.PUT_IF:
-            asked |= {"ReturnValuesOnConditionCheckFailure": "ALL_OLD", **_condition(operation.expected)}
-        return "PutItem", asked
+            parameters |= {"ReturnValuesOnConditionCheckFailure": "ALL_OLD", **_condition(operation.expected)}
+        return "PutItem", parameters
 
     def _conclude(self, operation: Operation, answer: Answer) -> None:
         operation.returned_at, operation.reason = answer.at, answer.reason
@@ -110,35 +116,40 @@ class Witness:
             self.partitions.add(answer.partition)
         if answer.status == 200:
             operation.outcome = Outcome.OK
-            shown = answer.body.get("Item" if operation.kind not in WRITES else "Attributes")
+            item = answer.body.get("Item" if operation.kind not in WRITES else "Attributes")
         elif answer.error == "ConditionalCheckFailedException":
-            operation.outcome, shown = Outcome.CONDITION_FALSE, answer.body.get("Item")
+            operation.outcome, item = Outcome.CONDITION_FALSE, answer.body.get("Item")
         else:
-            made_for_sure_not = not answer.sent or answer.error in _REFUSED
-            operation.outcome = Outcome.FAILED if made_for_sure_not else Outcome.UNKNOWN
+            certainly_not_applied = not answer.sent or answer.error in _REFUSED
+            operation.outcome = Outcome.FAILED if certainly_not_applied else Outcome.UNKNOWN
             return
-        operation.seen = {SLOT: _value_of(shown)}
+        operation.seen = {SLOT: _value_of(item)}
         if operation.kind is not Kind.EVENTUAL_READ:
             written = operation.kind in WRITES and operation.outcome is Outcome.OK
             self._believed[operation.pk] = operation.value if written else operation.seen[SLOT]
         if operation.kind in WRITES and operation.outcome is Outcome.OK and answer.partition is not None:
             self.successes.append((answer.partition, answer.at))
 
-    # --- afterwards -----------------------------------------------------------------------------------------------------
+    # --- after the traffic has stopped ----------------------------------------------------------------------------
 
     async def read_back(self) -> tuple[list[str], list[str]]:
-        """Read every key strongly, and from each zone eventually; keys without an answer, and keys whose replicas differ."""
-        gate = asyncio.Semaphore(READ_BACK_AT_ONCE)
+        """Read every key with a strong read, and with an eventual read in each zone.
 
-        async def one(key: str) -> tuple[bool, str | None]:
-            async with gate:
+        Return the keys that could not be read, and a description of each key whose replicas differ.
+        """
+        semaphore = asyncio.Semaphore(READ_BACK_AT_ONCE)
+
+        async def read_key(key: str) -> tuple[bool, str | None]:
+            async with semaphore:
                 return await self._read_back_one(key)
 
-        read = await asyncio.gather(*(one(key) for key in self.keys))
-        return [k for k, (ok, _) in zip(self.keys, read, strict=True) if not ok], [told for _, told in read if told]
+        results = await asyncio.gather(*(read_key(key) for key in self.keys))
+        return [k for k, (ok, _) in zip(self.keys, results, strict=True) if not ok], [
+            difference for _, difference in results if difference
+        ]
 
     async def _read_back_one(self, key: str) -> tuple[bool, str | None]:
-        """Nothing writes any more: within a while all replicas must show what the leader shows."""
+        """Reread one key until all replicas match the leader or time runs out; return (readable, difference)."""
         deadline = time.monotonic() + READ_BACK_PATIENCE_SECONDS
         while True:
             strong, _ = await self._ask(Kind.READ, key, next(self._urls))
@@ -149,12 +160,12 @@ class Witness:
                 return True, None
             if time.monotonic() > deadline:
                 shown = ", ".join(f"{replica} shows {value or 'nothing'}" for replica, value in differ.items())
-                told = f"{key}: the leader shows {strong.seen.get(SLOT) or 'nothing'}, {shown}"
-                return strong.outcome is Outcome.OK, told if strong.outcome is Outcome.OK else None
+                difference = f"{key}: the leader shows {strong.seen.get(SLOT) or 'nothing'}, {shown}"
+                return strong.outcome is Outcome.OK, difference if strong.outcome is Outcome.OK else None
             await asyncio.sleep(0.5)
 
     async def clean(self) -> None:
-        """Delete what the drill has written; what cannot be deleted stays."""
+        """Delete the items that the drill wrote, ignoring failures."""
         for key in self.keys:
             parameters = {"TableName": self._traffic.table, "Key": {"pk": {"S": key}, "sk": {"S": SLOT}}}
             await self._client.ask(next(self._urls), "DeleteItem", parameters)
@@ -167,7 +178,7 @@ def _condition(expected: str | None) -> dict[str, Any]:
 
 
 def _value_of(item: dict[str, Any] | None) -> str | None:
-    """The value in an item; one whose padding does not fit it was damaged, and is no value that anybody wrote."""
+    """Return the item's value, marked as damaged if its padding does not match, so that it equals no written value."""
     if not item:
         return None
     value = str(item.get("v", {}).get("S"))

@@ -1,4 +1,4 @@
-"""Asks the store as a customer does, once a question and without retries: what came back, when, and from where (shell)."""
+"""A minimal DynamoDB client for drills that never retries, and reports when and by whom a request was served (shell)."""
 
 import hashlib
 import json
@@ -11,12 +11,16 @@ import aiohttp
 from canary.client.signature import CONTENT_TYPE, Signer
 
 PATIENCE_SECONDS = 3.0
-"""Longer than a router's own patience: what has no answer by then is of unknown outcome."""
+"""Longer than a router's own timeout. A request without a response by then has an unknown outcome."""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """``status`` 0: no answer came; then ``sent`` says whether the question may have arrived. ``reason``: for people."""
+    """The outcome of one request.
+
+    ``status`` is 0 if no response arrived; ``sent`` then says whether the request may have reached the store.
+    ``reason`` is a human-readable error message.
+    """
 
     status: int
     sent: bool
@@ -25,7 +29,7 @@ class Answer:
     partition: str | None
     replica: str | None
     at: float
-    """When it came (monotonic seconds)."""
+    """The time at which the request ended, in monotonic seconds."""
 
     @property
     def error(self) -> str:
@@ -34,14 +38,14 @@ class Answer:
 
 
 class WitnessClient:
-    """One customer of the plain HTTP endpoints of the routers."""
+    """Sends signed requests to the routers' plain HTTP endpoints."""
 
     def __init__(self, session: aiohttp.ClientSession, access_key_id: str, secret: str, region: str) -> None:
         self._session = session
         self._signer = Signer(access_key_id, secret, region)
 
     async def ask(self, url: str, operation: str, parameters: dict[str, Any]) -> Answer:
-        """One attempt at one router (``http://address:port``); whatever happens is an answer."""
+        """Send one request to the router at ``http://address:port``. Network errors are returned, not raised."""
         body = json.dumps(parameters).encode()
         target = f"DynamoDB_20120810.{operation}"
         date, authorization = self._signer.sign(
@@ -63,12 +67,12 @@ class WitnessClient:
             return _nothing(False, error)
         except (aiohttp.ClientError, TimeoutError, OSError, ValueError) as error:
             return _nothing(True, error)
-        found = content if isinstance(content, dict) else {}
+        response_body = content if isinstance(content, dict) else {}
         return Answer(
             status=reply.status,
             sent=True,
-            body=found,
-            reason="" if reply.status == 200 else f"{reply.status} {found.get('message', '')}",
+            body=response_body,
+            reason="" if reply.status == 200 else f"{reply.status} {response_body.get('message', '')}",
             partition=reply.headers.get("x-partition"),
             replica=reply.headers.get("x-replica"),
             at=time.monotonic(),
@@ -76,7 +80,7 @@ class WitnessClient:
 
 
 def session() -> aiohttp.ClientSession:
-    """A session for :class:`WitnessClient`."""
+    """Create an HTTP session for :class:`WitnessClient`."""
     timeout = aiohttp.ClientTimeout(total=PATIENCE_SECONDS)
     return aiohttp.ClientSession(timeout=timeout, connector=aiohttp.TCPConnector(limit=0, keepalive_timeout=10.0))
 
