@@ -1,4 +1,7 @@
-"""Who may read and who may write, at every HTTP API (shell; a contract module). ``docs/reference/security.md`` has the rules."""
+"""Token-based read and write authorization for every HTTP API (shell).
+
+``docs/reference/security.md`` describes the rules.
+"""
 
 import base64
 import hmac
@@ -17,24 +20,28 @@ READING = ("GET", "HEAD")
 
 @dataclass(frozen=True, slots=True)
 class Token:
-    """A token's setting, for messages, and its file if one is configured. The file may change at any time."""
+    """An access token's file, if configured, and its setting's name for messages. The file may change at any time."""
 
     setting: str = ""
     file: Path | None = None
 
-    def matches(self, shown: bytes) -> bool:
-        """Compares in constant time; raises :class:`Refused` if the file has never been readable."""
+    def matches(self, presented: bytes) -> bool:
+        """Compare ``presented`` with the token in constant time.
+
+        Raises :class:`RequestRejected` if the file has never been readable.
+        """
         try:
-            return self.file is not None and hmac.compare_digest(shown, token_in(self.file).encode())
+            return self.file is not None and hmac.compare_digest(presented, token_in(self.file).encode())
         except (OSError, ValueError) as error:
             raise Refused(503, "token_unreadable", f"the file of {self.setting} cannot be read") from error
 
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """Without ``write``, only programs on this machine may write. Without ``read``, everyone may read.
+    """The read and write tokens of one HTTP API.
 
-    The write token reads, too. Everyone may read the paths in ``public``.
+    Without ``write``, only programs on this machine may write. Without ``read``, everyone may read. The write token
+    also grants read access. Everyone may read the paths in ``public``.
     """
 
     write: Token = Token()
@@ -42,7 +49,10 @@ class Access:
     public: tuple[str, ...] = ("/ready",)
 
     def load(self) -> None:
-        """Reads the tokens, so that a part does not start without them; raises ``OSError`` that names the setting."""
+        """Read the token files, so that a component fails at startup if one is unusable.
+
+        Raises an ``OSError`` that names the setting.
+        """
         for token in (self.write, self.read):
             try:
                 if token.file is not None:
@@ -51,7 +61,7 @@ class Access:
                 raise OSError(f"{token.setting}: {error}") from error
 
     def check(self, request: web.Request) -> None:
-        """Raises :class:`Refused` unless the sender may do what the request's method stands for."""
+        """Raise :class:`RequestRejected` unless the client may read (GET, HEAD) or write (any other method)."""
         if request.method not in READING:
             if not self.may_write(request):
                 raise self._write_refused()
@@ -60,22 +70,23 @@ class Access:
 
     @web.middleware
     async def guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """:meth:`check` as a middleware; the listener turns a refusal into the answer."""
+        """Run :meth:`check` as a middleware. The listener turns a rejection into the response."""
         self.check(request)
         return await handler(request)
 
     def may_read(self, request: web.Request) -> bool:
-        """A reader shows a bearer token, or the token as the password of a browser's login."""
+        """Return True if reading is open, or a valid token is sent as bearer token or as Basic auth password."""
         if self.read.file is None:
             return True
-        shown = _credentials(request, "bearer") or _password(request)
-        return self.read.matches(shown) or self.write.matches(shown)
+        presented = _credentials(request, "bearer") or _password(request)
+        return self.read.matches(presented) or self.write.matches(presented)
 
     def may_write(self, request: web.Request) -> bool:
-        """A browser's login never writes: the browser would also add it to the requests of other sites.
+        """Return True if the client may write: by bearer token or, if none is set, by loopback or client certificate.
 
-        Browsers send ``Origin`` with every method but GET and HEAD, also to the page's own host name (Fetch Standard,
-        "`Origin` header"). So a name that was rebound to this machine gains nothing.
+        Basic auth never grants writes, because a browser would also add it to requests from other sites. Browsers send
+        ``Origin`` with every method but GET and HEAD, even to the page's own host name (Fetch Standard, "`Origin`
+        header"), so DNS rebinding to this machine gains nothing.
         """
         if self.write.file is not None:
             return self.write.matches(_credentials(request, "bearer"))
@@ -91,7 +102,7 @@ class Access:
 
 
 def is_loopback(remote: str | None) -> bool:
-    """Whether a client's address is this machine's loopback."""
+    """Return True if a client's address is a loopback address."""
     try:
         return ipaddress.ip_address(remote or "").is_loopback
     except ValueError:
@@ -103,18 +114,18 @@ def _unauthorized(token: Token) -> Refused:
 
 
 def _credentials(request: web.Request, scheme: str) -> bytes:
-    """RFC 9110 §11.1: the scheme's name is case-insensitive."""
-    named, _, value = request.headers.get("Authorization", "").partition(" ")
-    shown = value.strip().encode("utf-8", "surrogateescape") if named.lower() == scheme else b""
+    """Return the ``Authorization`` credentials for ``scheme``, which is case-insensitive (RFC 9110 §11.1)."""
+    sent_scheme, _, value = request.headers.get("Authorization", "").partition(" ")
+    presented = value.strip().encode("utf-8", "surrogateescape") if sent_scheme.lower() == scheme else b""
     try:
-        shown.decode()
+        presented.decode()
     except UnicodeDecodeError:  # Python's http.client sends headers in ISO-8859-1
-        return shown.decode("latin-1").encode()
-    return shown
+        return presented.decode("latin-1").encode()
+    return presented
 
 
 def _password(request: web.Request) -> bytes:
-    """RFC 7617 §2: base64 of ``user:password``."""
+    """Return the Basic auth password, sent as base64 of ``user:password`` (RFC 7617 §2)."""
     try:
         return base64.b64decode(_credentials(request, "basic")).partition(b":")[2].strip()
     except ValueError:

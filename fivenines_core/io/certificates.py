@@ -1,4 +1,4 @@
-"""Loads certificates, keys and authorities; an error names setting, file and remedy (shell; a contract module)."""
+"""Load TLS certificates, keys and CA files, with errors that name the setting, the file and the fix (shell)."""
 
 import ssl
 from pathlib import Path
@@ -13,7 +13,7 @@ class UnusableFile(OSError):
 
 
 def verifying(ca_file: Path | None, setting: str = "ca_file") -> ssl.SSLContext:
-    """A client's context that trusts ``ca_file``, or the machine's own authorities. Raises :class:`UnusableFile`."""
+    """Return a client context that trusts ``ca_file``, or the system's CAs if None. Raises :class:`UnusableFile`."""
     if ca_file is None:
         return ssl.create_default_context()
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -22,7 +22,7 @@ def verifying(ca_file: Path | None, setting: str = "ca_file") -> ssl.SSLContext:
 
 
 def trust(context: ssl.SSLContext, ca_file: Path, setting: str) -> None:
-    """Adds the authorities in ``ca_file``. Raises :class:`UnusableFile`."""
+    """Add the CA certificates in ``ca_file`` to ``context``. Raises :class:`UnusableFile`."""
     try:
         context.load_verify_locations(ca_file)
     except OSError as error:
@@ -30,9 +30,12 @@ def trust(context: ssl.SSLContext, ca_file: Path, setting: str) -> None:
 
 
 def identify(context: ssl.SSLContext, certificate: Path, key: Path, prefix: str = "") -> None:
-    """Adds our own certificate and key, the settings ``PREFIXcertificate_file`` and ``PREFIXkey_file``. Raises :class:`UnusableFile`."""
+    """Load our own certificate and key into ``context``.
+
+    Raises :class:`UnusableFile`, naming the setting ``PREFIXcertificate_file`` or ``PREFIXkey_file``.
+    """
     try:
-        context.load_cert_chain(certificate, key, password="")  # without one, OpenSSL asks at the terminal
+        context.load_cert_chain(certificate, key, password="")  # without one, OpenSSL prompts at the terminal
     except OSError as error:
         setting, reason = f"{prefix}certificate_file", getattr(error, "reason", None) or ""
         verifying(certificate, setting)
@@ -45,7 +48,10 @@ def identify(context: ssl.SSLContext, certificate: Path, key: Path, prefix: str 
 
 
 def _problem(file: Path, label: str, tool: str) -> str:
-    """Why OpenSSL found no block with this label (RFC 7468); ``tool``: its command for such a block."""
+    """Explain why OpenSSL found no PEM block with this label (RFC 7468).
+
+    ``tool`` is the ``openssl`` subcommand that handles such a block.
+    """
     try:
         with file.open("rb") as opened:
             data = opened.read(1 << 20)

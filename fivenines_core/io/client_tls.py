@@ -1,4 +1,4 @@
-"""How a client over https knows the other side, and shows who it is itself (shell; a contract module)."""
+"""Build the TLS context of an HTTPS client: server verification and an optional client certificate (shell)."""
 
 import ssl
 from functools import cache
@@ -12,9 +12,9 @@ from fivenines_core.io.renewed_tls import RenewedTls
 def client_tls(
     ca_file: Path | None, certificate_file: Path | None = None, key_file: Path | None = None
 ) -> ssl.SSLContext:
-    """Certificate and host name are verified: by ``ca_file``, or by the machine's own authorities. Renewed files hold for new connections.
+    """Return a context that verifies certificate and host name against ``ca_file``, or the system's CAs if None.
 
-    Raises ``OSError`` for files that cannot be used.
+    When the files change, new connections use the new contents. Raises ``OSError`` for files that cannot be used.
     """
 
     def make() -> ssl.SSLContext:

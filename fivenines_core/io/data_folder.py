@@ -1,4 +1,4 @@
-"""A part's data folder: one process at a time, and one sentence when it cannot be used (shell; a contract module)."""
+"""Lock a component's data folder to one process, and turn disk errors into actionable messages (shell)."""
 
 import contextlib
 import fcntl
@@ -17,27 +17,27 @@ _REMEDIES = {
     sqlite3.SQLITE_NOTADB: "move the folder away, or restore it from a copy",
     sqlite3.SQLITE_CORRUPT: "move the folder away, or restore it from a copy",
 }
-"""By primary result code, the low byte of the extended one (https://www.sqlite.org/rescode.html)."""
+"""Advice by SQLite's primary result code, the low byte of the extended one (https://www.sqlite.org/rescode.html)."""
 
 
 def lock(folder: Path, part: str) -> IO[str]:
-    """Holds ``folder`` until the returned file is closed; raises ``OSError`` with a sentence if that is not possible."""
+    """Lock ``folder`` until the returned file is closed. Raises ``OSError`` with advice if that fails."""
     try:
         make_folder(folder)
-        held = (folder / "lock").open("w")
+        lock_file = (folder / "lock").open("w")
     except OSError as error:
         raise OSError(f"{folder} cannot be written ({error.strerror}): choose another data_dir") from error
     try:
-        fcntl.flock(held, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(lock_file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:
-        held.close()
+        lock_file.close()
         raise OSError(f"{folder} is in use by another {part}; stop it or choose another data_dir") from error
-    return held
+    return lock_file
 
 
 @contextlib.contextmanager
 def data_folder(folder: Path, part: str) -> Iterator[None]:
-    """Holds ``folder`` inside the block. SQLite's errors about its disk or file become an ``OSError`` with the remedy."""
+    """Lock ``folder`` for the block, and re-raise SQLite's disk and file errors as an ``OSError`` with advice."""
     with lock(folder, part):
         try:
             yield

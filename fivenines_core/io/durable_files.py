@@ -1,6 +1,6 @@
-"""Files and folders that are still there after a power cut (shell).
+"""Create folders and replace files so that they survive a power failure (shell).
 
-fsync(2): what a file holds is on disk when the file was synced, its name only when the folder that it is in was, too.
+Per fsync(2), syncing a file makes its contents durable. Its name is durable only once its folder is synced too.
 """
 
 import contextlib
@@ -19,15 +19,15 @@ def sync_folder(folder: Path) -> None:
 
 
 def make_folder(folder: Path, mode: int = 0o777) -> None:
-    """Make ``folder`` where there is none; each new name on the way to it is durable."""
-    new = [one for one in (folder, *folder.parents) if not one.exists()]
+    """Create ``folder`` and any missing parents, and make each new directory entry durable."""
+    missing = [ancestor for ancestor in (folder, *folder.parents) if not ancestor.exists()]
     folder.mkdir(mode, parents=True, exist_ok=True)
-    for one in new:
-        sync_folder(one.parent)
+    for created in missing:
+        sync_folder(created.parent)
 
 
 def replace_durably(path: Path, parts: Sequence[bytes | memoryview]) -> None:
-    """``parts`` as the file ``path``: afterwards it is there whole, or not changed at all."""
+    """Atomically and durably replace the file ``path`` with the concatenation of ``parts``."""
     draft = path.with_suffix(".draft")
     try:
         with draft.open("wb") as file:

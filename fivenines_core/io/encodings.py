@@ -1,4 +1,4 @@
-"""The text of a file, as editors and shells save it (pure; a contract module)."""
+"""Decode the bytes of a text file in the encodings that editors and shells commonly write (pure)."""
 
 import codecs
 import re
@@ -12,11 +12,11 @@ _MARKS = {
     codecs.BOM_UTF8: "utf-8",
 }
 _NOT_WESTERN = re.compile(rb"[\xa1-\xff]{4}|[\xc2\xc3\xe2][\x80-\xbf]|[\x00\x83\x86-\x8b\x8e\x98-\x9b\x9f]")
-"""Signs of another script, of some UTF-8, or of the accents of DOS and Mac OS: Windows-1252 would misread them."""
+"""Bytes that suggest a non-Latin script, partial UTF-8, or DOS or Mac OS accents, which Windows-1252 would misread."""
 
 
 class FileError(ValueError):
-    """A mistake at a line of a file."""
+    """An error at a given line of a file."""
 
     def __init__(self, file: str, line: int, problem: str) -> None:
         super().__init__(f"{file}:{line}: {problem}")
@@ -24,13 +24,16 @@ class FileError(ValueError):
 
 
 def decoded(data: bytes, file: str) -> str:
-    """UTF-8, UTF-16 or UTF-32 by the first bytes (YAML 1.2, section 5.2), else Windows-1252. Raises :class:`FileError`."""
-    known = next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)
-    known = known or {0: "utf-16-be", 1: "utf-16-le"}.get(data[:2].find(0))
+    """Decode ``data`` as UTF-8, UTF-16 or UTF-32 by its first bytes (YAML 1.2, section 5.2), else as Windows-1252.
+
+    Raises :class:`FileError`.
+    """
+    encoding = next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)
+    encoding = encoding or {0: "utf-16-be", 1: "utf-16-le"}.get(data[:2].find(0))
     try:
-        return data.decode(known or "utf-8").lstrip("\ufeff")
+        return data.decode(encoding or "utf-8").lstrip("\ufeff")
     except UnicodeDecodeError as error:
-        if not known and not _NOT_WESTERN.search(data):
+        if not encoding and not _NOT_WESTERN.search(data):
             with suppress(UnicodeDecodeError):
                 return data.decode("cp1252")
         raise FileError(file, data.count(b"\n", 0, error.start) + 1, "not UTF-8 text; save the file as UTF-8") from None

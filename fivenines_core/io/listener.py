@@ -1,7 +1,7 @@
-"""The HTTP listener of every part: idle and slow clients cannot keep others out (shell; a contract module).
+"""The HTTP server that all components use, hardened so that idle and slow clients cannot lock others out (shell).
 
-A listener has a limited number of places. When all are taken, the connection that has waited longest for its client gives way
-(RFC 9112 §9.5). The listener accepts connections itself, so that unfinished TLS handshakes take a place, too.
+A listener holds a limited number of connections. At the limit, it closes the connection that has waited longest for its
+client (RFC 9112 §9.5). It accepts connections itself, so that unfinished TLS handshakes count towards the limit.
 """
 
 import asyncio
@@ -26,38 +26,41 @@ logger = logging.getLogger("fivenines")
 
 KEEPALIVE_SECONDS = 75.0
 LONG_READ_SECONDS = 1.0
-"""A read that takes longer is a long poll or has a slow client. It gives way if no connection is idle."""
+"""A GET or HEAD that takes longer is a long poll or has a slow client. It may be evicted if no connection is idle."""
 GRACE_SECONDS = 0.5
-"""A handler with its own deadline for the body answers first."""
+"""Added to the body timeout, so that a handler with its own deadline for the body responds first."""
 _FULL = (
     b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 69\r\nRetry-After: 1\r\nConnection: close\r\n\r\n"
     b'{"error": "busy", "detail": "too many connections: try again later."}'
 )
 _OF_THIS_PROCESS: set["_Listener"] = set()
-"""They share the process's file descriptors, even if they run on different threads."""
+"""The listeners of this process. They share its file descriptors, even if they run on different threads."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Options:
-    """What differs between listeners."""
+    """Limits, TLS context and callbacks of one listener."""
 
     connections_max: int = 256
     request_seconds: float = 10.0
-    """For a new connection's handshake and headers, and for each body."""
+    """Timeout for a new connection's handshake and headers, and for each request body."""
     tls: ssl.SSLContext | None = None
     headers: Mapping[str, str] = field(default_factory=dict)
-    """Added to every answer."""
+    """Headers added to every response."""
     decompress: bool = True
-    """Off where handlers inflate bodies themselves."""
+    """False if the handlers decompress request bodies themselves."""
     cancel_on_hangup: bool = False
     on_dropped: Callable[[str], None] = lambda _reason: None
-    """Counts a connection that was closed as ``idle`` or refused as ``too_many``."""
+    """Called with the reason when a connection is closed as ``idle`` or refused as ``too_many``."""
     on_answer: Callable[[web.BaseRequest, int], None] = lambda _request, _status: None
 
 
 @contextlib.asynccontextmanager
 async def listening(app: web.Application, host: str, port: int, options: Options | None = None) -> AsyncIterator[None]:
-    """Serves ``app`` inside the block; then requests in flight get a second. Raises ``OSError`` if the address is taken."""
+    """Serve ``app`` during the block, then give requests in flight a second to finish.
+
+    Raises ``OSError`` if the address is in use.
+    """
     listener = _Listener(app, options or Options())
     async with contextlib.AsyncExitStack() as stack:
         await listener.runner.setup()
@@ -71,11 +74,11 @@ async def listening(app: web.Application, host: str, port: int, options: Options
 
 
 async def _bind(host: str, port: int, stack: contextlib.AsyncExitStack) -> list[socket.socket]:
-    """A socket for each address of ``host`` that this machine has: ``localhost`` may name ::1 where IPv6 is off."""
+    """Bind a socket to each address of ``host``, skipping those this machine lacks (::1 if IPv6 is off)."""
     loop = asyncio.get_running_loop()
-    found = await loop.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+    addresses = await loop.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
     sockets = []
-    for family, *_, address in dict.fromkeys(found):
+    for family, *_, address in dict.fromkeys(addresses):
         try:
             sockets.append(stack.enter_context(socket.create_server(address, family=family, backlog=1024)))
             sockets[-1].setblocking(False)
@@ -89,7 +92,7 @@ async def _bind(host: str, port: int, stack: contextlib.AsyncExitStack) -> list[
 
 
 class _Connection(web.RequestHandler):
-    """aiohttp's protocol, and since when the connection is idle or busy with ``request``."""
+    """An aiohttp connection that tracks its current ``request`` and ``since`` when it has been idle or busy."""
 
     def __init__(self, listener: "_Listener", accepted: socket.socket) -> None:
         super().__init__(
@@ -113,7 +116,7 @@ class _Connection(web.RequestHandler):
             self._listener.connections.discard(self)
 
     def drop(self) -> None:
-        """Ends the connection at once, also in a handshake or with an answer that the client does not read."""
+        """Abort the connection at once, even during a handshake or with a response that the client is not reading."""
         self._listener.connections.discard(self)
         with contextlib.suppress(OSError):
             self._socket.shutdown(socket.SHUT_RDWR)
@@ -130,7 +133,7 @@ class _Connection(web.RequestHandler):
     def handle_error(
         self, request: web.BaseRequest, status: int = 500, exc: BaseException | None = None, message: str | None = None
     ) -> web.StreamResponse:
-        """Answers malformed HTTP itself: aiohttp would log and repeat the offending line, which may hold a token."""
+        """Respond to malformed HTTP here, because aiohttp would log and echo the bad line, which may hold a token."""
         if status != 400:
             return super().handle_error(request, status, exc, message)
         response = Refused(400, "not_http", "the request is not valid HTTP, or a line of it is too long").answer()
@@ -140,7 +143,7 @@ class _Connection(web.RequestHandler):
 
 
 class _Listener:
-    """The connections of one application."""
+    """Accepts, limits and times out the connections of one application."""
 
     def __init__(self, app: web.Application, options: Options) -> None:
         self.options = options
@@ -153,7 +156,7 @@ class _Listener:
         self.runner = web.AppRunner(app, shutdown_timeout=1.0, handler_cancellation=options.cancel_on_hangup)
 
     def accept(self, bound: socket.socket) -> None:
-        """One connection in each turn of the loop: a dropped one is closed, and a new one is read, before many follow."""
+        """Accept one connection per loop iteration, so that evictions and first reads keep up with new arrivals."""
         try:
             accepted, _ = bound.accept()
         except OSError as error:
@@ -181,34 +184,44 @@ class _Listener:
             self.loop.add_reader(bound, self.accept, bound)
 
     def _is_full(self) -> bool:
-        """Once all listeners hold a third of the descriptors, each grows only to its equal share of that third.
+        """Return True at the connection limit, or if this listener has used up its file descriptors.
 
-        So together they stay below two thirds, and a third is left for probes, feeds, files and pages.
+        Once all listeners together hold a third of the descriptors, each may grow only to an equal fraction of that
+        third. So together they stay below two thirds, and a third is left for probes, feeds, files and pages.
         """
         held, limit = len(self.connections), resource.getrlimit(resource.RLIMIT_NOFILE)[0]
-        counts = [len(one.connections) for one in _OF_THIS_PROCESS.copy()]
+        counts = [len(listener.connections) for listener in _OF_THIS_PROCESS.copy()]
         scarce = limit != resource.RLIM_INFINITY and min(sum(counts), held * len(counts)) >= limit // 3
         return scarce or held >= self.options.connections_max
 
     def _make_room(self) -> bool:
+        """Close the connection that has waited longest for its client. Return False if none can be closed."""
         long_ago = self.loop.time() - LONG_READ_SECONDS
-        spare = [one for one in self.connections if one.request is None or not one.request.content.is_eof()] or [
-            one
-            for one in self.connections
-            if one.request is not None and one.request.method in READING and one.since < long_ago
+        evictable = [
+            connection
+            for connection in self.connections
+            if connection.request is None or not connection.request.content.is_eof()
+        ] or [
+            connection
+            for connection in self.connections
+            if connection.request is not None and connection.request.method in READING and connection.since < long_ago
         ]
-        if spare:
+        if evictable:
             self.options.on_dropped("idle")
-            min(spare, key=lambda one: one.since).drop()
-        return bool(spare)
+            min(evictable, key=lambda connection: connection.since).drop()
+        return bool(evictable)
 
     def sweep(self) -> None:
-        """Closes the connections that have been idle for too long, now and every second."""
+        """Close the connections that have been idle for too long, now and then every second."""
         self._next_sweep = self.loop.call_later(1.0, self.sweep)
         now = self.loop.time()
-        for one in [one for one in self.connections if one.request is None and now - one.since > one.idle_seconds]:
+        for connection in [
+            connection
+            for connection in self.connections
+            if connection.request is None and now - connection.since > connection.idle_seconds
+        ]:
             self.options.on_dropped("idle")
-            one.drop()
+            connection.drop()
 
     async def close(self) -> None:
         _OF_THIS_PROCESS.discard(self)
@@ -216,8 +229,8 @@ class _Listener:
         try:
             await self.runner.cleanup()
         finally:
-            for one in list(self.connections):
-                one.drop()
+            for connection in list(self.connections):
+                connection.drop()
         await asyncio.gather(*self._opening)
 
     async def _add_headers(self, _request: web.Request, response: web.StreamResponse) -> None:
@@ -238,7 +251,7 @@ class _Listener:
             connection.request, connection.since, connection.idle_seconds = None, self.loop.time(), KEEPALIVE_SECONDS
 
     async def _with_deadline(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """The deadline is for the body alone (RFC 9110 §15.5.9): once it is here, the handler takes the time it needs."""
+        """Run ``handler`` with a deadline that applies only until the body has arrived (RFC 9110 §15.5.9)."""
         seconds, deadline = self.options.request_seconds, asyncio.timeout(None)
 
         def expire() -> None:

@@ -1,4 +1,4 @@
-"""The way to a NATS server, and who we are there: the same settings for canaries and collectors (shell; a contract module)."""
+"""Connection settings and login for a NATS server, shared by canaries and collectors (shell)."""
 
 import asyncio
 import random
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class NatsAccess(BaseModel):
-    """Needs the extra ``nats``."""
+    """Addresses and credentials for connecting to NATS. Requires the ``nats`` extra."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -42,7 +42,7 @@ class NatsAccess(BaseModel):
 
 
 def need_packages(access: NatsAccess, setting: str) -> None:
-    """Raises ``ValueError`` that names what ``setting`` needs and is not installed."""
+    """Raise ``ValueError`` if a package that ``setting`` needs is not installed."""
     if find_spec("nats") is None:
         raise ValueError(f"{setting} needs nats-py: python -m pip install 'nats-py>=2.10'")
     if (access.credentials_file or access.nkey_file) and find_spec("nkeys") is None:
@@ -50,24 +50,25 @@ def need_packages(access: NatsAccess, setting: str) -> None:
 
 
 async def connect(access: NatsAccess, **options: Any) -> "Client":
-    """To the first server that lets us in, with what is in the files now; raises ``ConnectionError`` with what the last one said.
+    """Connect to the first server that accepts the login, trying them in random order.
 
-    The client does not connect again by itself, for it would show what was in the files before.
+    The credential files are read for each attempt. Automatic reconnection is off, because it would reuse their old
+    contents. Raises ``ConnectionError`` with the last server's error.
     """
     import nats  # noqa: PLC0415 - an extra
 
-    refused = None
+    last_error = None
     for server in random.sample(access.servers, len(access.servers)):
         try:
-            shown = await asyncio.to_thread(_credentials, access)
-            return await nats.connect(server, **shown, allow_reconnect=False, **options)
-        except Exception as error:  # noqa: BLE001  # half a file makes nkeys raise errors of its own
-            refused = error
-    raise ConnectionError(f"no NATS server at {', '.join(access.servers)} lets us in: {refused!r}") from refused
+            credentials = await asyncio.to_thread(_credentials, access)
+            return await nats.connect(server, **credentials, allow_reconnect=False, **options)
+        except Exception as error:  # noqa: BLE001 -- a half-written file makes nkeys raise its own errors
+            last_error = error
+    raise ConnectionError(f"no NATS server at {', '.join(access.servers)} lets us in: {last_error!r}") from last_error
 
 
 def _credentials(access: NatsAccess) -> dict[str, Any]:
-    """What shows who we are, and how we know the server, as ``nats.connect`` wants it."""
+    """Return the authentication and TLS arguments for ``nats.connect``."""
     files = (access.ca_file, access.certificate_file, access.key_file)
     return {
         "token": None if access.token_file is None else token_in(access.token_file),

@@ -1,4 +1,4 @@
-"""Metrics of the process itself, which every part in it shows beside its own (shell; a contract module)."""
+"""Process-wide Prometheus metrics (the build version), which each component exports beside its own (shell)."""
 
 import os
 from importlib.metadata import PackageNotFoundError, version

@@ -1,4 +1,4 @@
-"""Durations and shares as people write them: ``500ms``, ``5 min``, ``1h 30m``, ``1w``, ``99.9 %`` (pure; a contract module)."""
+"""Parse durations and ratios as people write them: ``500ms``, ``5 min``, ``1h 30m``, ``1w``, ``99.9 %`` (pure)."""
 
 import re
 from decimal import Decimal
@@ -13,13 +13,13 @@ _NAMES = {
 }
 _UNITS = {name: Decimal(seconds) for seconds, names in _NAMES.items() for name in names.split()}
 _PART = re.compile(r"(\d{0,15}\.\d+|\d{1,15}(?:,\d\d?)?)\s*([A-Za-z]+)\s*")
-"""A comma before three digits is refused: ``1,500 ms`` has two readings."""
+"""A number and its unit. A comma before three digits is rejected, because ``1,500 ms`` is ambiguous."""
 _DURATION = re.compile(rf"(?:{_PART.pattern})+")
 _SHARE = re.compile(r"(\d+(?:[.,]\d*)?|\.\d+)\s*(%?)")
 
 
 def seconds_of(text: str | float) -> float:
-    """``text`` in seconds; a number that is no text means seconds. Raises ValueError with an example."""
+    """Parse a duration into seconds; an int or float already means seconds. Raises ValueError with an example."""
     if isinstance(text, int | float) and not isinstance(text, bool):
         return float(text)
     parts = _PART.findall(str(text)) if _DURATION.fullmatch(str(text).strip()) else []
@@ -29,8 +29,8 @@ def seconds_of(text: str | float) -> float:
 
 
 def share_of(given: object) -> float:
-    """``30 %`` or ``0.3``. Raises ValueError with an example."""
-    found = _SHARE.fullmatch(str(given).strip())
-    if not found:
+    """Parse a ratio written as ``30 %`` or ``0.3``. Raises ValueError with an example."""
+    match = _SHARE.fullmatch(str(given).strip())
+    if not match:
         raise ValueError(f"'{given}' is not a share; write it like 99.9 % or 0.999")
-    return float(Decimal(found[1].replace(",", ".")) / (100 if found[2] else 1))
+    return float(Decimal(match[1].replace(",", ".")) / (100 if match[2] else 1))

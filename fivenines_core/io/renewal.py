@@ -1,4 +1,4 @@
-"""What is made from files is made anew when they change: certificates, keys, tokens (shell; a contract module)."""
+"""Cache a value built from files, such as a certificate or token, and rebuild it when they change (shell)."""
 
 import logging
 from collections.abc import Callable
@@ -12,20 +12,21 @@ State = tuple[tuple[int, int, int] | None, ...]
 
 
 class Renewed(Generic[T]):
-    """Call it for the value as the files have it now.
+    """A callable that returns a value built from files, and rebuilds it when they change.
 
-    While they cannot be used, the former value holds: whoever renews a certificate writes it first and its key after it.
+    While the files are unusable the previous value is kept, since a certificate and its key are not replaced at the
+    same instant.
     """
 
     def __init__(self, make: Callable[[], T], *files: Path | None) -> None:
-        """Makes the first value, and raises what ``make`` raises: ``OSError`` or ``ValueError``."""
+        """Build the first value. An ``OSError`` or ``ValueError`` from ``make`` propagates."""
         self._make = make
         self._files = tuple(file for file in files if file is not None)
         self._state = self._look()
         self._value = make()
 
     def __call__(self) -> T:
-        """A look at the files' times, and a new value if one of them is another than before."""
+        """Return the value, rebuilding it first if a file's modification time, size or inode has changed."""
         state = self._look()
         if state != self._state:
             self._state = state
@@ -45,7 +46,7 @@ class Renewed(Generic[T]):
 
 def _state_of(file: Path) -> tuple[int, int, int] | None:
     try:
-        found = file.stat()
+        status = file.stat()
     except OSError:
         return None
-    return found.st_mtime_ns, found.st_size, found.st_ino
+    return status.st_mtime_ns, status.st_size, status.st_ino

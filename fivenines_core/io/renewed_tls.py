@@ -1,4 +1,4 @@
-"""Certificates, keys and authorities may change while a process runs (shell; a contract module)."""
+"""An SSL context that picks up changed certificate, key and CA files without a restart (shell)."""
 
 import ssl
 from collections.abc import Callable
@@ -9,17 +9,17 @@ from fivenines_core.io.renewal import Renewed
 
 
 class RenewedTls(ssl.SSLContext):
-    """A context for whoever listens or connects by asyncio: each new connection meets the files as they are then."""
+    """An SSL context for asyncio servers and clients. Each new connection uses the files' current contents."""
 
     _now: Renewed[ssl.SSLContext]
 
     def __new__(cls, make: Callable[[], ssl.SSLContext], *files: Path | None) -> Self:
-        """Raises what ``make`` raises for files that cannot be used."""
-        now = Renewed(make, *files)
-        self = super().__new__(cls, now().protocol)
-        self._now = now
+        """Build the first context. Errors that ``make`` raises for unusable files propagate."""
+        current = Renewed(make, *files)
+        self = super().__new__(cls, current().protocol)
+        self._now = current
         return self
 
-    def wrap_bio(self, *arguments: Any, **named: Any) -> ssl.SSLObject:
-        """The TLS of one connection."""
-        return self._now().wrap_bio(*arguments, **named)
+    def wrap_bio(self, *arguments: Any, **keywords: Any) -> ssl.SSLObject:
+        """Create the TLS object of one connection from the current context."""
+        return self._now().wrap_bio(*arguments, **keywords)

@@ -1,4 +1,4 @@
-"""JSON answers and refusals of every HTTP API (shell; a contract module)."""
+"""JSON request parsing, responses and error responses for every HTTP API (shell)."""
 
 from typing import TypeVar
 
@@ -9,7 +9,7 @@ T = TypeVar("T")
 
 
 def json_answer(value: object, status: int = 200) -> web.Response:
-    """``value`` as JSON. A client that gets a 503 may try again after a second."""
+    """Return ``value`` as a JSON response. A 503 carries ``Retry-After: 1``."""
     headers = {"Retry-After": "1"} if status == 503 else None
     return web.Response(
         body=msgspec.json.encode(value), status=status, headers=headers, content_type="application/json"
@@ -17,14 +17,14 @@ def json_answer(value: object, status: int = 200) -> web.Response:
 
 
 class Refused(Exception):
-    """A request that is not carried out: its status, a word for programs, a sentence for people."""
+    """A rejected request: the HTTP status, an error code for programs and a message for people."""
 
-    def __init__(self, status: int, word: str, detail: str) -> None:
+    def __init__(self, status: int, code: str, detail: str) -> None:
         super().__init__(detail)
-        self.status, self.word, self.detail = status, word, detail
+        self.status, self.word, self.detail = status, code, detail
 
     def answer(self) -> web.Response:
-        """The refusal as JSON. RFC 9110 §15.5.2: a 401 names the way to authenticate."""
+        """Return the JSON error response. A 401 names the authentication scheme (RFC 9110 §15.5.2)."""
         response = json_answer({"error": self.word, "detail": self.detail}, self.status)
         if self.status == 401:
             response.headers["WWW-Authenticate"] = 'Bearer realm="fivenines"'
@@ -32,7 +32,10 @@ class Refused(Exception):
 
 
 async def json_body(request: web.Request, kind: type[T]) -> T:
-    """The body as a ``kind``; raises :class:`Refused`. RFC 8259 §8.1: JSON is UTF-8, and a byte order mark may be ignored."""
+    """Parse the request body as JSON of type ``kind``. Raises :class:`RequestRejected`.
+
+    The body must be UTF-8, and a byte order mark is ignored (RFC 8259 §8.1).
+    """
     try:
         return msgspec.json.decode((await request.read()).decode("utf-8-sig"), type=kind)
     except UnicodeDecodeError as error:

@@ -1,4 +1,4 @@
-"""The word in a secret's file: a token, a password, an address that nobody else may know (shell; a contract module)."""
+"""Read a secret (token, password or private URL) from a file, and reload it when the file changes (shell)."""
 
 from collections.abc import Callable
 from functools import cache, partial
@@ -11,19 +11,19 @@ BYTES_MOST = 65_536
 
 
 def secret_in(file: Path) -> str:
-    """The word as it is now, without the end of its line; while the file is missing or empty, the one before.
+    """Return the secret without its line ending, or the previous one while the file is missing or empty.
 
-    Raises ``OSError`` or ``ValueError`` if there was none yet.
+    Raises ``OSError`` or ``ValueError`` if the file has never been usable.
     """
     return _followed(_secret, file)()
 
 
 def token_in(file: Path) -> str:
-    """As :func:`secret_in`, for what goes into a header: one line, without blanks around it."""
+    """Return a secret as :func:`read_secret` does, but fit for a header: one line, without surrounding spaces."""
     return _followed(_token, file)()
 
 
-@cache  # what is raised is not kept: the next call looks again
+@cache  # exceptions are not cached, so the next call tries again
 def _followed(read: Callable[[Path], str], file: Path) -> Renewed[str]:
     return Renewed(partial(read, file), file)
 
@@ -36,14 +36,14 @@ def _secret(file: Path) -> str:
         raise type(error)(f"{file} cannot be read: {error.strerror}; check the path and its permissions") from error
     if len(data) > BYTES_MOST:
         raise ValueError(f"{file} has more than {BYTES_MOST} bytes; write the secret alone into it")
-    word = decoded(data, str(file)).strip("\r\n")
-    if not word.strip():
+    secret = decoded(data, str(file)).strip("\r\n")
+    if not secret.strip():
         raise ValueError(f"{file} is empty; write the secret into it")
-    return word
+    return secret
 
 
 def _token(file: Path) -> str:
-    word = _secret(file).strip()
-    if not word.isprintable():
+    token = _secret(file).strip()
+    if not token.isprintable():
         raise ValueError(f"{file} has several lines or invisible characters; write the secret alone into it")
-    return word
+    return token

@@ -1,4 +1,4 @@
-"""Reads a file that a person wrote (shell; a contract module)."""
+"""Read a user-written text file, with a size limit and encoding detection (shell)."""
 
 from pathlib import Path
 
@@ -7,13 +7,13 @@ from fivenines_core.io.encodings import FileError, decoded
 BYTES_MOST = 8 * 1024 * 1024
 
 
-def text_in(file: Path, bytes_most: int = BYTES_MOST) -> str:
-    """The file's text. Raises ``ValueError`` that names the file and the cause."""
+def text_in(file: Path, max_bytes: int = BYTES_MOST) -> str:
+    """Return the file's text. Raises a ``ValueError`` that names the file and the cause."""
     try:
         with file.open("rb") as opened:
-            data = opened.read(bytes_most + 1)
+            data = opened.read(max_bytes + 1)
     except OSError as error:
         raise ValueError(f"{file} cannot be read: {error.strerror}") from error
-    if len(data) > bytes_most:
-        raise FileError(str(file), 1, f"larger than {bytes_most} bytes; is it the right file?")
+    if len(data) > max_bytes:
+        raise FileError(str(file), 1, f"larger than {max_bytes} bytes; is it the right file?")
     return decoded(data, str(file))

@@ -1,4 +1,4 @@
-"""What a model refuses in a file, in plain words: ``file:line: key: remedy``, never with a password (pure; a contract module)."""
+"""Format pydantic's validation errors for a YAML file as ``file:line: key: advice``, with secrets redacted (pure)."""
 
 import difflib
 import re
@@ -34,7 +34,7 @@ _WORDS = {
     "dict": "write keys and values here, with a blank after each colon",
     "model": "write keys and values here, with a blank after each colon",
 }
-"""By pydantic's type of error, or by its first word."""
+"""Message templates by pydantic's error type, or by the first word of that type."""
 _PATTERNS = {
     r"^([01]\d|2[0-3]):[0-5]\d$": "write a time of day such as 09:30 or 18:00",
     "^[^/]+$": "write a name without /",
@@ -44,7 +44,7 @@ _OTHER_TOOLS = {
     "interval": ("every", "cadence_seconds"),
     "status": ("expect_status",),
 }
-"""What other monitors call our keys."""
+"""Keys that other monitoring tools use, mapped to our equivalents."""
 _LOGIN = re.compile(
     r"(?<=://)\S+@|(?<![^\s'\"])(?!mailto:)[^\s:/'\"]+:(?!//)\S+@|(?<=://)[^\s/:]+:(?!\d|PORT)[^@;]{1,99}@"
 )
@@ -52,27 +52,29 @@ _QUERY = re.compile(r"\?[\w-]+=[^\s'\"]+")
 
 
 def without_secrets(message: str) -> str:
-    """The message without the login and the query of any address in it."""
-    message = re.sub(r"\S{500,}", "…", message)  # nobody reads such a word, and _LOGIN is slow on it
+    """Return the message with the login and query string removed from every URL in it."""
+    message = re.sub(r"\S{500,}", "…", message)  # such long strings are unreadable, and _LOGIN is slow on them
     return _QUERY.sub("?…", _LOGIN.sub("…@", message))
 
 
 def listed(lines: Iterable[str]) -> str:
-    """The first mistakes, and how many more there are."""
-    found = list(dict.fromkeys(lines))
-    more = [f"… and {len(found) - SHOWN_MOST} more"] if len(found) > SHOWN_MOST else []
-    return "\n".join([*map(without_secrets, found[:SHOWN_MOST]), *more])
+    """Join the first distinct error lines, with secrets redacted, and say how many more there are."""
+    distinct = list(dict.fromkeys(lines))
+    more = [f"… and {len(distinct) - SHOWN_MOST} more"] if len(distinct) > SHOWN_MOST else []
+    return "\n".join([*map(without_secrets, distinct[:SHOWN_MOST]), *more])
 
 
 def explained(errors: Sequence[Mapping[str, Any]], tree: Node, shape: Shape) -> str:
-    """One line for each of pydantic's ``errors`` about the values of ``tree``."""
-    above = {error["loc"][:length] for error in errors for length in range(len(error["loc"]))}
-    own = (one for one in errors if one["type"] != "too_short" or one["loc"] not in above)  # short by its wrong entries
-    return listed(_line(error, tree, shape) for error in own)
+    """Return one line for each of pydantic's ``errors`` about the values in ``tree``."""
+    parent_locations = {error["loc"][:length] for error in errors for length in range(len(error["loc"]))}
+    relevant = (
+        error for error in errors if error["type"] != "too_short" or error["loc"] not in parent_locations
+    )  # skip lists that are too short only because their entries are invalid
+    return listed(_line(error, tree, shape) for error in relevant)
 
 
 def _line(error: Mapping[str, Any], node: Node, shape: Shape) -> str:
-    """A location also has parts that are in no file, such as the kind that a value was taken for."""
+    """Format one error, skipping location parts that are not in the file, such as a union's tag."""
     line, parent, keys = node.line, shape, []
     for part in error["loc"]:
         if isinstance(node.value, dict) and part in node.value:
@@ -86,14 +88,14 @@ def _line(error: Mapping[str, Any], node: Node, shape: Shape) -> str:
     if error["type"] == "missing":
         keys.append(error["loc"][-1])
     if error["type"] == "extra_forbidden":
-        words = f"no such key{_hint(str(error['loc'][-1]), parent.keys_of(error['loc']))}"
+        message = f"no such key{_hint(str(error['loc'][-1]), parent.keys_of(error['loc']))}"
     else:
-        words = _words(error, shape)
-    return ": ".join(filter(None, (f"{node.file}:{line}", ".".join(map(str, keys or error["loc"])), words)))
+        message = _words(error, shape)
+    return ": ".join(filter(None, (f"{node.file}:{line}", ".".join(map(str, keys or error["loc"])), message)))
 
 
 def _words(error: Mapping[str, Any], shape: Shape) -> str:
-    kind, facts, value = error["type"], error.get("ctx", {}), error["input"]
+    kind, context, value = error["type"], error.get("ctx", {}), error["input"]
     kinds = {dict: "keys and values", list: "a list", type(None): "an empty value"}
     given = kinds.get(type(value)) or without_secrets(repr(value))[:80]
     if "Port could not be cast" in error["msg"]:  # urllib's text repeats what may be the start of a password
@@ -101,21 +103,21 @@ def _words(error: Mapping[str, Any], shape: Shape) -> str:
     if value is None and kind.endswith("_type"):
         return "it has no value; write one, indent what belongs to it, or remove it"
     if kind == "string_pattern_mismatch":
-        return f"{_pattern(facts['pattern'])}, not {given}"
+        return f"{_pattern(context['pattern'])}, not {given}"
     if shape.is_share and kind.startswith(("float", "less", "greater")):
         return f"write a share between 0 and 1, such as 0.999 or 99.9 %, not {given}"
     if shape.per_second and kind.startswith("float"):
         return f"write a number, or a duration such as 500ms, 3s or 1h 30m, not {given}"
-    words = _WORDS.get(kind) or _WORDS.get(kind.partition("_")[0])
-    return words.format(given=given, **facts) if words else str(error["msg"])
+    template = _WORDS.get(kind) or _WORDS.get(kind.partition("_")[0])
+    return template.format(given=given, **context) if template else str(error["msg"])
 
 
 def _pattern(pattern: str) -> str:
     name = re.fullmatch(r"\^(\[[\w-]+\])?\[(A-Z)?a-z0-9([._-]+)\](?:\*|\{\d+,(\d+)\})\$", pattern)
     if not name:
         return _PATTERNS.get(pattern, f"write a text like /{pattern}/")
-    first, capitals, signs, most = name.groups()
-    length = f"up to {int(most) + bool(first)} " if most else ""
+    first, capitals, signs, max_repeats = name.groups()
+    length = f"up to {int(max_repeats) + bool(first)} " if max_repeats else ""
     begins = " that begins with a letter or digit" if first else ""
     return f"write a name of {length}letters ({'A-Z, ' if capitals else ''}a-z), digits and {' '.join(signs)}{begins}"
 
@@ -124,9 +126,9 @@ def _pattern(pattern: str) -> str:
 def _hint(key: str, keys: frozenset[str]) -> str:
     if key[:1].isdigit():
         return "; a comma within {…} begins a new key, so write decimals with a point"
-    known, word = sorted(keys - {key}), key.lower()
-    close = [one for one in known if one.rpartition("_")[0] == word]
-    close += [one for one in _OTHER_TOOLS.get(word.removesuffix("_seconds"), ()) if one in known]
-    if close := close or difflib.get_close_matches(word, known, n=1):
+    known, lowered = sorted(keys - {key}), key.lower()
+    close = [candidate for candidate in known if candidate.rpartition("_")[0] == lowered]
+    close += [candidate for candidate in _OTHER_TOOLS.get(lowered.removesuffix("_seconds"), ()) if candidate in known]
+    if close := close or difflib.get_close_matches(lowered, known, n=1):
         return f"; did you mean '{close[0]}'?"
     return f"; known here: {', '.join(known)}" if known else ""

@@ -1,6 +1,7 @@
-"""The reader of every YAML file: a tree of texts that know their lines (pure; a contract module).
+"""Parse YAML into a tree of strings with line numbers. Every YAML file is read through this module (pure).
 
-PyYAML parses. Its own tree would keep the last of two equal keys, turn ``10:00`` into 600, and follow aliases without a limit.
+Only PyYAML's parser is used. Its own tree would keep the last of two duplicate keys, turn ``10:00`` into 600, and
+expand aliases without a limit.
 """
 
 import re
@@ -22,7 +23,11 @@ _OTHER_TAGS = {"int", "float", "bool", "null", "map", "seq"}
 
 @dataclass(slots=True)
 class Node:
-    """A mapping, a list or a text. ``plain``: a text without quotes, which may also be a number."""
+    """A YAML mapping, list or scalar with its file and line.
+
+    ``plain`` marks an unquoted scalar, which may also be a number. ``size`` and ``depth`` measure the subtree, to limit
+    alias expansion.
+    """
 
     file: str
     line: int
@@ -33,45 +38,45 @@ class Node:
     depth: int = 1
 
     def refuse(self, problem: str, remedy: str) -> FileError:
-        """The error to raise about this node."""
+        """Return a :class:`FileError` at this node's line, for the caller to raise."""
         return FileError(self.file, self.line, f"{problem}; {remedy}")
 
     @property
     def is_null(self) -> bool:
-        """Whether nothing is written here, or a word for nothing."""
+        """True for an empty value or an unquoted ``null`` or ``~``."""
         return self.plain and self.value in ("", "~", "null", "Null", "NULL")
 
     def mapping(self) -> "dict[str, Node]":
-        """Its keys and values; raises :class:`FileError` for another kind of node, as ``items`` and ``text`` do."""
+        """Return the keys and values. Raises :class:`FileError` if this is not a mapping."""
         if not isinstance(self.value, dict):
             raise self.refuse("a mapping is needed here", "write key: value")
         return self.value
 
     def items(self) -> "list[Node]":
-        """Its entries."""
+        """Return the entries. Raises :class:`FileError` if this is not a list."""
         if not isinstance(self.value, list):
             raise self.refuse("a list is needed here", "begin each entry with a dash")
         return self.value
 
     def text(self) -> str:
-        """Its text as written."""
+        """Return the text as written. Raises :class:`FileError` if this is not a scalar."""
         if not isinstance(self.value, str):
             raise self.refuse("a single value is needed here", "write one word or number, or put it in quotes")
         return self.value
 
     def several(self) -> "list[Node]":
-        """Its entries; anything but a list is a list of one."""
+        """Return a list's entries, or any other node as a list of one."""
         return self.value if isinstance(self.value, list) else [self]
 
     def get(self, key: str, *below: str) -> "Node | None":
-        """The value at these keys, if it has one."""
-        found = self.mapping().get(key)
-        if found is None or found.is_null:
+        """Return the node at this path of keys, or None if it is missing or null."""
+        child = self.mapping().get(key)
+        if child is None or child.is_null:
             return None
-        return found.get(*below) if below else found
+        return child.get(*below) if below else child
 
     def leaves(self, *at: str | int) -> "Iterator[tuple[tuple[str | int, ...], Node]]":
-        """Every text below it, with the keys that lead there."""
+        """Yield every scalar under this node with the path of keys that leads to it."""
         if isinstance(self.value, str):
             yield at, self
         else:
@@ -80,23 +85,25 @@ class Node:
 
 
 def documents(text: str, file: str) -> list[Node]:
-    """The documents in ``text`` that are not empty. Raises :class:`FileError`."""
-    text = re.sub(r"(?m)^\ufeff", "", text).rstrip("\x1a")  # files that were joined; the end mark of DOS
-    if odd := yaml.reader.Reader.NON_PRINTABLE.search(text):
-        line = text.count("\n", 0, odd.start()) + 1
-        raise FileError(file, line, f"not YAML: the control character U+{ord(odd[0]):04X}; remove it")
+    """Parse ``text`` and return its non-empty documents. Raises :class:`FileError`."""
+    text = re.sub(r"(?m)^\ufeff", "", text).rstrip(
+        "\x1a"
+    )  # byte order marks of concatenated files; the DOS end-of-file mark
+    if control := yaml.reader.Reader.NON_PRINTABLE.search(text):
+        line = text.count("\n", 0, control.start()) + 1
+        raise FileError(file, line, f"not YAML: the control character U+{ord(control[0]):04X}; remove it")
     try:
         text = _with_plain_blanks(text)
         return _Composer(text, file, _FAST).documents()
     except yaml.MarkedYAMLError as error:
-        if isinstance(error, yaml.scanner.ScannerError):  # only the slow parser takes an emoji as JSON escapes it
+        if isinstance(error, yaml.scanner.ScannerError):  # only the slow parser accepts JSON's escapes for emoji
             with suppress(yaml.YAMLError, ValueError, OverflowError):
                 return _Composer(text, file, yaml.SafeLoader).documents()
         raise _syntax_error(error, text, file) from None
 
 
 def document(text: str, file: str) -> Node:
-    """The one mapping in ``text``; an empty file has an empty one. Raises :class:`FileError`."""
+    """Parse ``text`` as a single mapping; an empty file gives an empty one. Raises :class:`FileError`."""
     first, *others = documents(text, file) or [Node(file, 1, {})]
     if others:
         raise others[0].refuse("a second document begins here", "remove the --- above it")
@@ -106,7 +113,7 @@ def document(text: str, file: str) -> Node:
 
 
 def _with_plain_blanks(text: str) -> str:
-    """Web pages indent their examples with non-breaking blanks. Those within a value stay."""
+    """Replace Unicode spaces, which come with examples copied from web pages, by plain ones, except within values."""
     if not _ODD_BLANK.search(text):
         return text
     text = re.sub(r"(?m)^\s+", lambda indent: _ODD_BLANK.sub(" ", indent[0]), text)
@@ -119,7 +126,7 @@ def _with_plain_blanks(text: str) -> str:
 
 
 def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileError:
-    """Without the line itself, which may hold a password."""
+    """Build an error with advice on the fix. It does not quote the line, which may hold a password."""
     line = error.problem_mark.line + 1 if error.problem_mark else 1
     begun = error.context_mark.line + 1 if error.context_mark else line
     written = "".join(text.splitlines()[line - 1 : line])
@@ -135,7 +142,7 @@ def _syntax_error(error: yaml.MarkedYAMLError, text: str, file: str) -> FileErro
 
 
 class _Composer:
-    """Makes nodes of the parser's events."""
+    """Builds :class:`Node` trees from the parser's events."""
 
     def __init__(self, text: str, file: str, parser: Any) -> None:
         self._events: Iterator[Any] = yaml.parse(text, parser)
@@ -144,8 +151,8 @@ class _Composer:
         self._aliases_may_add = 100_000 + len(text)
 
     def documents(self) -> list[Node]:
-        found = (self._node(event, 0) for event in self._events if isinstance(event, yaml.NodeEvent))
-        return [node for node in found if not node.is_null]
+        roots = (self._node(event, 0) for event in self._events if isinstance(event, yaml.NodeEvent))
+        return [node for node in roots if not node.is_null]
 
     def _node(self, event: Any, depth: int) -> Node:
         node = Node(self._file, event.start_mark.line + 1, "")
@@ -185,7 +192,10 @@ class _Composer:
 
 
 def _paired(children: list[Node]) -> tuple[dict[str, Node], dict[str, int]]:
-    """Values and lines by key. A mapping's own keys win over those of ``<<``, then the earlier ones: yaml.org/type/merge.html."""
+    """Return a mapping's values and line numbers by key, applying ``<<`` merges.
+
+    The mapping's own keys win over merged ones, and earlier merged mappings over later ones (yaml.org/type/merge.html).
+    """
     values: dict[str, Node] = {}
     lines: dict[str, int] = {}
     merged: list[Node] = []

@@ -1,6 +1,7 @@
-"""What the texts of a YAML file mean: the JSON Schema of its model decides (pure but for the home folder; a contract module).
+"""Convert YAML scalars to typed values, guided by the model's JSON Schema (pure but for the home folder).
 
-A setting that takes text gets it as written. A number whose name ends in a unit takes any duration, and a number up to 1 a percentage.
+A string setting gets its text as written. A number whose name ends in a unit accepts any duration, and a number whose
+maximum is 1 accepts a percentage.
 """
 
 import re
@@ -24,51 +25,56 @@ _NO_PATHS = ("body", "send", "expect", "headers", "labels")
 
 
 class Shape:
-    """What a schema allows at one place of a file, with all its choices. ``setting``: the nearest key that the schema names."""
+    """The types and keys that a schema allows at one position in a file, across all its alternatives.
+
+    ``setting`` is the nearest enclosing key that the schema names.
+    """
 
     def __init__(self, schemas: Iterable[Schema] = (), definitions: Schema | None = None, setting: str = "") -> None:
         self.setting, self._definitions = setting, definitions or {}
         self._choices = list(self._unfolded(schemas))
         self._below: dict[str | None, Shape] = {}
-        self.types = {one.get("type") for one in self._choices} - {"null"}
-        self.keys = frozenset(key for one in self._choices for key in one.get("properties", ()))
+        self.types = {choice.get("type") for choice in self._choices} - {"null"}
+        self.keys = frozenset(key for choice in self._choices for key in choice.get("properties", ()))
         self.per_second = _per_second(setting) if "number" in self.types else None
         self.is_share = any(map(_is_share, self._choices))
 
     def _unfolded(self, schemas: Iterable[Schema]) -> Iterator[Schema]:
-        for one in schemas:
-            if "$ref" in one:
-                yield from self._unfolded([self._definitions[one["$ref"].rpartition("/")[2]]])
-            elif choices := one.get("anyOf") or one.get("oneOf"):
+        for schema in schemas:
+            if "$ref" in schema:
+                yield from self._unfolded([self._definitions[schema["$ref"].rpartition("/")[2]]])
+            elif choices := schema.get("anyOf") or schema.get("oneOf"):
                 yield from self._unfolded(choices)
             else:
-                yield one
+                yield schema
 
     def below(self, key: str | int) -> "Shape":
-        """The shape of a key's value, or of a list's entry."""
+        """Return the shape of a key's value, or of a list's entries."""
         name = str(key) if key in self.keys else "" if isinstance(key, str) else None
         if name not in self._below:
             other = "items" if name is None else "additionalProperties"
-            found = (one.get("properties", {}).get(name) if name else one.get(other) for one in self._choices)
-            schemas = [one for one in found if isinstance(one, dict)]
+            candidates = (
+                choice.get("properties", {}).get(name) if name else choice.get(other) for choice in self._choices
+            )
+            schemas = [schema for schema in candidates if isinstance(schema, dict)]
             self._below[name] = Shape(schemas, self._definitions, name or self.setting)
         return self._below[name]
 
     def keys_of(self, kinds: Iterable[object]) -> frozenset[str]:
-        """The keys, without those that only a ``kind`` other than ``kinds`` has."""
-        tables = (one.get("properties", {}) for one in self._choices)
+        """Return the allowed keys, leaving out alternatives whose ``kind`` is not in ``kinds``."""
+        tables = (choice.get("properties", {}) for choice in self._choices)
         return frozenset(key for keys in tables if keys.get("kind", {}).get("const") in (None, *kinds) for key in keys)
 
 
 @cache
 def shape_of(model: Any) -> Shape:
-    """The shape of a whole file."""
+    """Return the shape of a file that holds ``model``."""
     schema = TypeAdapter(model).json_schema()
     return Shape([schema], schema.get("$defs"))
 
 
 def values_of(node: Node, shape: Shape) -> Any:
-    """The node as JSON values. Text that is not understood stays text, for the model to refuse."""
+    """Convert the node to JSON values. Text that cannot be converted stays text, for the model to reject."""
     if isinstance(node.value, dict):
         return {key: values_of(child, shape.below(key)) for key, child in node.value.items()}
     if isinstance(node.value, list):
@@ -86,9 +92,9 @@ def values_of(node: Node, shape: Shape) -> Any:
 
 
 def at_home(text: str) -> str:
-    """``~/ledger`` in the home folder; any other text as it is."""
+    """Expand a leading ``~`` as in ``~/ledger``, and return any other text unchanged."""
     if re.match(r"~[\w.-]*(/|$)", text):
-        with suppress(RuntimeError):  # no such user: a shell leaves it, too
+        with suppress(RuntimeError):  # no such user: leave it unchanged, as a shell does
             return str(Path(text).expanduser())
     return text
 
@@ -108,9 +114,9 @@ def _is_share(schema: Schema) -> bool:
 
 
 def with_units(schema: Any, setting: str = "") -> Any:
-    """A model's schema for editors: it also allows the durations and percentages that :func:`values_of` takes."""
+    """Return the schema for editors, widened to allow the durations and percentages that :func:`values_of` accepts."""
     if isinstance(schema, list):
-        return [with_units(one, setting) for one in schema]
+        return [with_units(entry, setting) for entry in schema]
     if not isinstance(schema, dict):
         return schema
     if schema.get("type") == "number" and _per_second(setting):

@@ -1,19 +1,25 @@
-"""What travels between rooms as JSON, and its limits: canary → collector (push) and collector → cfa (feed) (pure).
+"""JSON messages and size limits of the collector's API: batches from canaries, the feed and ledger queries (pure).
 
-HTTP joints (bearer token in ``Authorization`` when one is configured):
+The feed is the collector's ordered log of results, which the alarm engine reads. The ledger holds counts by five-minute
+interval. Endpoints (with a bearer token in ``Authorization`` if one is configured):
 
-* ``POST /v1/batches``  body = one :class:`Batch` as JSON → 200 ``{"status": "accepted" | "duplicate"}``; the reply comes only
-  after the batch is durable. 400 malformed (typed reason), 401 no token, 413 over ``MAX_BODY_BYTES``, 422 refused (reason), 503 busy.
-* ``GET /v1/feed?after=CURSOR&limit=N&wait=SECONDS`` → JSON list of :class:`~fivenines_core.wire.series.FeedEntry`, oldest first; waits up to
-  ``wait`` seconds for the first one. 410 when ``after`` is older than what is kept (``{"oldest": cursor}``).
-* ``GET /v1/intervals?start=EPOCH&end=EPOCH[&vantage=…][&by=zone,endpoint][&version=N]`` → JSON list of :class:`IntervalRow`, by ``start``.
-  ``by`` adds up what differs in other dimensions (those are then null or ""; vantage, operation and level are always kept);
-  ``version`` asks for what was known then: the newest version up to N. A sealed version never changes; 0 is not sealed yet.
-* ``GET /v1/unobserved?start&end`` → list of :class:`UnobservedRow`; ``GET /v1/health_spans?start&end`` → list of :class:`HealthSpan`;
-  ``GET /v1/failures?start&end&limit`` → list of :class:`FailureRow`, oldest first; ``GET /v1/targets`` → list of
-  :class:`~fivenines_core.wire.series.TargetState`.
+* ``POST /v1/batches`` with one :class:`Batch` as JSON → 200 ``{"status": "accepted" | "duplicate"}``, only after the
+  batch is durable. 400 malformed (typed reason), 401 no token, 413 over ``MAX_BODY_BYTES``, 422 rejected (reason), 503
+  busy.
+* ``GET /v1/feed?after=CURSOR&limit=N&wait=SECONDS`` → JSON list of :class:`~fivenines_core.wire.series.FeedEntry`,
+  oldest first. Waits up to ``wait`` seconds for the first one. 410 if ``after`` is older than the retained entries
+  (``{"oldest": cursor}``).
+* ``GET /v1/intervals?start=EPOCH&end=EPOCH[&vantage=…][&by=zone,endpoint][&version=N]`` → JSON list of
+  :class:`IntervalRow`, ordered by ``start``. ``by`` sums over the other dimensions, which are then null or ""; vantage,
+  operation and level are always kept. ``version`` selects the newest version up to N. A sealed version never changes; 0
+  is not sealed yet.
+* ``GET /v1/unobserved?start&end`` → list of :class:`UnobservedRow`.
+* ``GET /v1/health_spans?start&end`` → list of :class:`HealthSpan`.
+* ``GET /v1/failures?start&end&limit`` → list of :class:`FailureRow`, oldest first.
+* ``GET /v1/targets`` → list of :class:`~fivenines_core.wire.series.TargetState`.
 
-Errors are ``{"error": word, "detail": text}``; the words are those of :class:`collector.ingest.batch.Refusal` and ``bad_query``, ``gone``.
+Errors are ``{"error": code, "detail": text}``. The codes are those of :class:`collector.ingest.batch.Refusal`,
+``bad_query`` and ``gone``.
 """
 
 from typing import TypeVar
@@ -30,10 +36,10 @@ T = TypeVar("T")
 
 
 class Batch(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """What one host sends at once. ``(host, boot, sequence)`` is its identity: a second arrival changes nothing.
+    """The results that one host sends in one request. ``(host, boot, sequence)`` identifies it; duplicates are ignored.
 
-    ``boot`` names one life of the host process; ``sequence`` starts at 1 with each boot and has no holes.
-    ``sent_at`` is the host's UTC clock, for its clock offset.
+    ``boot`` identifies one run of the host's process. ``sequence`` starts at 1 with each boot and has no gaps.
+    ``sent_at`` is the host's UTC time, used to measure its clock offset.
     """
 
     host: str
@@ -56,11 +62,14 @@ class IntervalRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fiel
     latency: tuple[int, ...] = ()
     recused: bool = False
     excluded: bool = False
-    """Taken out of every figure afterwards (``fivenines ledger exclude``): kept apart, and in no sum with the others."""
+    """True if removed from all statistics by ``fivenines ledger exclude``. Such rows are never summed with others."""
 
 
 class UnobservedRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Intended probes of one host's cell in one five-minute interval that were not asked or not believable."""
+    """The number of planned probes that were not sent or not trusted, for one host, cell and five-minute interval.
+
+    A cell is a combination of endpoint, operation and connection type.
+    """
 
     host: str
     zone: str
@@ -73,7 +82,10 @@ class UnobservedRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fi
 
 
 class HealthSpan(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A canary host said the same of itself from ``since`` to ``until`` (the last time that it said so), UTC epoch seconds."""
+    """A period in which a canary host reported the same health, from its first to its last such report.
+
+    ``since`` and ``until`` are UTC epoch seconds. ``recused`` means that the host marked its results as untrusted.
+    """
 
     host: str
     zone: str
@@ -84,9 +96,11 @@ class HealthSpan(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
 
 
 class FailureRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """One failed or excluded attempt, whole, and who saw it; ``recused``: its host had recused itself.
+    """One failed or excluded attempt in full, with the host that observed it.
 
-    ``fate``, ``fate_detail``: what the router said about its request (:class:`collector.ingest.request_fate.Fate`); None: it was not asked.
+    ``recused`` means that the host had marked its results as untrusted. ``fate`` and ``fate_detail`` are the outcome
+    that the router reported for the request (:class:`collector.ingest.request_fate.Fate`), or None if it was not
+    queried.
     """
 
     host: str
@@ -100,11 +114,11 @@ class FailureRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
 
 
 class WireError(ValueError):
-    """A payload that is not what the contract says; the text names the field."""
+    """A payload that does not match its message type. The error text names the field."""
 
 
 def encode(value: object) -> bytes:
-    """Any value of the contract as JSON bytes."""
+    """Encode any message as JSON."""
     return msgspec.json.encode(value)
 
 
@@ -116,15 +130,15 @@ def _decode(data: bytes, kind: type[T]) -> T:
 
 
 def decode_batch(data: bytes) -> Batch:
-    """A batch from JSON bytes; raises :class:`WireError`."""
+    """Decode a batch from JSON. Raises :class:`WireError`."""
     return _decode(data, Batch)
 
 
 def decode_feed(data: bytes) -> list[FeedEntry]:
-    """Feed entries from JSON bytes; raises :class:`WireError`."""
+    """Decode feed entries from JSON. Raises :class:`WireError`."""
     return _decode(data, list[FeedEntry])
 
 
 def decode_intervals(data: bytes) -> list[IntervalRow]:
-    """Interval rows from JSON bytes; raises :class:`WireError`."""
+    """Decode interval rows from JSON. Raises :class:`WireError`."""
     return _decode(data, list[IntervalRow])

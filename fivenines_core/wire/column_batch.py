@@ -1,21 +1,22 @@
-"""Counts in columns, by the million: frames of ``POST /v1/counters`` and of the counters' feed (pure; a contract module).
+"""Binary columnar frames for millions of counters, used by ``POST /v1/counters`` and the counter feed (pure).
 
-A **frame** is ``magic "5NC1", u32 header length, u64 frame length`` (little-endian, as all that follows), a msgpack header, and
-arrays, each padded with zeros to a multiple of 8 bytes. Its header says which arrays there are:
+A **frame** is ``magic "5NC1", u32 header length, u64 frame length`` (little-endian, like all that follows), a msgpack
+header, and arrays, each padded with zeros to a multiple of 8 bytes. The header determines the arrays:
 
-* :class:`Counts`: increments of many series in one UTC second (or the few seconds that end there). Each :class:`Section` has
-  ``u32[count]`` series numbers in strictly ascending order (none when ``first`` is given: the numbers are then
-  ``first … first + count - 1``) and ``count`` unsigned increments of ``width`` bytes.
-* :class:`Names`: what the sender's series numbers mean: ``u32[count]`` numbers (none with ``first``), then for each
-  :class:`Column` ``u16[distinct]`` lengths in bytes, the texts one after another in UTF-8, and, unless the column is
-  ``constant``, ``u32[count]`` codes: 0 is None, ``k`` the k-th text.
-* :class:`Told`: an accepted :class:`Counts` as the feed tells it; its numbers are the collector's, one numbering for all senders.
+* :class:`Counts`: increments of many series in one UTC second (or the few seconds that end there). Each
+  :class:`Section` has ``u32[count]`` series numbers in strictly ascending order (none if ``first`` is given: the
+  numbers are then ``first … first + count - 1``) and ``count`` unsigned increments of ``width`` bytes.
+* :class:`Names`: the dimensions behind the sender's series numbers. It has ``u32[count]`` numbers (none with
+  ``first``), then for each :class:`Column` ``u16[distinct]`` lengths in bytes, the concatenated UTF-8 texts, and,
+  unless the column is ``constant``, ``u32[count]`` codes: 0 is None, ``k`` the k-th text.
+* :class:`Told`: an accepted :class:`Counts` as an entry of the feed that the alarm engine reads. Its series numbers are
+  the collector's, with one numbering for all senders.
 
-**Increments, not totals.** A sender counts what is new since its last batch, numbers its batches 1, 2, 3, … and sends each again
-until it is acknowledged: then every event is counted exactly once, in the interval in which it happened. Totals since a start
-would heal a lost batch by themselves, but by telling its failures in a later interval than customers had them, and the last
-batch before a restart would be missed without a trace. With increments a batch that is lost for good is a hole in its sender's
-numbers: it is shown as unobserved, and no other interval is made worse or better by it.
+**Increments, not totals.** A sender counts what is new since its last batch, numbers its batches 1, 2, 3, … and resends
+each until it is acknowledged. So every event is counted exactly once, in the interval in which it happened. Cumulative
+totals would make up for a lost batch, but would report its failures in a later interval than customers had them, and
+the last batch before a restart would vanish unnoticed. With increments, a permanently lost batch is a gap in the
+sender's sequence numbers: it is shown as unobserved and affects no other interval.
 """
 
 import struct
@@ -34,13 +35,16 @@ PREFIX = struct.Struct("<4sIQ")
 MAX_BODY_BYTES = 16 * 1024 * 1024
 MAX_HEADER_BYTES = 64 * 1024
 MAX_NAMES = 65_536
-"""Series in one :class:`Names`."""
+"""The maximum number of series in one :class:`Names` frame."""
 MAX_TEXT_BYTES = 1024
 NUMBER_MAX = 2**24
-"""Series numbers of a sender are below this; they should be dense, since the collector keeps four bytes for each up to the highest."""
+"""Exclusive limit of a sender's series numbers. Keep them dense: the collector uses 4 bytes each, up to the highest."""
 
 PLACES: tuple[str, ...] = (*[str(o) for o in OUTCOMES], *[f"bucket_{n}" for n in range(BUCKETS)])
-"""What a section may count: an outcome, or a bucket of the latency histogram (``LATENCY_BOUNDS_MS``), as in :mod:`fivenines_core.wire.counts`."""
+"""Names of the counters that a section can hold: an outcome or a latency bucket (``LATENCY_BOUNDS_MS``).
+
+The order is that of :mod:`fivenines_core.wire.counts`.
+"""
 
 Numbers = NDArray[np.uint32]
 _DTYPES: "dict[int, np.dtype[Any]]" = {1: np.dtype("<u1"), 2: np.dtype("<u2"), 4: np.dtype("<u4"), 8: np.dtype("<u8")}
@@ -48,11 +52,11 @@ _U2, _U4 = np.dtype("<u2"), np.dtype("<u4")
 
 
 class FrameError(ValueError):
-    """Bytes that are not what this module says; the text names the place."""
+    """A malformed frame. The error text names the position or field."""
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """One column of increments: of which place, how many, how wide."""
+    """The description of one column of increments: its counter (``place``), length and bytes per value."""
 
     place: str
     count: int
@@ -61,9 +65,10 @@ class Section(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=T
 
 
 class Counts(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="counts"):
-    """``(host, boot, sequence)`` is its identity: a second arrival changes nothing. ``at``: UTC epoch second.
+    """The header of a batch of increments. ``(host, boot, sequence)`` identifies it; duplicates are ignored.
 
-    ``dropped``: increments that the sender had to give up since its last batch (its own bound was reached); kept and shown, never counted.
+    ``at`` is a UTC epoch second. ``dropped`` is the number of increments that the sender discarded since its last batch
+    because it reached its own limit. It is stored and shown, but never counted.
     """
 
     host: str
@@ -77,7 +82,10 @@ class Counts(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
 
 
 class Column(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """One dimension of :class:`~fivenines_core.wire.series.Series`; dimensions that are not told are None (``host``, ``zone``: the sender's)."""
+    """The description of one dimension of :class:`~fivenines_core.wire.series.Series` in a :class:`Names` frame.
+
+    Omitted dimensions are None, except ``host`` and ``zone``, which default to the sender's.
+    """
 
     dimension: str
     distinct: int
@@ -86,7 +94,10 @@ class Column(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
 
 
 class Names(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="names"):
-    """What numbers mean. May be sent again at any time; a number never changes its meaning within one ``boot``."""
+    """The header of a frame that defines series numbers.
+
+    It may be resent at any time. A number never changes its meaning within one ``boot``.
+    """
 
     host: str
     zone: str
@@ -97,7 +108,7 @@ class Names(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tru
 
 
 class Told(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, tag="told"):
-    """An entry of the counters' feed. ``cursor`` grows; ``received_at`` (the collector's clock) never decreases."""
+    """The header of a counter feed entry. ``cursor`` grows; ``received_at`` (the collector's clock) never decreases."""
 
     cursor: int
     received_at: float
@@ -118,7 +129,7 @@ H = TypeVar("H", bound=Header)
 
 @dataclass(frozen=True, slots=True)
 class Increments:
-    """A section with its arrays: ``values[k]`` more of ``place`` for the series ``numbers[k]``."""
+    """A section with its arrays: add ``values[k]`` to the counter ``place`` of the series ``numbers[k]``."""
 
     place: str
     numbers: Numbers
@@ -127,7 +138,7 @@ class Increments:
 
 @dataclass(frozen=True, slots=True)
 class Texts:
-    """A column with its arrays: ``codes`` is None when all series share the one text (or None)."""
+    """A column with its arrays. ``codes`` is None if all series have the same text, or all have None."""
 
     dimension: str
     texts: tuple[str, ...]
@@ -136,7 +147,7 @@ class Texts:
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """A header, its arrays as views of the received bytes, and where the next frame begins."""
+    """A decoded frame: its header, its arrays as views of the received bytes, and the offset of the next frame."""
 
     header: Header
     numbers: Numbers
@@ -149,7 +160,7 @@ class Frame:
 
 
 def encode(header: Header, arrays: Sequence[NDArray[Any] | bytes]) -> bytes:
-    """A frame of ``header`` and its arrays in the order that it names them."""
+    """Encode a frame from ``header`` and its arrays, which must be in the order that the header describes."""
     body = _ENCODER.encode(header)
     parts: list[bytes | memoryview] = [b"", body, bytes(-len(body) % 8)]
     for array in arrays:
@@ -160,13 +171,16 @@ def encode(header: Header, arrays: Sequence[NDArray[Any] | bytes]) -> bytes:
 
 
 def sections_of(increments: Sequence[Increments]) -> tuple[tuple[Section, ...], list[NDArray[Any]]]:
-    """The header's sections and the frame's arrays for ``increments``; numbers without a hole are told by their first."""
+    """Return the header's sections and the frame's arrays for ``increments``.
+
+    Consecutive series numbers are encoded as just the first.
+    """
     sections, arrays = [], []
-    for one in increments:
-        numbers, values = one.numbers, one.values
+    for column in increments:
+        numbers, values = column.numbers, column.values
         count = len(numbers)
         width, first = values.dtype.itemsize, _first_of_run(numbers)
-        sections.append(Section(place=one.place, count=count, width=width, first=first))
+        sections.append(Section(place=column.place, count=count, width=width, first=first))
         if first is None:
             arrays.append(numbers.astype(_U4, copy=False))
         arrays.append(values.astype(_DTYPES[width], copy=False))
@@ -174,7 +188,7 @@ def sections_of(increments: Sequence[Increments]) -> tuple[tuple[Section, ...], 
 
 
 def _first_of_run(numbers: Numbers) -> int | None:
-    """The first of numbers that ascend by one; None when they do not."""
+    """Return the first number if ``numbers`` are consecutive, else None."""
     count = len(numbers)
     if not count or int(numbers[-1]) - int(numbers[0]) != count - 1 or not bool(np.all(numbers[1:] > numbers[:-1])):
         return None
@@ -184,26 +198,29 @@ def _first_of_run(numbers: Numbers) -> int | None:
 def encode_names(
     sender: tuple[str, str, str], numbers: Numbers, columns: Sequence[tuple[str, Sequence[str | None]]]
 ) -> bytes:
-    """A :class:`Names` frame of ``sender`` (host, zone, boot): for each dimension one text (or None) a series."""
-    told, arrays = [], list[NDArray[Any] | bytes]()
+    """Encode a :class:`Names` frame from ``sender`` (host, zone, boot).
+
+    ``columns`` holds, for each dimension, one text (or None) per series.
+    """
+    descriptions, arrays = [], list[NDArray[Any] | bytes]()
     count, first = len(numbers), _first_of_run(numbers)
     if first is None:
         arrays.append(numbers.astype(_U4, copy=False))
     for dimension, texts in columns:
         column, parts = _column(dimension, texts)
-        told.append(column)
+        descriptions.append(column)
         arrays += parts
     host, zone, boot = sender
-    return encode(Names(host=host, zone=zone, boot=boot, count=count, first=first, columns=tuple(told)), arrays)
+    return encode(Names(host=host, zone=zone, boot=boot, count=count, first=first, columns=tuple(descriptions)), arrays)
 
 
 def _column(dimension: str, texts: Sequence[str | None]) -> tuple[Column, list[NDArray[Any] | bytes]]:
-    known: dict[str, int] = {}
-    codes = [0 if text is None else known.setdefault(text, len(known) + 1) for text in texts]
-    encoded = [text.encode() for text in known]
+    code_by_text: dict[str, int] = {}
+    codes = [0 if text is None else code_by_text.setdefault(text, len(code_by_text) + 1) for text in texts]
+    encoded = [text.encode() for text in code_by_text]
     is_constant = len(set(codes)) <= 1
     column = Column(
-        dimension=dimension, distinct=len(known), text_bytes=sum(map(len, encoded)), constant=is_constant
+        dimension=dimension, distinct=len(code_by_text), text_bytes=sum(map(len, encoded)), constant=is_constant
     )  # fmt: skip
     arrays: list[NDArray[Any] | bytes] = [np.array([len(text) for text in encoded], _U2), b"".join(encoded)]
     if not is_constant:
@@ -215,7 +232,7 @@ def _column(dimension: str, texts: Sequence[str | None]) -> tuple[Column, list[N
 
 
 class _Cursor:
-    """Takes one array after the other off a frame; never reads beyond its end."""
+    """Reads a frame's arrays in sequence, never beyond the frame's end."""
 
     def __init__(self, data: memoryview, at: int, end: int) -> None:
         self._data, self.at, self._end = data, at, end
@@ -232,20 +249,20 @@ class _Cursor:
 
 
 def decode_header(data: bytes | bytearray | memoryview, at: int = 0) -> Header:
-    """The header alone of the frame at byte ``at``, which may be cut off behind it; raises :class:`FrameError`."""
+    """Decode only the header of the frame at byte ``at``; the rest may be missing. Raises :class:`FrameError`."""
     return _head(memoryview(data), at)[0]
 
 
 def _head(view: memoryview, at: int) -> tuple[Header, int, int]:
-    """The header, where it ends, and where the frame says that it ends."""
+    """Return the header, its end offset, and the frame's declared end offset."""
     if len(view) - at < PREFIX.size:
         raise FrameError(f"byte {at}: {len(view) - at} bytes are less than a frame's beginning")
-    magic, length, whole = PREFIX.unpack_from(view, at)
-    begin, end = at + PREFIX.size, at + whole
+    magic, length, frame_length = PREFIX.unpack_from(view, at)
+    begin, end = at + PREFIX.size, at + frame_length
     if magic != MAGIC:
         raise FrameError(f"byte {at}: not a frame of this version")
-    if length > MAX_HEADER_BYTES or begin + length > min(end, len(view)) or whole % 8:
-        raise FrameError(f"byte {at}: lengths that do not fit: header {length}, frame {whole}")
+    if length > MAX_HEADER_BYTES or begin + length > min(end, len(view)) or frame_length % 8:
+        raise FrameError(f"byte {at}: lengths that do not fit: header {length}, frame {frame_length}")
     try:
         return _DECODER.decode(view[begin : begin + length]), begin + length, end
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
@@ -253,12 +270,12 @@ def _head(view: memoryview, at: int) -> tuple[Header, int, int]:
 
 
 def decode(data: bytes | bytearray | memoryview, at: int = 0) -> Frame:
-    """The frame that begins at byte ``at``, its arrays checked for shape (not for meaning); raises :class:`FrameError`."""
+    """Decode the frame at byte ``at``, checking the arrays' shape but not their values. Raises :class:`FrameError`."""
     view = memoryview(data)
-    header, behind, end = _head(view, at)
+    header, header_end, end = _head(view, at)
     if end > len(view):
         raise FrameError(f"byte {at}: cut off, {end - len(view)} bytes are missing")
-    cursor = _Cursor(view, behind + -(behind - at) % 8, end)
+    cursor = _Cursor(view, header_end + -(header_end - at) % 8, end)
     frame = _with_names(header, cursor) if isinstance(header, Names) else _with_increments(header, cursor)
     if frame.end != end:
         raise FrameError(f"byte {frame.end}: {end - frame.end} bytes more than the header tells of")
@@ -266,7 +283,7 @@ def decode(data: bytes | bytearray | memoryview, at: int = 0) -> Frame:
 
 
 def decode_told(data: bytes) -> Iterator[tuple[Told, tuple[Increments, ...]]]:
-    """The entries of an answer of ``GET /v1/counters/feed``, oldest first; raises :class:`FrameError`."""
+    """Yield the entries in a response of ``GET /v1/counters/feed``, oldest first. Raises :class:`FrameError`."""
     at = 0
     while at < len(data):
         frame = decode(data, at)
@@ -285,19 +302,19 @@ def _numbers(cursor: _Cursor, count: int, first: int | None) -> Numbers:
 
 
 def _with_increments(header: Counts | Told, cursor: _Cursor) -> Frame:
-    found = []
+    increments = []
     for section in header.sections:
         if section.place not in PLACES or section.width not in _DTYPES:
             raise FrameError(f"sections: place {section.place[:40]!r}, width {section.width}")
-        # Values before numbers are made up: a short frame must not make us allocate what it only claims.
+        # Read the values before generating numbers, so that a short frame cannot force a large allocation.
         if section.first is None:
             numbers = _numbers(cursor, section.count, None)
             values = cursor.take(section.count, _DTYPES[section.width])
         else:
             values = cursor.take(section.count, _DTYPES[section.width])
             numbers = _numbers(cursor, section.count, section.first)
-        found.append(Increments(section.place, numbers, values))
-    return Frame(header, np.empty(0, _U4), tuple(found), (), cursor.at)
+        increments.append(Increments(section.place, numbers, values))
+    return Frame(header, np.empty(0, _U4), tuple(increments), (), cursor.at)
 
 
 def _with_names(header: Names, cursor: _Cursor) -> Frame:

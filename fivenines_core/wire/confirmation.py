@@ -1,8 +1,9 @@
-"""A cell that somebody else should look at now, because it has failed for one canary (pure; a contract module).
+"""Messages by which a collector requests other canaries to repeat a probe that has just failed for one (pure).
 
-``GET /v1/asks?after=NUMBER&wait=SECONDS`` → one :class:`Asks`; waits up to ``wait`` seconds for the first ask after ``NUMBER``. Without
-``after`` it answers at once with the number to begin from. Over JetStream the same value is published on :data:`SUBJECT` (core NATS, kept by
-nobody: an ask is about now).
+``GET /v1/asks?after=NUMBER&wait=SECONDS`` returns one :class:`ConfirmationRequests`, waiting up to ``wait`` seconds for
+the first request after ``NUMBER``. Without ``after`` it responds at once with the number to start from. With JetStream
+the same value is published on :data:`SUBJECT`, over core NATS and without storage, since a request is only useful
+immediately.
 """
 
 import msgspec
@@ -14,9 +15,9 @@ WAIT_SECONDS_MAX = 30.0
 
 
 class Ask(msgspec.Struct, frozen=True, kw_only=True):
-    """One failure that hosts of other zones should confirm or contradict. ``at``: the collector's UTC clock.
+    """A failure that hosts in other zones should confirm or contradict. ``at`` is the collector's UTC time.
 
-    ``partition`` and ``address``: where it failed, as far as its witness knew; the same place is asked if it can be.
+    ``partition`` and ``address`` locate the failure, as far as its observer knew. The same ones are probed if possible.
     """
 
     number: int
@@ -31,12 +32,12 @@ class Ask(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Asks(msgspec.Struct, frozen=True):
-    """Those that are new, oldest first, and the number to go on from."""
+    """New confirmation requests (``asks``), oldest first, and the number to poll from next (``after``)."""
 
     after: int
     asks: tuple[Ask, ...] = ()
 
 
 def decode_asks(data: bytes) -> Asks:
-    """Asks from JSON bytes; raises ``ValueError`` when they are none."""
+    """Decode confirmation requests from JSON. Raises ``ValueError`` if the data is malformed."""
     return msgspec.json.decode(data, type=Asks)

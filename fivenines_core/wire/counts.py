@@ -1,7 +1,8 @@
-"""Integer counts by series and five-minute interval: associative and commutative, so that any order gives one ledger (pure).
+"""Sum readings into integer count vectors by series and five-minute interval, the rows of the ledger (pure).
 
-A tally is a fixed-width vector of integers, one place for each outcome and then one for each latency bucket, so that a
-merge is an addition of vectors (tuples here; columns of an array in :mod:`collector.ledger.columns`).
+A count vector has a fixed width: one element per outcome, then one per latency bucket. Merging is vector addition,
+which is associative and commutative, so any order of arrival gives the same ledger. The vectors are tuples here, and
+columns of an array in :mod:`collector.ledger.columns`.
 """
 
 from collections.abc import Iterable
@@ -17,7 +18,7 @@ BUCKETS = len(LATENCY_BOUNDS_MS) + 1
 WIDTH = len(OUTCOMES) + BUCKETS
 OUTCOME_COLUMNS: tuple[str, ...] = tuple(outcome.value for outcome in OUTCOMES)
 LATENCY_COLUMNS: tuple[str, ...] = (*(f"latency_le_{bound:g}_ms" for bound in LATENCY_BOUNDS_MS), "latency_over_ms")
-"""A tally's places, by name."""
+"""Column names of a count vector's latency buckets, which follow ``OUTCOME_COLUMNS``."""
 
 Tally = tuple[int, ...]
 """``WIDTH`` integers: counts in the order of :class:`~fivenines_core.wire.observation.Outcome`, then the latency buckets."""
@@ -28,7 +29,7 @@ _NO_LATENCY = (0,) * BUCKETS
 
 @dataclass(frozen=True, slots=True)
 class Key:
-    """What a row of the ledger is about. ``recused``: counted by a host that had recused itself, kept apart."""
+    """The key of a ledger row. ``recused`` separates counts from a host that had marked its results as untrusted."""
 
     start: int
     series: Series
@@ -36,38 +37,38 @@ class Key:
 
 
 def tally_of(reading: Reading) -> Tally:
-    """A reading's integers as a vector."""
+    """Return a reading's outcome counts and latency buckets as one vector."""
     counts = reading.counts
     return (*[counts.get(outcome, 0) for outcome in OUTCOMES], *(reading.latency or _NO_LATENCY))
 
 
 def merge(one: Tally, other: Tally) -> Tally:
-    """Their sum."""
+    """Add two count vectors."""
     return tuple(map(add, one, other))
 
 
 def collect(readings: Iterable[Reading], *, recused: bool) -> dict[Key, Tally]:
-    """All readings' tallies by ledger row; whatever software answered, it is the same row."""
+    """Sum the readings' count vectors by ledger row, regardless of software version."""
     rows: dict[Key, Tally] = {}
     for reading in readings:
         key = Key(interval_of(reading.at), _lasting(reading.series), recused)
-        tally = tally_of(reading)
-        known = rows.get(key)
-        rows[key] = tally if known is None else merge(known, tally)
+        vector = tally_of(reading)
+        previous = rows.get(key)
+        rows[key] = vector if previous is None else merge(previous, vector)
     return rows
 
 
 def _lasting(series: Series) -> Series:
-    """The dimensions that the ledger keeps: each deployment would double its series."""
+    """Drop the software version, which the ledger omits because each deployment would double its series."""
     return series if series.software_version is None else replace(series, software_version=None)
 
 
 def counts_of(tally: Tally) -> dict[Outcome, int]:
-    """The outcomes' part of a tally; outcomes that never came are left out."""
+    """Return the non-zero outcome counts of a count vector."""
     return {outcome: count for outcome, count in zip(OUTCOMES, tally, strict=False) if count}
 
 
 def latency_of(tally: Tally) -> tuple[int, ...]:
-    """The histogram's part of a tally; empty when nothing was measured."""
+    """Return the latency histogram of a count vector, or an empty tuple if nothing was measured."""
     latency = tally[len(OUTCOMES) :]
     return latency if any(latency) else ()

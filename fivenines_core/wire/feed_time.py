@@ -1,9 +1,9 @@
-"""The feed's time follows the collector's clock: small steps back are evened out, a clock that was set back is believed (pure)."""
+"""Timestamp feed entries from the collector's clock, ignoring small backward steps but following large ones (pure)."""
 
 SET_BACK_SECONDS = 5.0
-"""A step back of more than this is a clock that was set. For less the feed's time stands still until the clock has caught up."""
+"""A larger backward step means that the clock was reset. After a smaller one, feed time waits for the clock."""
 
 
 def feed_time(newest: float, clock: float) -> float:
-    """The time after ``newest`` when the clock shows ``clock``."""
+    """Return the next entry's timestamp, given the ``newest`` entry's and the current ``clock`` time."""
     return clock if clock < newest - SET_BACK_SECONDS else max(newest, clock)

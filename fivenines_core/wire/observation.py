@@ -1,6 +1,7 @@
-"""One attempt, as its witness saw it: the shared vocabulary of canaries, collector and judgement (pure).
+"""The record of a single request attempt and its enums, shared by canaries, collector and alarm engine (pure).
 
-Failures are precious and kept whole as an :class:`Observation`; successes become counts (:mod:`fivenines_core.wire.series`).
+Failures are kept in full, each as an :class:`Observation`. Successes are only counted
+(:mod:`fivenines_core.wire.series`).
 """
 
 from dataclasses import dataclass
@@ -8,7 +9,7 @@ from enum import StrEnum
 
 
 class Vantage(StrEnum):
-    """Who saw it."""
+    """The kind of observer that counted a request: a canary, a customer's client or the server itself."""
 
     CANARY = "canary"
     CUSTOMER = "customer"
@@ -16,7 +17,7 @@ class Vantage(StrEnum):
 
 
 class OperationClass(StrEnum):
-    """What kind of question was asked."""
+    """The kind of request."""
 
     WRITE = "write"
     STRONG_READ = "strong_read"
@@ -24,22 +25,23 @@ class OperationClass(StrEnum):
     QUERY = "query"
     TRANSACTION = "transaction"
     BATCH = "batch"
-    """Several items in one request; asked as a read by canaries."""
+    """Several items in one request. Canaries probe it with a read."""
     CONTROL = "control"
     CHECK = "check"
-    """No operation of a store: a page, a port, a name, a certificate, a function."""
+    """A check of something other than a store: a web page, port, DNS name, certificate or Python function."""
 
     @property
     def side(self) -> str:
-        """``write`` or ``read``: availability is kept apart for the two."""
+        """The side, ``write`` or ``read``. Availability is computed separately for each."""
         return "write" if self in (OperationClass.WRITE, OperationClass.TRANSACTION, OperationClass.CONTROL) else "read"
 
 
 class Level(StrEnum):
-    """What a count counts; never add the one to the other.
+    """The unit of a count. Counts of different levels must never be added.
 
-    ``attempt``: single attempts. ``call``: whole calls of an SDK, retries and all. ``confirm``: single attempts that were made *because* another
-    host's had failed: evidence, but no sample of what customers got, so in no availability.
+    ``attempt``: single attempts. ``call``: complete SDK calls, including retries. ``confirm``: single attempts made
+    *because* another host's attempt failed. These are evidence for alarms, but not a sample of what customers got, so
+    they never count towards availability.
     """
 
     ATTEMPT = "attempt"
@@ -48,7 +50,7 @@ class Level(StrEnum):
 
 
 class Connection(StrEnum):
-    """``fresh``: resolve, connect and handshake for this attempt. ``pooled``: reuse what is open, as SDKs do."""
+    """The connection type: ``fresh`` resolves, connects and handshakes; ``pooled`` reuses a connection, as SDKs do."""
 
     FRESH = "fresh"
     POOLED = "pooled"
@@ -68,7 +70,7 @@ class Phase(StrEnum):
 
 
 class Outcome(StrEnum):
-    """What came of an attempt (closed set)."""
+    """The result of an attempt (a closed set)."""
 
     SUCCESS = "success"
     SERVER_FAULT = "server_fault"
@@ -80,12 +82,12 @@ class Outcome(StrEnum):
 
     @property
     def is_bad(self) -> bool:
-        """Counts against availability."""
+        """True if the outcome counts against availability."""
         return self in BAD
 
     @property
     def is_excluded(self) -> bool:
-        """Neither good nor bad: the customer's own limit or mistake."""
+        """True if the outcome is neither good nor bad, because the customer's own limit or mistake caused it."""
         return self in (Outcome.THROTTLED, Outcome.CUSTOMER_FAULT)
 
 
@@ -94,13 +96,13 @@ BAD = frozenset({Outcome.SERVER_FAULT, Outcome.TIMEOUT, Outcome.UNREACHABLE, Out
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Observation:
-    """One failed (or excluded) attempt, whole. Times in milliseconds, ``at`` in UTC epoch seconds (intended start).
+    """One failed or excluded attempt in full. Durations are in ms; ``at`` is the intended start in UTC epoch seconds.
 
-    ``router``, ``node`` and their zones are the path the attempt took, as far as the witness could learn it:
-    from the pinned address, and from the answer's ``x-router``, ``x-replica`` and ``x-partition`` headers;
-    ``software_version`` is what the router that answered calls itself in ``x-fivenines-version``.
-    ``reason`` is a short word of a bounded vocabulary, e.g. ``dns_empty``, ``connect_refused``,
-    ``certificate_expired``, ``http_500``, ``deadline``, ``crc_mismatch``, ``stale_read``.
+    ``router``, ``node`` and their zones are the attempt's path, as far as the observer could learn it from the pinned
+    address and the response's ``x-router``, ``x-replica`` and ``x-partition`` headers. ``software_version`` is the
+    responding router's ``x-fivenines-version`` header. ``reason`` is a short code from a bounded set, e.g.
+    ``dns_empty``, ``connect_refused``, ``certificate_expired``, ``http_500``, ``deadline``, ``crc_mismatch``,
+    ``stale_read``.
     """
 
     at: float
@@ -128,4 +130,4 @@ class Observation:
     total_ms: float = 0.0
     software_version: str | None = None
     asked: str | None = None
-    """What a check asked, without the query, which may hold a secret: ``POST https://shop.example/orders``."""
+    """A check's request, without the query string, which may hold a secret: ``POST https://shop.example/orders``."""

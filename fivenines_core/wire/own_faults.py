@@ -1,4 +1,7 @@
-"""Why canaries could not ask though the service may be well: such probes are unobserved, with one of these reasons (pure; a contract module)."""
+"""Reasons for a probe to fail through the canary's own fault, such as a missing key or no network (pure).
+
+The service may be healthy, so such probes count as unobserved (neither good nor bad), with one of these reasons.
+"""
 
 from types import MappingProxyType
 
@@ -13,4 +16,4 @@ OWN_FAULTS = MappingProxyType(
         "table_missing": "the canary's table does not exist: `fivenines canary table` creates it",
     }
 )
-"""In words for people."""
+"""The message shown to users, by reason code."""

@@ -1,20 +1,25 @@
-"""A series names what was counted; a reading is one second of it (pure; the contract between collector and cfa)."""
+"""The counts that canaries, collector and alarm engine exchange: series, readings and feed entries (pure).
+
+A series is the set of dimensions that a count belongs to. A reading is one second of a series' counts. The feed is the
+collector's ordered log of what it received, which the alarm engine reads.
+"""
 
 from dataclasses import dataclass, field
 
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
 
 LATENCY_BOUNDS_MS: tuple[float, ...] = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000)
-"""Upper bounds of the latency histogram; one more bucket holds what is slower. Aligned with DynamoDB's single-digit-ms promise."""
+"""Upper bounds of the latency buckets; one more bucket holds the rest. Chosen for DynamoDB's single-digit-ms promise."""
 
 DURABILITY_GAUGES = ("store_archive_oldest_unarchived_age_seconds", "store_wal_budget_ratio")
-"""Gauges of a storage node that say how durable its data are; of many samples on a page the worst (highest) is taken."""
+"""A storage node's gauges of data durability. Of several samples in one scrape, the worst (highest) is used."""
 
 
 def service_of(table: str, operation: str) -> str | None:
-    """The service whose counts stand under ``table`` as ``shop`` (of checks) or ``shop/part``; None: it is a table of a store.
+    """Return the service that ``table`` refers to, or None if it is a table of a store.
 
-    No DynamoDB table has ``/`` in its name.
+    A service's counts are stored under the table name ``shop`` (for checks) or ``shop/part``. No DynamoDB table has
+    ``/`` in its name.
     """
     name, slash, _ = table.partition("/")
     return name if name and (slash or operation == OperationClass.CHECK) else None
@@ -22,11 +27,12 @@ def service_of(table: str, operation: str) -> str | None:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Series:
-    """The dimensions of a count. ``None`` means that the witness could not know.
+    """The dimensions of a count. ``None`` means that the observer could not know.
 
-    ``zone`` is the observer's zone (canary, customer) or the server's own zone (server vantage). ``host`` is the canary host, the
-    server, or the customer's name. ``software_version`` is that of the router or service that answered: it travels in the feed, where the
-    judgement compares versions, and is left out of the ledger's rows (:func:`fivenines_core.wire.counts.collect`).
+    ``zone`` is the observer's zone (canary, customer) or the server's own zone (server vantage). ``host`` is the canary
+    host, the server, or the customer's name. ``software_version`` is that of the responding router or service. It is in
+    the feed, so that the alarm engine can compare versions, but not in the ledger's rows
+    (:func:`fivenines_core.wire.counts.collect`).
     """
 
     vantage: Vantage
@@ -47,11 +53,11 @@ class Series:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Reading:
-    """What one witness counted of one series in the UTC second ``at``; integers only.
+    """One observer's integer counts for one series in the UTC second ``at``.
 
-    ``failures`` holds the whole observations behind the bad and excluded counts (canaries; empty for servers), and behind good ones
-    that came with a warning: those are told to people, and are no failures.
-    ``latency`` has ``len(LATENCY_BOUNDS_MS) + 1`` buckets, successes only; empty means not measured.
+    ``failures`` holds the full observations behind the bad and excluded counts (canaries only; empty for servers). It
+    also holds successes that came with a warning, which are reported to people but are not failures. ``latency`` has
+    ``len(LATENCY_BOUNDS_MS) + 1`` buckets and covers successes only; empty means not measured.
     """
 
     series: Series
@@ -63,7 +69,7 @@ class Reading:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Unobserved:
-    """Intended probes of a series' cell that were not asked or not believable; never counted as good or bad."""
+    """A count of planned probes that were not sent or whose results are not trusted; neither good nor bad."""
 
     endpoint: str
     connection: Connection
@@ -75,7 +81,7 @@ class Unobserved:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Health:
-    """A canary host's own verdict about itself: recused means its word is kept but not believed."""
+    """A canary host's assessment of itself. ``recused`` means that its results are stored but not trusted."""
 
     host: str
     zone: str
@@ -88,10 +94,10 @@ class Health:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TargetState:
-    """Whether a server answered its last scrape: a silent server is unobserved, not fine.
+    """The result of a server's last scrape. A server that did not respond is unobserved, not healthy.
 
-    ``gauges``: the worst value of each gauge on its page that says how durable its data are
-    (:data:`DURABILITY_GAUGES`); empty for routers and silent servers.
+    ``gauges`` holds the worst value of each of its :data:`DURABILITY_GAUGES`. It is empty for routers and for servers
+    that did not respond.
     """
 
     target: str
@@ -105,7 +111,10 @@ class TargetState:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestFate:
-    """What a router said of a failed attempt's request: ``host`` and ``at`` name the failure, ``fate`` is one of :class:`collector.ingest.request_fate.Fate`."""
+    """The outcome that a router reported for a failed attempt's request.
+
+    ``host`` and ``at`` identify the failure. ``fate`` is a value of :class:`collector.ingest.request_fate.Fate`.
+    """
 
     host: str
     at: float
@@ -114,12 +123,15 @@ class RequestFate:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FeedEntry:
-    """One durable, ordered entry of the collector's feed: all that one accepted batch (or one scrape) brought.
+    """One durable, ordered entry of the collector's feed: the contents of one accepted batch or one scrape.
 
-    ``cursor`` grows by at least one with each entry; the reader keeps the last it has applied. ``received_at`` is
-    the collector's UTC clock, the judgement's only one: it decreases only when that was set back (:mod:`fivenines_core.wire.feed_time`).
-    ``excluded``: canaries' attempts that exclusions have taken out of the figures since, counted by five-minute interval; below zero:
-    an exclusion was undone, and they are in the figures again. Readings tell what was seen, whether excluded or not.
+    ``cursor`` grows by at least one with each entry; a reader stores the last one it has applied. ``received_at`` is
+    the collector's UTC time and the alarm engine's only clock. It decreases only if the collector's clock was set back
+    (:mod:`fivenines_core.wire.feed_time`).
+
+    ``excluded`` counts, by five-minute interval, the canary attempts that exclusions have newly removed from the
+    statistics. A negative count means that an exclusion was undone. ``readings`` report what was observed, whether
+    excluded or not.
     """
 
     cursor: int

@@ -1,23 +1,26 @@
-"""A service's counts over time, as ``GET /v1/points`` of a collector answers (pure; a contract module)."""
+"""The response format of the collector's ``GET /v1/points``: each service's counts over time (pure)."""
 
 import msgspec
 
 from fivenines_core.wire.observation import Level, Vantage
 
 STORE = "/"
-"""Stands for all tables that belong to no service; no service can have this name."""
+"""The pseudo-service for all tables that belong to no service. No real service can have this name."""
 SOURCES = (
     (Vantage.CANARY, Level.ATTEMPT),
     (Vantage.SERVER, Level.ATTEMPT),
     (Vantage.CUSTOMER, Level.ATTEMPT),
     (Vantage.CUSTOMER, Level.CALL),
 )
-"""Who counted. Sources are never added up: the first that has counts speaks for a service."""
+"""Sources of counts, in order of preference. They are never summed: a service uses the first that has counts."""
 SERVICES_MOST = 100
 
 
 class Point(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """``counts``: good and bad (kind ``tables``) or the latency histogram, of one step. Those of several ledgers add up."""
+    """One time step of a service's counts from one source. Points from several ledgers can be summed.
+
+    ``counts`` is good and bad (kind ``tables``) or the latency histogram.
+    """
 
     service: str
     source: int

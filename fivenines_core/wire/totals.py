@@ -1,7 +1,7 @@
-"""Counts added up by table, or by zone and endpoint, and how long answers took, in columns: what reports are made of (pure; a contract module).
+"""Columnar sums of outcomes and latencies per interval, by table or by zone and endpoint, for reports (pure).
 
-A week of a large region is millions of such sums; as objects they would take minutes. They travel as JSON whose columns are
-base64 of deflated little-endian 64-bit integers.
+A week of a large region has millions of such sums, which would take minutes to handle as objects. They are sent as JSON
+in which each column is base64 of deflated little-endian 64-bit integers.
 """
 
 import zlib
@@ -19,13 +19,16 @@ from fivenines_core.wire.observation import Level, OperationClass, Vantage
 from fivenines_core.wire.series import Series
 
 KINDS = {"tables": OUTCOME_COLUMNS, "cells": OUTCOME_COLUMNS, "latency": LATENCY_COLUMNS}
-"""What is counted: outcomes by table, or by zone and endpoint; by table how long good answers took."""
+"""The columns of each kind of totals: outcomes by table, outcomes by zone and endpoint, success latency by table."""
 
 Ints = NDArray[np.int64]
 
 
 class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """What a sum is about; dimensions that the kind adds up over are None. ``at_node``: counted at a storage node (server vantage)."""
+    """The dimensions of a sum. Those that the kind sums over are None.
+
+    ``at_node`` means counted at a storage node (server vantage). ``recused`` means counted by an untrusted host.
+    """
 
     vantage: Vantage
     level: Level
@@ -39,7 +42,7 @@ class TotalKey(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
 
 
 def key_of(kind: str, series: Series, *, recused: bool = False, excluded: bool = False) -> TotalKey:
-    """What the counts of ``series`` are added up under."""
+    """Return the key under which the counts of ``series`` are summed for this kind of totals."""
     return TotalKey(
         vantage=series.vantage,
         level=series.level,
@@ -61,7 +64,7 @@ class _Wire(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 @dataclass(frozen=True, slots=True)
 class Totals:
-    """Row ``i`` is ``counts[:, i]`` of ``keys[key[i]]`` in one interval.
+    """A table of sums, stored as columns. Row ``i`` holds ``counts[:, i]`` for ``keys[key[i]]`` in one interval.
 
     The interval is ``start[i]`` (UTC epoch seconds), at its ``version[i]`` (0: not sealed yet); ``counts`` has a row for each
     of the kind's columns (:data:`KINDS`), in their order.
@@ -76,12 +79,12 @@ class Totals:
 
     @classmethod
     def empty(cls, kind: str) -> Self:
-        """Nothing."""
+        """Return totals without any rows."""
         none = np.zeros(0, dtype=np.int64)
         return cls(kind, (), none, none, none, np.zeros((len(KINDS[kind]), 0), dtype=np.int64))
 
     def encode(self) -> bytes:
-        """As JSON."""
+        """Encode the totals as JSON with compressed columns."""
         columns = {"key": self.key, "start": self.start, "version": self.version}
         columns |= dict(zip(KINDS[self.kind], self.counts, strict=True))
         packed = {name: zlib.compress(column.astype("<i8").tobytes(), 1) for name, column in columns.items()}
@@ -89,63 +92,63 @@ class Totals:
 
     @classmethod
     def decode(cls, data: bytes) -> Self:
-        """From JSON; raises ValueError."""
+        """Decode totals from JSON. Raises ValueError."""
         try:
             wire = msgspec.json.decode(data, type=_Wire)
             columns = {name: np.frombuffer(zlib.decompress(raw), dtype="<i8") for name, raw in wire.columns.items()}
             counts = np.array([columns[name] for name in KINDS[wire.kind]], dtype=np.int64)
-            found = cls(wire.kind, wire.keys, columns["key"], columns["start"], columns["version"], counts)
+            totals = cls(wire.kind, wire.keys, columns["key"], columns["start"], columns["version"], counts)
         except (msgspec.DecodeError, zlib.error, KeyError) as error:
             raise ValueError(f"not totals: {error}") from error
-        if not len(found.key) == len(found.start) == len(found.version) == counts.shape[1]:
+        if not len(totals.key) == len(totals.start) == len(totals.version) == counts.shape[1]:
             raise ValueError("not totals: columns of different lengths")
-        if len(found.key) and not 0 <= found.key.min() <= found.key.max() < len(found.keys):
+        if len(totals.key) and not 0 <= totals.key.min() <= totals.key.max() < len(totals.keys):
             raise ValueError("not totals: a key that is not there")
-        return found
+        return totals
 
     def take(self, rows: NDArray[np.bool_] | Ints) -> Self:
-        """Some rows."""
+        """Return the rows selected by a mask or by indexes."""
         return type(self)(
             self.kind, self.keys, self.key[rows], self.start[rows], self.version[rows], self.counts[:, rows]
         )
 
 
 def of_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
-    """Interval rows added up by the kind's dimensions."""
+    """Sum interval rows by the kind's dimensions."""
     keys: dict[TotalKey, int] = {}
-    found = []
+    records = []
     for row in rows:
         key = key_of(kind, row.series, recused=row.recused, excluded=row.excluded)
         outcomes = (row.counts.get(outcome, 0) for outcome in OUTCOMES)
         counts = (row.latency or (0,) * BUCKETS) if kind == "latency" else outcomes
-        found.append((keys.setdefault(key, len(keys)), row.start, row.version, *counts))
-    if not found:
+        records.append((keys.setdefault(key, len(keys)), row.start, row.version, *counts))
+    if not records:
         return Totals.empty(kind)
-    columns = np.array(found, dtype=np.int64).T
+    columns = np.array(records, dtype=np.int64).T
     return merged([Totals(kind, tuple(keys), columns[0], columns[1], columns[2], columns[3:])])
 
 
-def merged(many: Sequence[Totals]) -> Totals:
-    """Added up by key and interval, in this order. Any order and grouping gives the same.
+def merged(inputs: Sequence[Totals]) -> Totals:
+    """Sum totals by key and interval, and sort them that way. The order and grouping of the inputs do not matter.
 
-    The version is the highest; 0 (not sealed) as long as that of one part is.
+    Each row gets the highest version of its inputs, or 0 (not sealed) if any of them is 0.
     """
-    if len({one.kind for one in many}) > 1:
+    if len({totals.kind for totals in inputs}) > 1:
         raise ValueError("totals of different kinds are never added up")
-    keys, joined = _one_numbering(many)
+    keys, joined = _one_numbering(inputs)
     if not joined[0].size:
-        return Totals.empty(many[0].kind if many else "tables")
+        return Totals.empty(inputs[0].kind if inputs else "tables")
     key, start, version, counts = joined
     order = order_of(key, start)
     firsts = np.flatnonzero(np.diff(key[order], prepend=-1) | np.diff(start[order], prepend=-1))
     sums = added(counts, order, firsts)
-    lowest, highest = (one.reduceat(version[order], firsts) for one in (np.minimum, np.maximum))
+    lowest, highest = (ufunc.reduceat(version[order], firsts) for ufunc in (np.minimum, np.maximum))
     versions = np.where(lowest == 0, 0, highest)
-    return Totals(many[0].kind, keys, key[order][firsts], start[order][firsts], versions, sums)
+    return Totals(inputs[0].kind, keys, key[order][firsts], start[order][firsts], versions, sums)
 
 
 def order_of(key: Ints, start: Ints) -> Ints:
-    """The rows' places by key, then by start: as ``np.lexsort`` has them, in half the time."""
+    """Return the row indexes sorted by key, then by start, like ``np.lexsort`` but in half the time."""
     if not len(key):
         return np.zeros(0, dtype=np.int64)
     first = start.min()
@@ -153,27 +156,28 @@ def order_of(key: Ints, start: Ints) -> Ints:
 
 
 def added(counts: Ints, order: Ints, firsts: Ints) -> Ints:
-    """The columns of ``counts`` in this order, added up from each of ``firsts`` to the next.
+    """Reorder the columns of ``counts`` by ``order``, and sum each group that starts at an index in ``firsts``.
 
-    Row by row: numpy lets no other thread run while it adds, and for the millions of columns of a report that would be seconds.
+    This works row by row, because numpy blocks other threads while it adds, which would take seconds for the millions
+    of columns of a report.
     """
     if not len(firsts):
         return np.zeros((len(counts), 0), dtype=np.int64)
     return np.array([np.add.reduceat(row[order], firsts) for row in counts], dtype=np.int64)
 
 
-def _one_numbering(many: Iterable[Totals]) -> tuple[tuple[TotalKey, ...], tuple[Ints, Ints, Ints, Ints]]:
-    """The keys of all, in an order of their own, and the rows under these numbers."""
-    pieces = [one for one in many if len(one.key)]
-    keys = sorted({key for one in pieces for key in one.keys}, key=msgspec.json.encode)
-    number = {key: place for place, key in enumerate(keys)}
+def _one_numbering(inputs: Iterable[Totals]) -> tuple[tuple[TotalKey, ...], tuple[Ints, Ints, Ints, Ints]]:
+    """Return the sorted union of the inputs' keys, and their concatenated columns renumbered to match."""
+    pieces = [totals for totals in inputs if len(totals.key)]
+    keys = sorted({key for piece in pieces for key in piece.keys}, key=msgspec.json.encode)
+    number = {key: index for index, key in enumerate(keys)}
     if not pieces:
         none = Totals.empty("tables")
         return (), (none.key, none.start, none.version, none.counts)
-    renumbered = [np.array([number[key] for key in one.keys], dtype=np.int64)[one.key] for one in pieces]
+    renumbered = [np.array([number[key] for key in piece.keys], dtype=np.int64)[piece.key] for piece in pieces]
     return tuple(keys), (
         np.concatenate(renumbered),
-        np.concatenate([one.start for one in pieces]),
-        np.concatenate([one.version for one in pieces]),
-        np.concatenate([one.counts for one in pieces], axis=1),
+        np.concatenate([piece.start for piece in pieces]),
+        np.concatenate([piece.version for piece in pieces]),
+        np.concatenate([piece.counts for piece in pieces], axis=1),
     )

@@ -1,19 +1,22 @@
-"""Software versions as services report them: short printable texts, and few of them (pure; a contract module)."""
+"""Sanitize the software versions that services report, and limit how many distinct ones are counted (pure)."""
 
 VERSION_TEXT_MAX = 64
 VERSIONS_MAX = 32
 PERIOD_SECONDS = 1800
 GATE_ONLY = "header:"
-"""Begins a version from a check's ``version_header``. Pages do not name it: two services may share a number."""
+"""The prefix of a version read from a check's ``version_header``.
+
+Only the deployment gate uses such versions. Pages omit them, because two services may have the same version number.
+"""
 
 
 def version_text(text: str) -> str:
-    """The form in which a version is counted, asked for and shown."""
+    """Return the short, printable form in which a version is counted, queried and shown."""
     return "".join(c if c.isprintable() else "?" for c in text.strip()[:VERSION_TEXT_MAX])
 
 
 def header_text(value: str) -> str:
-    """A header's value, which was read as Latin-1, as the UTF-8 that most servers write."""
+    """Reinterpret a header value that was read as Latin-1 as UTF-8, which most servers send, if it is valid as such."""
     try:
         return value.encode("latin-1").decode()
     except UnicodeError:
@@ -21,14 +24,17 @@ def header_text(value: str) -> str:
 
 
 class Versions:
-    """The versions of one source. Each becomes a dimension of its counts, and a wrong header may differ in every answer."""
+    """Limits the distinct versions of one source per period.
+
+    Each version creates new series, and a misconfigured header may differ in every response.
+    """
 
     def __init__(self) -> None:
         self._known: set[str] = set()
         self._period = 0.0
 
     def admit(self, text: str, at: float) -> str | None:
-        """The version to count under; None if there is none, or if this period has had too many."""
+        """Return the version to count under, or None if it is empty or this period already has too many."""
         if at // PERIOD_SECONDS > self._period:
             self._period, self._known = at // PERIOD_SECONDS, set()
         version = text if text in self._known else version_text(text)
