@@ -1,8 +1,8 @@
-"""What another policy would have done with the same feed: pages, delays, misses, false pages (pure).
+"""Replay a recorded feed under another alerting policy to find its pages, delays, misses and false pages (pure).
 
-A :class:`Trial` is the real judgement (:class:`cfa.engine.evaluator.Judgement`) over recorded entries, in their own time. Nobody knows the
-truth about the past better than its record does, so pages are held against the incidents that were recorded, and what the policy
-of today makes of the same entries stands beside it.
+A :class:`Trial` runs the real evaluator (:class:`cfa.engine.evaluator.Judgement`) over recorded feed entries, using
+their timestamps as its clock. The recorded incidents are the best available ground truth, so the trial's pages are
+compared with them. The result of the current policy on the same entries is shown alongside.
 """
 
 from collections.abc import Iterable, Sequence
@@ -17,7 +17,7 @@ from cfa.incidents.incident import Incident, IncidentEvent
 from fivenines_core.wire.series import FeedEntry
 
 WARM_SECONDS = 1800.0
-"""Entries before the span from which a judgement learns what is usual; what it says meanwhile is not counted."""
+"""Warm-up before the replayed span, in which the evaluator learns its baselines. Its pages are not counted."""
 TICK_SECONDS = 1.0
 OVERLAP_SECONDS = 60.0
 """A page belongs to an incident when it came from one minute before its first failure to one minute after its end."""
@@ -37,7 +37,10 @@ class Page(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Held(msgspec.Struct, frozen=True, kw_only=True):
-    """What a policy makes of a recorded incident. Delays in seconds from its first failure; None: nobody was (would be) paged."""
+    """The outcome of a policy for one recorded incident.
+
+    Delays are in seconds from the first failure. None means that nobody was, or would have been, paged.
+    """
 
     incident: str
     scope: dict[str, str]
@@ -50,7 +53,7 @@ class Held(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Finding(msgspec.Struct, frozen=True, kw_only=True):
-    """One policy against the record. ``false_pages``: no recorded incident overlaps them."""
+    """One policy's pages compared with the recorded incidents. ``false_pages`` overlap no recorded incident."""
 
     policy: str
     pages: tuple[Page, ...]
@@ -61,12 +64,12 @@ class Finding(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def missed(self) -> tuple[Held, ...]:
-        """Recorded pages that would not have been sent."""
-        return tuple(one for one in self.incidents if one.verdict == "missed")
+        """The recorded incidents that paged someone but would not have under this policy."""
+        return tuple(incident for incident in self.incidents if incident.verdict == "missed")
 
 
 class Trial:
-    """One policy over one span; feed it entries in order."""
+    """A replay of one policy over one time span. Feed entries must be passed in order."""
 
     def __init__(self, name: str, config: CfaConfig, *, since: float, until: float) -> None:
         self.name = name
@@ -79,7 +82,7 @@ class Trial:
         self._ended: dict[str, float] = {}
 
     def take(self, entry: FeedEntry) -> None:
-        """The next entry; seconds in which nothing came are ticks, as they are in the engine."""
+        """Evaluate the next entry, after ticking through any idle seconds before it as the engine would."""
         if self._began is None:
             self._began = entry.received_at
         else:
@@ -89,7 +92,7 @@ class Trial:
         self._note(self._judge.step(entry))
 
     def _wait(self, until: float) -> None:
-        """What follows from silence follows within the time after which the judgement calls itself blind."""
+        """Tick through a gap in the feed, but only until the evaluator goes blind: nothing changes after that."""
         at = self._at + TICK_SECONDS
         last = min(until, self._at + BLIND_SECONDS + 2 * TICK_SECONDS)
         while at < last:
@@ -104,28 +107,36 @@ class Trial:
                 self._pages.append(_page(event))
 
     def finding(self, recorded: Sequence[Incident]) -> Finding:
-        """All pages so far against what was recorded."""
-        pages = tuple(msgspec.structs.replace(one, ended_at=self._ended.get(one.incident)) for one in self._pages)
+        """Compare the pages so far with the recorded incidents."""
+        pages = tuple(msgspec.structs.replace(page, ended_at=self._ended.get(page.incident)) for page in self._pages)
         seconds = max(0.0, self._at - (self._began or 0.0)) if self._entries else 0.0
-        known = [one for one in recorded if overlaps(one, self._since, self._until)]
+        in_span = [incident for incident in recorded if overlaps(incident, self._since, self._until)]
         return Finding(
             policy=self.name,
             pages=pages,
-            incidents=tuple(_held(one, pages) for one in sorted(known, key=lambda one: one.first_failure_at)),
-            false_pages=tuple(page for page in pages if not any(_belongs(page, one) for one in known)),
+            incidents=tuple(
+                _held(incident, pages) for incident in sorted(in_span, key=lambda incident: incident.first_failure_at)
+            ),
+            false_pages=tuple(page for page in pages if not any(_belongs(page, incident) for incident in in_span)),
             entries=self._entries,
             judged_seconds=seconds,
         )
 
 
 def overlaps(incident: Incident, since: float, until: float) -> bool:
-    """Whether a recorded incident was there at some time of ``[since, until)``."""
+    """Return whether a recorded incident was ongoing at any time in ``[since, until)``."""
     return incident.first_failure_at < until and (incident.closed_at is None or incident.closed_at >= since)
 
 
 def _page(event: IncidentEvent) -> Page:
-    one = event.incident
-    return Page(incident=one.id, at=event.at, scope=one.scope, side=one.side, first_failure_at=one.first_failure_at)
+    incident = event.incident
+    return Page(
+        incident=incident.id,
+        at=event.at,
+        scope=incident.scope,
+        side=incident.side,
+        first_failure_at=incident.first_failure_at,
+    )
 
 
 def _belongs(page: Page, incident: Incident) -> bool:
@@ -134,10 +145,10 @@ def _belongs(page: Page, incident: Incident) -> bool:
 
 
 def _held(incident: Incident, pages: Sequence[Page]) -> Held:
-    """The earliest page that belongs to the incident counts, one of the same scope before others."""
-    mine = sorted((p for p in pages if _belongs(p, incident)), key=lambda p: (p.scope != incident.scope, p.at))
+    """Compare a recorded incident with the earliest page that belongs to it, preferring pages of the same scope."""
+    matching = sorted((p for p in pages if _belongs(p, incident)), key=lambda p: (p.scope != incident.scope, p.at))
     was_paged = incident.paged_at is not None
-    verdict: Verdict = "paged" if mine else "missed" if was_paged else "no_page_needed"
+    verdict: Verdict = "paged" if matching else "missed" if was_paged else "no_page_needed"
     return Held(
         incident=incident.id,
         scope=incident.scope,
@@ -145,6 +156,6 @@ def _held(incident: Incident, pages: Sequence[Page]) -> Held:
         severity=incident.severity,
         verdict=verdict,
         recorded_delay_seconds=None if incident.paged_at is None else incident.paged_at - incident.first_failure_at,
-        delay_seconds=mine[0].at - incident.first_failure_at if mine else None,
-        pages=len(mine),
+        delay_seconds=matching[0].at - incident.first_failure_at if matching else None,
+        pages=len(matching),
     )

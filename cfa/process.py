@@ -1,4 +1,8 @@
-"""The alarm engine as one long-running part: :func:`build` wires it, :func:`run` listens and runs it (shell)."""
+"""Entry point of the alarm engine process: :func:`build` wires its components, :func:`run` serves them (shell).
+
+The main loop evaluates the feed, the collector's ordered stream of results. Notification delivery, mitigation, fire
+drills and weekly reports run beside it as background tasks.
+"""
 
 import asyncio
 import logging
@@ -52,15 +56,18 @@ logger = logging.getLogger("cfa")
 
 
 async def collectors(config: CfaConfig, store: StateStore, stack: AsyncExitStack) -> Feed:
-    """The feed, one collector's or the merged one of several; a state that knows a merged order goes on with it."""
+    """Open the feed of one collector, or the merged feed of several.
+
+    A database that already holds a merge order keeps using a merged feed, even with a single collector.
+    """
     tls = _tls(config, config.feed_urls)
     clients = {url: CollectorClient(url, config.collector_token_file, tls) for url in config.feed_urls}
     for client in clients.values():
         stack.push_async_callback(client.close)
-    known = await store.run(store.merged)
-    if len(config.feed_urls) == 1 and not known:
+    merge_order = await store.run(store.merged)
+    if len(config.feed_urls) == 1 and not merge_order:
         return clients[config.feed_urls[0]]
-    merged = MergedFeed(clients, known)
+    merged = MergedFeed(clients, merge_order)
     stack.push_async_callback(merged.close)
     return merged
 
@@ -72,7 +79,11 @@ def _tls(config: CfaConfig, urls: Iterable[str]) -> ssl.SSLContext | None:
 
 @dataclass(frozen=True, slots=True)
 class Ports:
-    """The alarm engine's ways to collectors, people and hooks, and its clocks. A simulation has others; the engine is the same."""
+    """The alarm engine's dependencies that a simulation replaces.
+
+    These are the evaluator class (``judgement``), the connections to collectors, destinations and hooks, and the
+    clocks.
+    """
 
     judgement: type[Judgement] = Judgement
     collectors: Callable[[CfaConfig, StateStore, AsyncExitStack], Awaitable[Feed]] = collectors
@@ -84,7 +95,7 @@ class Ports:
 
 @dataclass(frozen=True, slots=True)
 class AlarmEngine:
-    """Everything wired up. ``works``: what runs beside the judging, by name."""
+    """The wired components of the alarm engine. ``works`` holds the background tasks by name."""
 
     engine: Engine
     api: Api
@@ -94,7 +105,7 @@ class AlarmEngine:
     works: dict[str, Work]
 
     async def run(self) -> None:
-        """Runs until cancelled, or until the judging itself raises: each of ``works`` fails alone."""
+        """Run until cancelled or until the evaluation loop raises. A failing background task affects only itself."""
         async with asyncio.TaskGroup() as tasks:
             tasks.create_task(self.engine.run(), name="cfa-engine")
             for name, work in self.works.items():
@@ -102,65 +113,71 @@ class AlarmEngine:
 
 
 async def run(config: CfaConfig, ready: asyncio.Event | None = None, ports: Ports | None = None) -> None:
-    """Runs until cancelled. ``ready`` is set when the API listens (``GET /ready`` says when it also judges).
+    """Run the alarm engine until cancelled.
 
-    Raises ``OSError`` when the port is taken or the data folder cannot be written, ``RuntimeError`` when a destination needs
+    ``ready`` is set once the API listens; ``GET /ready`` reports when entries are also being evaluated. Raises
+    ``OSError`` if the port is in use or the data folder cannot be written, and ``RuntimeError`` if a destination needs
     a package that is not installed.
     """
     with data_folder(config.data_dir, "alarm engine"), StateStore(config.data_dir / "cfa.sqlite") as store:
         await store.run(store.forget_old, time.time())
-        judge = partial(_judge, config, store, ports or Ports(), ready)
+        run_active = partial(_judge, config, store, ports or Ports(), ready)
         if config.pair is None:
-            await judge()
+            await run_active()
         else:
             await store.run(store.track)
             tls = _tls(config, config.feed_urls)
-            await SideBySide(config, store, tls, access_of(config)).run(judge, ready)
+            await SideBySide(config, store, tls, access_of(config)).run(run_active, ready)
 
 
 async def _judge(
     config: CfaConfig, store: StateStore, ports: Ports, ready: asyncio.Event | None, side: SideBySide | None = None
 ) -> None:
-    async with build(config, store, ports, side) as built, listening(built.app, config.host, config.port):
-        logger.info("judging on http://%s:%d from entry %d", config.host, config.port, built.engine.cursor)
+    async with build(config, store, ports, side) as alarm_engine, listening(alarm_engine.app, config.host, config.port):
+        logger.info("judging on http://%s:%d from entry %d", config.host, config.port, alarm_engine.engine.cursor)
         if ready is not None:
             ready.set()
-        await built.run()
+        await alarm_engine.run()
 
 
 @asynccontextmanager
 async def build(
     config: CfaConfig, store: StateStore, ports: Ports, side: SideBySide | None = None
 ) -> AsyncIterator[AlarmEngine]:
-    """The alarm engine as the store left it. ``side``: our part, when there is a second one, which outlives the judging."""
+    """Build the alarm engine from stored state. ``pair`` is its role in an active/standby pair, and outlives it."""
     async with AsyncExitStack() as stack:
         feed = await ports.collectors(config, store, stack)
-        places = ports.destinations(config)
-        for place in places:
-            stack.push_async_callback(place.close)
+        targets = ports.destinations(config)
+        for destination in targets:
+            stack.push_async_callback(destination.close)
         routes = Routes.of(config.destinations, config.routes)
         clocks = {"clock": ports.clock, "monotonic": ports.monotonic}
         engine = await Engine.open(config, store, feed, ports.judgement, routes, **clocks)
         background = BackgroundTasks(ports.clock)
         permit = side.permit if side is not None else lambda: math.inf
-        outbox = Outbox(store, places, paces=paces(config), clock=ports.clock, permit=permit, keep=background.keep)
+        outbox = Outbox(store, targets, paces=paces(config), clock=ports.clock, permit=permit, keep=background.keep)
         engine.on_told(outbox.wake)
         dispatch = Dispatch(config, store, outbox, clock=ports.clock)
-        wanted, labels = config.heartbeat, {"region": config.region}
-        heartbeat = None if wanted is None else Heartbeat(wanted, lambda: engine.is_fed, labels)
-        own = Committer(store, machinery_plan(routes, config.region), outbox.wake)
-        drills = FireDrills(config.fire_drill, config.region, store, own, clock=ports.clock)
+        heartbeat_config, labels = config.heartbeat, {"region": config.region}
+        heartbeat = None if heartbeat_config is None else Heartbeat(heartbeat_config, lambda: engine.is_fed, labels)
+        internal_committer = Committer(store, machinery_plan(routes, config.region), outbox.wake)
+        drills = FireDrills(config.fire_drill, config.region, store, internal_committer, clock=ports.clock)
         registry, metrics = CollectorRegistry(), CfaMetrics(engine, outbox)
         registry.register(PROCESS)
-        for one in (metrics, DeliveryMetrics(outbox, dispatch, heartbeat, alone=side is None), background, drills):
-            registry.register(one)
+        for collector in (
+            metrics,
+            DeliveryMetrics(outbox, dispatch, heartbeat, alone=side is None),
+            background,
+            drills,
+        ):
+            registry.register(collector)
 
-        def machinery() -> dict[str, Any]:
-            others = {"heartbeat": heartbeat and heartbeat.view(), "pair": side and side.view()}
-            delivery = {**dispatch.view, **others, "fire_drill": drills.view()}
+        def internal_status() -> dict[str, Any]:
+            liveness = {"heartbeat": heartbeat and heartbeat.view(), "pair": side and side.view()}
+            delivery = {**dispatch.view, **liveness, "fire_drill": drills.view()}
             return {"delivery": delivery, "tasks": background.view()}
 
-        api = Api(engine, store, metrics, registry, machinery=machinery)
+        api = Api(engine, store, metrics, registry, machinery=internal_status)
         mitigator = _mitigator(config, engine, ports.call_hook, lambda: permit() > 0)
         app = api.application()
         app.router.add_get("/v1/mitigations", mitigator.answer)
@@ -172,7 +189,7 @@ async def build(
             registry.register(side)
             side.is_fit = engine.can_save
         works: dict[str, Work] = {"outbox": outbox.run, "dispatch": dispatch.run, "mitigator": mitigator.run}
-        works |= {"tickets": partial(background.tell, own), "fire-drills": drills.run}
+        works |= {"tickets": partial(background.tell, internal_committer), "fire-drills": drills.run}
         works["weekly-report"] = WeeklyReports(config, store, ports.clock, permit).run
         works |= await _tables(config, store, stack, engine, (app.router, registry, outbox.wake))
         if heartbeat is not None:
@@ -188,21 +205,24 @@ async def _tables(
     engine: Engine,
     places: tuple[web.UrlDispatcher, CollectorRegistry, Callable[[], None]],
 ) -> dict[str, Work]:
-    """What judges counters in columns, when there are any; the questions about tables go to it, else to the judgement."""
+    """Start the separate pipeline for bulk counters if one is configured, and return its background task.
+
+    The API's queries about tables go to that pipeline if it exists, and otherwise to the main evaluator.
+    """
     url, (router, registry, wake) = config.counters_feed, places
     if url is None:
         TablesApi(lambda: engine.judge.counters.fleet).add_routes(router)
         return {}
     collector = CollectorClient(url, config.collector_token_file, _tls(config, [url]))
     stack.push_async_callback(collector.close)
-    judged = (config.region, engine.judge.intake.objective, config.false_pages_each, config.table_groups)
+    settings = (config.region, engine.judge.intake.objective, config.false_pages_each, config.table_groups)
     routes = Routes.of(config.destinations, config.routes)
-    lane = await TableLane.open(config.data_dir / "tables", store, CountersSource(collector), judged, routes)
-    TablesApi(lambda: lane.fleet, lane.lock).add_routes(router)
-    registry.register(lane.figures)
-    lane.on_told(wake)
-    engine.beside, engine.acted = lane.open_incidents, lane.act
-    return {"tables": lane.live}
+    pipeline = await TableLane.open(config.data_dir / "tables", store, CountersSource(collector), settings, routes)
+    TablesApi(lambda: pipeline.fleet, pipeline.lock).add_routes(router)
+    registry.register(pipeline.figures)
+    pipeline.on_told(wake)
+    engine.beside, engine.acted = pipeline.open_incidents, pipeline.act
+    return {"tables": pipeline.live}
 
 
 def _mitigator(config: CfaConfig, engine: Engine, call: CallHook, leads: Callable[[], bool]) -> Mitigator:

@@ -1,1 +1,1 @@
-"""Every HTTP route of the judgement."""
+"""The alarm engine's HTTP API: status, incidents, services, operator actions, the deployment gate and metrics."""

@@ -1,4 +1,8 @@
-"""``GET /v1/gate``: the deployment gate over HTTP, as ``docs/reference/gate.md`` says (shell)."""
+"""Serve ``GET /v1/gate``, which tells a deployment pipeline whether a new version is safe to promote (shell).
+
+This module parses the query and collects the counts; :mod:`cfa.deployments.gate.decision` decides. See
+``docs/reference/gate.md``.
+"""
 
 from dataclasses import asdict, fields, replace
 from difflib import get_close_matches
@@ -18,59 +22,67 @@ PARAMETERS = [field.name for field in fields(Question)]
 
 
 class GateApi:
-    """``store``: the name of the service that the store's tables make."""
+    """Handler of the deployment gate. ``store`` is the service name under which the store's tables are grouped."""
 
     def __init__(self, engine: Engine, store: str) -> None:
         self._engine, self._store = engine, store
 
     async def get(self, request: web.Request) -> web.Response:
-        """A misspelt parameter is refused: its default might promote what the pipeline wanted held."""
+        """Serve the request. Unknown parameters are rejected: a typo could promote a version that should be held."""
         if unknown := sorted(set(request.query) - set(PARAMETERS)):
             raise web.HTTPBadRequest(text=f"no parameter {unknown[0]!r}; there are {', '.join(PARAMETERS)}")
         return json_answer(self.answer(dict(request.query)))
 
     def answer(self, query: dict[str, Any]) -> dict[str, Any]:
-        """The decision with its evidence."""
+        """Return the gate's decision for a query, with its evidence."""
         if "version" in query and not query["version"].strip():
             raise web.HTTPBadRequest(text="version is empty; name one, or leave it out")
         try:
-            question = msgspec.convert(query, Question, strict=False)
+            gate_query = msgspec.convert(query, Question, strict=False)
         except msgspec.ValidationError as error:
             raise web.HTTPBadRequest(text=str(error)) from error
-        question = replace(question, service=self._service(question.service), version=version_text(question.version))
-        config, judge = self._engine.config, self._engine.judge
-        service, at = None if question.service == self._store else question.service, max(self._engine.now(), judge.at)
+        gate_query = replace(
+            gate_query, service=self._service(gate_query.service), version=version_text(gate_query.version)
+        )
+        config, evaluator = self._engine.config, self._engine.judge
+        service, at = (
+            None if gate_query.service == self._store else gate_query.service,
+            max(self._engine.now(), evaluator.at),
+        )
         situation = Situation(
             at=at,
-            sources=judge.versions.counts(service, at),
-            allowed=judge.intake.objective.allowed(service),
-            slow=config.objectives.slow.get(question.service),
-            stale_seconds=max(STALE_SECONDS, 3 * config.services.get(question.service, 0)),
-            blind=self._blind(service, question.version, at),
+            sources=evaluator.versions.counts(service, at),
+            allowed=evaluator.intake.objective.allowed(service),
+            slow=config.objectives.slow.get(gate_query.service),
+            stale_seconds=max(STALE_SECONDS, 3 * config.services.get(gate_query.service, 0)),
+            blind=self._blind(service, gate_query.version, at),
         )
-        return asdict(decide(question, situation))
+        return asdict(decide(gate_query, situation))
 
     def _service(self, name: str) -> str:
-        """Without a name: the only service, or else the store. An engine that has heard nothing yet refuses none."""
+        """Validate a service name. An empty one means the only service, or else the store.
+
+        Any name is accepted while the engine knows no service yet.
+        """
         engine = self._engine
-        known = {*engine.config.services, *(one or self._store for one in engine.judge.versions.services)}
+        known = {*engine.config.services, *(service or self._store for service in engine.judge.versions.services)}
         wanted = name.strip() or (min(known) if len(known) == 1 else self._store)
         if wanted in known or not known:
             return wanted
-        near = ", ".join(get_close_matches(wanted, known) or sorted(known)[:5])
+        suggestions = ", ".join(get_close_matches(wanted, known) or sorted(known)[:5])
         if name:
-            raise web.HTTPNotFound(text=f"no service {name!r}; try {near}")
-        raise web.HTTPBadRequest(text=f"there are several services; name one with --service, such as {near}")
+            raise web.HTTPNotFound(text=f"no service {name!r}; try {suggestions}")
+        raise web.HTTPBadRequest(text=f"there are several services; name one with --service, such as {suggestions}")
 
     def _blind(self, service: str | None, version: str, at: float) -> str | None:
-        judge = self._engine.judge
+        evaluator = self._engine.judge
         if not self._engine.is_fed:
             return "monitoring is blind: the alarm engine gets nothing from the collector"
-        witnesses = judge.versions.services.get(service, {})
-        canaries = {one.host for one in witnesses if one.source == CANARIES}
-        believed = canaries - judge.witnesses.recused.keys()
-        if canaries and all(at - judge.witnesses.heard_at.get(host, 0.0) > BLIND_SECONDS for host in believed):
+        observers = evaluator.versions.services.get(service, {})
+        canaries = {observer.host for observer in observers if observer.source == CANARIES}
+        trusted = canaries - evaluator.witnesses.recused.keys()
+        if canaries and all(at - evaluator.witnesses.heard_at.get(host, 0.0) > BLIND_SECONDS for host in trusted):
             return "monitoring is blind: every canary of this service is silent or recused"
-        running = {one.host for one in witnesses if not version or one.version == version}
-        down = sorted(name for name, target in judge.servers.targets.items() if name in running and not target.up)
+        running = {observer.host for observer in observers if not version or observer.version == version}
+        down = sorted(name for name, target in evaluator.servers.targets.items() if name in running and not target.up)
         return f"the metrics of {down[0]} cannot be read: it may have crashed" if down else None

@@ -1,4 +1,8 @@
-"""``GET /v1/history``: graphs of services from all ledgers, kept for a while so that viewers do not load them (shell)."""
+"""Serve ``GET /v1/history``: availability and latency graphs of services, summed over all collectors (shell).
+
+The data comes from each collector's ledger (its stored counts). Graphs are cached briefly so that many viewers do not
+overload the collectors.
+"""
 
 import asyncio
 import ssl
@@ -24,13 +28,13 @@ from fivenines_core.wire.service_points import SERVICES_MOST, STORE, Point
 KEPT_SECONDS = 10.0
 LEDGER_SECONDS = 30.0
 WAITING_MOST = 24
-"""Requests that wait for the ledgers must leave the API room for the others."""
+"""Limit on requests waiting for the ledgers, which leaves the API capacity for other requests."""
 _DECODE = msgspec.json.Decoder(list[Point]).decode
 
 
 @dataclass(slots=True)
 class _Kept:
-    """Graphs by service, and the error of each ledger that is missing from them."""
+    """Cached graphs of one time range by service, and the error of each ledger that could not be read."""
 
     starts: range
     at: float | None = None
@@ -39,7 +43,7 @@ class _Kept:
 
 
 class HistoryApi:
-    """One question to the ledgers at a time for each range."""
+    """Handler of ``/v1/history``. It runs one ledger query at a time for each time range."""
 
     def __init__(self, engine: Engine, services: ServicesApi, tls: ssl.SSLContext | None) -> None:
         self._engine, self._services, self._tls = engine, services, tls
@@ -48,39 +52,41 @@ class HistoryApi:
         self._room = asyncio.Semaphore(WAITING_MOST)
 
     async def answer(self, request: web.Request) -> web.Response:
-        """``GET /v1/history?service=NAME&service=…&range=1d``."""
+        """Serve ``GET /v1/history?service=NAME&service=…&range=1d``."""
         span, names = choice(request, "range", RANGES) or "1d", request.query.getall("service", ())
         if not 1 <= len(names) <= SERVICES_MOST:
             raise web.HTTPBadRequest(text=f"name 1 to {SERVICES_MOST} services: ?service=shop&service=search")
         if self._room.locked():
             raise web.HTTPServiceUnavailable(text="the ledger is being read; try again in a moment")
         async with self._room, self._turns[span]:
-            starts, kept = starts_of(span, self._engine.now()), self._kept.get(span)
-            if kept is None or kept.starts != starts or time.monotonic() - (kept.at or 0.0) > KEPT_SECONDS:
-                kept = self._kept[span] = _Kept(starts)
-            if new := set(names) - kept.graphs.keys():
-                await self._fill(kept, new, ("tables",) if span == "90d" else ("tables", "latency"))
-        if len(kept.missing) == len(self._engine.config.ledger_urls):
-            raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(kept.missing.values())}")
+            starts, cached = starts_of(span, self._engine.now()), self._kept.get(span)
+            if cached is None or cached.starts != starts or time.monotonic() - (cached.at or 0.0) > KEPT_SECONDS:
+                cached = self._kept[span] = _Kept(starts)
+            if new := set(names) - cached.graphs.keys():
+                await self._fill(cached, new, ("tables",) if span == "90d" else ("tables", "latency"))
+        if len(cached.missing) == len(self._engine.config.ledger_urls):
+            raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(cached.missing.values())}")
         head = {"at": self._engine.now(), "range": span, "start": starts.start, "step": starts.step}
-        missing = [without_secrets(url) for url in kept.missing]
-        return json_answer(head | {"ledgers_missing": missing, "services": {name: kept.graphs[name] for name in names}})
+        missing = [without_secrets(url) for url in cached.missing]
+        return json_answer(
+            head | {"ledgers_missing": missing, "services": {name: cached.graphs[name] for name in names}}
+        )
 
     async def _fill(self, kept: _Kept, names: set[str], kinds: Collection[str]) -> None:
         catalogue, starts = self._services.catalogue, kept.starts
-        asked = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
+        queried = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
         urls = [url for url in self._engine.config.ledger_urls if url not in kept.missing]
         points, incidents = defaultdict(list), defaultdict(list)
-        for ledger in await asyncio.gather(*(self._read(url, kept, asked, kinds) for url in urls)):
-            for kind, found in ledger.items():
-                for point in found:
-                    points[kind, asked[point.service]].append(point)
-        for one in await self._services.incidents(starts.start, lambda one: one.evidence.failures > 0):
-            for name in names.intersection(catalogue.services_of(one)):
-                incidents[name].append(one)
+        for ledger in await asyncio.gather(*(self._read(url, kept, queried, kinds) for url in urls)):
+            for kind, ledger_points in ledger.items():
+                for point in ledger_points:
+                    points[kind, queried[point.service]].append(point)
+        for incident in await self._services.incidents(starts.start, lambda incident: incident.evidence.failures > 0):
+            for name in names.intersection(catalogue.services_of(incident)):
+                incidents[name].append(incident)
         for name in names:
-            figures = graph(starts, points["tables", name], points["latency", name])
-            kept.graphs[name] = figures | {"incidents": spans(incidents[name], starts.start)}
+            service_graph = graph(starts, points["tables", name], points["latency", name])
+            kept.graphs[name] = service_graph | {"incidents": spans(incidents[name], starts.start)}
             await asyncio.sleep(0)
         kept.at = kept.at or time.monotonic()
 

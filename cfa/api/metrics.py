@@ -1,4 +1,8 @@
-"""The judgement's own ``/metrics``: computed when asked, from what is true then (shell). Names and labels: ``docs/reference/metrics.md``."""
+"""Build the alarm engine's Prometheus ``/metrics`` from its current state at each scrape (shell).
+
+Names and labels are listed in ``docs/reference/metrics.md``. The matrix holds the recent probe results of every cell: a
+combination of zone, endpoint, operation and connection.
+"""
 
 import asyncio
 from collections import Counter
@@ -18,14 +22,14 @@ from cfa.statistics.metric_families import counter, gauge, pieces, quantiles
 from fivenines_core.io.validation_errors import without_secrets
 
 SCOPE_KINDS = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table")
-"""Partitions are left out: their number has no bound. The API has them."""
+"""Kinds of scope that are exported. Partitions are unbounded in number and available only through the API."""
 SCOPES_PER_KIND_MOST = 100
 _WINDOW_LABELS = ("scope_kind", "scope", "side", "window")
 _CELL_LABELS = ("zone", "endpoint", "operation", "connection")
 
 
 class CfaMetrics(Collector):
-    """Set the newest status and counts, then let the registry collect."""
+    """Prometheus collector of the engine's metrics. Set ``status`` and the counts before each collection."""
 
     def __init__(self, engine: Engine, outbox: Outbox) -> None:
         self._engine = engine
@@ -36,14 +40,16 @@ class CfaMetrics(Collector):
         self.refused: dict[str, int] = {}
 
     def collect(self) -> Iterator[Metric]:
-        """All families."""
+        """Yield the metrics for availability, incidents, deliveries and the feed."""
         rows, engine = self.status["availability"], self._engine
         yield from _windows([*rows, *as_tables(rows)])
         recused = {(host["host"], host["zone"]): 1 for host in self.status["recused"]}
         yield gauge("cfa_recused", "1 for a witness that is not believed", recused, "host", "zone")
         yield gauge("cfa_objective_ratio", "The default objective", self.status["objective"])
         severities = Counter(page=0, ticket=0, watch=0)
-        severities.update(one.severity for one in (*engine.beside(), *engine.judge.incidents()) if one.state == "open")
+        severities.update(
+            incident.severity for incident in (*engine.beside(), *engine.judge.incidents()) if incident.state == "open"
+        )
         yield gauge("cfa_incidents_open", "Open incidents", severities, "severity")
         yield counter("cfa_pages", "Notices of pages by kind", self.pages, "event")
         yield gauge("cfa_outbox_pending", "Notices not yet taken", self.pending, "destination")
@@ -54,7 +60,7 @@ class CfaMetrics(Collector):
     def _feed(self) -> Iterator[Metric]:
         engine = self._engine
         yield gauge("cfa_feed_lag_seconds", "Seconds since the last entry was judged", engine.seconds_since_fed)
-        feeds = {without_secrets(one.url): one.ok for one in engine.feeds}
+        feeds = {without_secrets(feed.url): feed.ok for feed in engine.feeds}
         yield gauge("cfa_feed_of_collector_up", "1 while this collector feeds us", feeds, "collector")
         yield gauge("cfa_feed_up", "1 while the collector feeds us", float(engine.feed_error is None))
         yield gauge("cfa_feed_cursor", "The last judged entry", engine.cursor)
@@ -82,10 +88,10 @@ def _windows(rows: list[dict[str, Any]]) -> Iterator[Metric]:
         if kind not in SCOPE_KINDS or (scope not in scopes and len(scopes) >= SCOPES_PER_KIND_MOST):
             continue
         scopes.add(scope)
-        for window, figures in row["windows"].items():
+        for window, values in row["windows"].items():
             for name, family in families.items():
-                if figures.get(name) is not None:
-                    family.add_metric([kind, scope, row["side"], window], figures[name])
+                if values.get(name) is not None:
+                    family.add_metric([kind, scope, row["side"], window], values[name])
     yield from families.values()
 
 
@@ -98,7 +104,10 @@ class _One(Collector):
 
 
 async def in_turns(*sources: Iterable[Metric]) -> bytes:
-    """The text of families that come in pieces. Thousands of services take seconds, and judging goes on between the pieces."""
+    """Render metric families that arrive in chunks, yielding to the event loop after each chunk.
+
+    Thousands of services take seconds to render, and evaluation must continue meanwhile.
+    """
     texts: dict[str, list[bytes]] = {}
     for family in chain(*sources):
         help_line, type_line, samples = generate_latest(_One(family)).split(b"\n", 2)
@@ -108,7 +117,7 @@ async def in_turns(*sources: Iterable[Metric]) -> bytes:
 
 
 def matrix_metrics(rows: list[dict[str, Any]]) -> Iterator[Metric]:
-    """The families of the matrix, in pieces."""
+    """Return the metric families of the probe matrix, in chunks."""
     return chain.from_iterable(map(_matrix, pieces(rows)))
 
 

@@ -1,4 +1,8 @@
-"""What operators do, over HTTP: acknowledge, note, resolve, silences and maintenance windows, as ``docs/reference/api.md`` says (shell)."""
+"""HTTP endpoints for operators: acknowledge, annotate or resolve incidents, and manage mutes (shell).
+
+A mute is a silence or a maintenance window. Each request becomes an action that the engine's loop applies and stores
+before the response is sent. See ``docs/reference/api.md``.
+"""
 
 import secrets
 import time
@@ -31,14 +35,14 @@ STATUS = {
 
 
 class Said(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The body of an acknowledgement, a note or a resolve by hand."""
+    """The request body for acknowledging, annotating or manually resolving an incident."""
 
     by: str
     text: str = ""
 
 
 class Wanted(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The body of a new silence or maintenance window. ``id``: sent again, it is not made twice."""
+    """The request body for a new silence or maintenance window. An ``id`` makes the request idempotent."""
 
     by: str
     scope: dict[str, str] = {}
@@ -55,7 +59,7 @@ class Wanted(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class OperatorApi:
-    """The routes that change something."""
+    """Handlers for operator actions, and for listing mutes and past actions."""
 
     def __init__(self, engine: Engine, store: StateStore) -> None:
         self._engine = engine
@@ -63,7 +67,7 @@ class OperatorApi:
         self._lately: deque[float] = deque()
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Adds every route."""
+        """Add the operator routes to ``router``."""
         for kind in ("acknowledge", "note", "resolve"):
             router.add_post(f"/v1/incidents/{{id}}/{kind}", self._about_incident)
         for kind in ("silences", "maintenance"):
@@ -73,7 +77,7 @@ class OperatorApi:
         router.add_get("/v1/actions", self._journal)
 
     async def admit(self, request: web.Request) -> None:
-        """Reads the body of an action and counts it; raises :class:`Refused`."""
+        """Read an action's body and count it against the rate limit. Raises :class:`Refused` if it exceeds a limit."""
         try:
             await request.read()
         except web.HTTPRequestEntityTooLarge as error:
@@ -86,26 +90,26 @@ class OperatorApi:
         self._lately.append(now)
 
     async def _about_incident(self, request: web.Request) -> web.Response:
-        """``POST /v1/incidents/ID/acknowledge``, ``…/note``, ``…/resolve``."""
-        said = await _body(request, Said)
-        kind: ActionKind = request.path.rsplit("/", 1)[1]  # type: ignore[assignment]  # as the routes say
-        await self._do(Action(kind=kind, by=said.by, subject=request.match_info["id"], text=said.text))
+        """Serve ``POST /v1/incidents/ID/acknowledge``, ``…/note`` and ``…/resolve``."""
+        body = await _body(request, Said)
+        kind: ActionKind = request.path.rsplit("/", 1)[1]  # type: ignore[assignment]  # the routes allow no other value
+        await self._do(Action(kind=kind, by=body.by, subject=request.match_info["id"], text=body.text))
         return json_answer(await self._incident(request.match_info["id"]))
 
     async def _incident(self, name: str) -> dict[str, Any]:
-        live = next((one for one in self._engine.judge.incidents() if one.id == name), None)
-        found = live or await self._store.run(self._store.incident, name)
-        return {} if found is None else found.to_json()
+        live = next((candidate for candidate in self._engine.judge.incidents() if candidate.id == name), None)
+        incident = live or await self._store.run(self._store.incident, name)
+        return {} if incident is None else incident.to_json()
 
     async def _mute(self, request: web.Request) -> web.Response:
-        """``POST /v1/silences`` and ``/v1/maintenance``."""
-        wanted = await _body(request, Wanted)
+        """Serve ``POST /v1/silences`` and ``/v1/maintenance``."""
+        body = await _body(request, Wanted)
         kind = _kind(request)
-        mute = self._made(wanted, kind)
-        known = self._mutes.get(mute.id)
-        if known is not None and wanted.id is not None:
-            return json_answer(_shown(known, self._engine.now()))  # asked again, as the first answer was lost
-        await self._do(Action(kind="mute", by=wanted.by, subject=mute.id, text=wanted.comment, mute=mute))
+        mute = self._made(body, kind)
+        existing = self._mutes.get(mute.id)
+        if existing is not None and body.id is not None:
+            return json_answer(_shown(existing, self._engine.now()))  # a retry after a lost response
+        await self._do(Action(kind="mute", by=body.by, subject=mute.id, text=body.comment, mute=mute))
         return json_answer(_shown(mute, self._engine.now()), 201)
 
     def _made(self, wanted: Wanted, kind: MuteKind) -> Mute:
@@ -136,7 +140,7 @@ class OperatorApi:
         )
 
     async def _expire(self, request: web.Request) -> web.Response:
-        """``DELETE /v1/silences/ID`` and ``/v1/maintenance/ID``; ``?by=`` says who."""
+        """Serve ``DELETE /v1/silences/ID`` and ``/v1/maintenance/ID``. ``?by=`` names the operator."""
         name, kind = request.match_info["id"], _kind(request)
         if name not in self._mutes or self._mutes[name].kind != kind:
             raise Refused(404, "unknown_silence", f"there is no {kind} {name}")
@@ -144,41 +148,43 @@ class OperatorApi:
         return json_answer(asdict(self._mutes[name]))
 
     async def _listed(self, request: web.Request) -> web.Response:
-        """``GET /v1/silences`` and ``/v1/maintenance``; ``?state=all`` has those that are over, too."""
+        """Serve ``GET /v1/silences`` and ``/v1/maintenance``. ``?state=all`` includes expired ones."""
         kind, now = _kind(request), self._engine.now()
         everything = request.query.get("state", "active") == "all"
-        found = [one for one in self._mutes.values() if one.kind == kind and (everything or now < one.over_at)]
+        mutes = [mute for mute in self._mutes.values() if mute.kind == kind and (everything or now < mute.over_at)]
         key = "silences" if kind == "silence" else "maintenance"
-        return json_answer({key: [_shown(one, now) for one in found]})
+        return json_answer({key: [_shown(mute, now) for mute in mutes]})
 
     async def _journal(self, request: web.Request) -> web.Response:
-        """``GET /v1/actions?since=EPOCH``: who did what, newest first."""
+        """Serve ``GET /v1/actions?since=EPOCH``: the journal of operator actions, newest first."""
         try:
             since = float(request.query.get("since", 0.0))
         except ValueError as error:
             raise Refused(400, "bad_value", "since is a number of seconds since 1970") from error
-        found = await self._store.run(self._store.newest_actions, since)
-        return json_answer({"actions": [{"number": one.number, "at": one.at, **asdict(one.action)} for one in found]})
+        journal = await self._store.run(self._store.newest_actions, since)
+        return json_answer(
+            {"actions": [{"number": entry.number, "at": entry.at, **asdict(entry.action)} for entry in journal]}
+        )
 
     @property
     def _mutes(self) -> dict[str, Mute]:
         return self._engine.judge.triage.mutes
 
     async def _do(self, action: Action) -> Recorded:
-        found = await self._engine.act(action)
-        if isinstance(found, Refusal):
-            raise Refused(STATUS[found.reason], found.reason, found.detail)
-        return found
+        result = await self._engine.act(action)
+        if isinstance(result, Refusal):
+            raise Refused(STATUS[result.reason], result.reason, result.detail)
+        return result
 
 
 def _shown(mute: Mute, at: float) -> dict[str, Any]:
     window = mute.window(at)
-    ahead = {"starts_at": window.starts_at, "ends_at": window.ends_at} if at < mute.over_at else None
-    return asdict(mute) | {"in_force": mute.in_force(at), "next": ahead}
+    next_window = {"starts_at": window.starts_at, "ends_at": window.ends_at} if at < mute.over_at else None
+    return asdict(mute) | {"in_force": mute.in_force(at), "next": next_window}
 
 
 async def _body(request: web.Request, kind: type[Any]) -> Any:
-    """The body as a value; a form or plain text, which any web page may send, is no JSON."""
+    """Decode a JSON body. Forms and plain text are rejected, because any web page can send them cross-site."""
     if request.content_type != "application/json":
         raise Refused(415, "not_json", "send JSON, with Content-Type: application/json")
     return await json_body(request, kind)

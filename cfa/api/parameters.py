@@ -1,4 +1,7 @@
-"""Query parameters; a wrong one is a 400 that says what would be right. An empty one, as forms send it, is left out (shell)."""
+"""Parse and validate the API's query parameters (shell).
+
+An invalid value raises a 400 that names the valid ones. An empty value, as HTML forms send it, counts as absent.
+"""
 
 from collections.abc import Collection
 
@@ -8,7 +11,7 @@ LIMIT_MOST = 1_000
 
 
 def choice(request: web.Request, name: str, known: Collection[str]) -> str | None:
-    """One of ``known``, or None."""
+    """Return the parameter's value, which must be one of ``allowed``, or None if it is absent."""
     value = request.query.get(name) or None
     if value is not None and value not in known:
         raise web.HTTPBadRequest(text=f"{name} is one of {', '.join(known)}")
@@ -16,7 +19,7 @@ def choice(request: web.Request, name: str, known: Collection[str]) -> str | Non
 
 
 def page(request: web.Request) -> slice:
-    """``offset`` and ``limit``."""
+    """Return the slice that the ``offset`` and ``limit`` parameters select."""
     offset = _count(request, "offset", 0, 10**9)
     return slice(offset, offset + _count(request, "limit", 50, LIMIT_MOST))
 

@@ -1,4 +1,4 @@
-"""Reports over HTTP: one that is computed now, and those that the schedule made (shell)."""
+"""HTTP endpoints for weekly availability reports: compute one on demand, or fetch those already written (shell)."""
 
 import asyncio
 from collections.abc import Callable
@@ -16,20 +16,20 @@ from fivenines_core.io.responses import json_answer
 
 
 class ReportsApi:
-    """Handlers; the application's middleware has checked who asks."""
+    """Handlers for the report routes. The application's middleware has already checked access."""
 
     def __init__(self, config: CfaConfig, store: StateStore, clock: Callable[[], float]) -> None:
         self._config, self._store, self._clock = config, store, clock
         self._computing = asyncio.Lock()
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """All of them."""
+        """Add the report routes to ``router``."""
         router.add_get("/v1/report", self._report)
         router.add_get("/v1/reports", self._list)
         router.add_get("/v1/reports/{period}/{file}", self._file)
 
     async def _report(self, request: web.Request) -> web.Response:
-        """One at a time, for it reads weeks of the ledger."""
+        """Serve ``GET /v1/report``. Only one is computed at a time, because it reads weeks of the ledger."""
         try:
             period = Period.parse(request.query.get("week", ""), self._config.report_zone)
         except ValueError as error:
@@ -39,19 +39,21 @@ class ReportsApi:
         async with self._computing:
             store = self._store
             incidents = await store.run(store.incidents, period.start, period.end, ALL)
-            more = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
+            extra = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
             try:
-                body = await in_child("as_json", self._config, period, incidents, self._clock(), more)
+                body = await in_child("as_json", self._config, period, incidents, self._clock(), extra)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
         return web.Response(body=body, content_type="application/json")
 
     async def _list(self, _: web.Request) -> web.Response:
-        schedule, found = self._config.report, await asyncio.to_thread(editions, self._config.reports_dir)
-        return json_answer({"next_at": schedule and next_at(schedule, self._clock()), "reports": found})
+        schedule, reports = self._config.report, await asyncio.to_thread(editions, self._config.reports_dir)
+        return json_answer({"next_at": schedule and next_at(schedule, self._clock()), "reports": reports})
 
     async def _file(self, request: web.Request) -> web.FileResponse:
         period, name, root = request.match_info["period"], request.match_info["file"], self._config.reports_dir
-        if not any(one.period == period and name in one.files for one in await asyncio.to_thread(editions, root)):
+        if not any(
+            edition.period == period and name in edition.files for edition in await asyncio.to_thread(editions, root)
+        ):
             raise web.HTTPNotFound(text="no such report or file: /v1/reports lists them")
         return web.FileResponse(root / period / name, headers={"Content-Type": media_type(name)})

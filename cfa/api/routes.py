@@ -1,4 +1,7 @@
-"""The judgement over HTTP, as ``docs/reference/api.md`` says (shell)."""
+"""Assemble the alarm engine's HTTP application and serve its status, incident and metrics routes (shell).
+
+Also holds the middleware for access control and load shedding. The API is described in ``docs/reference/api.md``.
+"""
 
 import dataclasses
 import logging
@@ -31,17 +34,17 @@ logger = logging.getLogger("cfa.api")
 REQUESTS_AT_ONCE_MOST = 64
 REQUEST_BYTES_MOST = 16 * 1024
 STATUS_KEPT_SECONDS = 0.25
-"""Many viewers ask for the same status; it is computed at most this often."""
+"""Lifetime of the cached status, which many viewers request at once."""
 
 
 def access_of(config: CfaConfig) -> Access:
-    """Who may act and read. ``/v1/changes`` asks for the pair's token itself."""
+    """Build the API's access rules from its token files. ``/v1/changes`` checks the pair's token itself."""
     operator = Token("cfa.operator_token_file", config.operator_token_file)
     return Access(operator, Token("cfa.read_token_file", config.read_token_file), ("/ready", "/v1/changes"))
 
 
 class Api:
-    """The routes; all but the operators' (:mod:`cfa.api.operators`) read the engine and the store, and change neither."""
+    """The HTTP API. Only the operator routes (:mod:`cfa.api.operators`) change the engine or the database."""
 
     def __init__(
         self,
@@ -52,7 +55,7 @@ class Api:
         *,
         machinery: Callable[[], dict[str, Any]] = dict,
     ) -> None:
-        """``machinery``: what the status says of all that works beside the judging."""
+        """Create the API. ``internal_status`` returns the status sections on delivery and background tasks."""
         self._engine = engine
         self._store = store
         self._metrics = metrics
@@ -67,7 +70,7 @@ class Api:
         self._access = access_of(engine.config)
 
     def application(self) -> web.Application:
-        """The aiohttp application."""
+        """Build the aiohttp application."""
         app = web.Application(client_max_size=REQUEST_BYTES_MOST, middlewares=[self._guard, self._limit])
         app.router.add_get("/v1/status", self.status)
         app.router.add_get("/v1/availability", self.availability)
@@ -83,7 +86,7 @@ class Api:
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """The body is read first: a slow sender takes no place, and none of the actions of a minute."""
+        """Check access, then read the body first, so that a slow sender uses up no request slot or rate limit."""
         try:
             self._access.check(request)
             if request.method not in READING and request.match_info.http_exception is None:
@@ -101,9 +104,9 @@ class Api:
         self._in_hand += 1
         try:
             return await handler(request)
-        except web.HTTPException as refusal:
-            self.refused[str(refusal.status)] += 1
-            return _problem(refusal.status, refusal.text or refusal.reason)
+        except web.HTTPException as error:
+            self.refused[str(error.status)] += 1
+            return _problem(error.status, error.text or error.reason)
         except Refused:
             raise
         except Exception:
@@ -113,25 +116,25 @@ class Api:
             self._in_hand -= 1
 
     async def status(self, _: web.Request) -> web.Response:
-        """``GET /v1/status``."""
+        """Serve ``GET /v1/status``."""
         return json_answer(self.current_status())
 
     def current_status(self) -> dict[str, Any]:
-        """The judgement's status with what only the engine knows."""
+        """Return the evaluator's status plus the engine's own health, cached for a short time."""
         now = time.monotonic()
         if self._status is None or now - self._status[0] > STATUS_KEPT_SECONDS:
             self._status = (now, self.compute_status())
         return self._status[1]
 
     def compute_status(self, most: int | None = None) -> dict[str, Any]:
-        """As :meth:`current_status`, anew; ``most``: only so many scopes of each kind."""
+        """Compute :meth:`current_status` without the cache, with up to ``limit`` scopes of each kind."""
         engine, at = self._engine, self._engine.now()
-        judged: dict[str, Any] = engine.judge.status(at, most)
+        status: dict[str, Any] = engine.judge.status(at, most)
         return {
-            **judged,
+            **status,
             "cells_answered": len(engine.answered),
             "cells_expected": engine.config.matrix_cells,
-            "incidents_open": judged["incidents_open"] + len(engine.beside()),
+            "incidents_open": status["incidents_open"] + len(engine.beside()),
             **self._health(),
         }
 
@@ -141,12 +144,12 @@ class Api:
             "ready": reason is None,
             "reason": reason,
             "feed_error": engine.feed_error,
-            "feeds": [dataclasses.asdict(one) | {"url": without_secrets(one.url)} for one in engine.feeds],
+            "feeds": [dataclasses.asdict(feed) | {"url": without_secrets(feed.url)} for feed in engine.feeds],
             **self._machinery(),
         }
 
     async def availability(self, request: web.Request) -> web.Response:
-        """``GET /v1/availability?scope=KIND``."""
+        """Serve ``GET /v1/availability?scope=KIND``."""
         rows = self.current_status()["availability"]
         kind = request.query.get("scope")
         if kind is not None:
@@ -154,7 +157,7 @@ class Api:
         return json_answer({"at": self._engine.now(), "availability": rows})
 
     async def incidents(self, request: web.Request) -> web.Response:
-        """``GET /v1/incidents?state=&since=``: open ones as they are this moment, closed ones as they ended."""
+        """Serve ``GET /v1/incidents?state=&since=``: open incidents in their current state, closed ones as ended."""
         state = request.query.get("state", "all")
         if state not in ("open", "closed", "all"):
             raise web.HTTPBadRequest(text="state is open, closed or all")
@@ -165,29 +168,29 @@ class Api:
         return json_answer({"incidents": await self._with_recipients(self.current_incidents(stored, state, since))})
 
     def current_incidents(self, stored: list[Incident], state: str, since: float) -> list[dict[str, Any]]:
-        """Those in the store and those that are judged, newest first."""
-        judged = self._engine.judge.incidents()
-        live = [one for one in judged if one.closed_at is None or one.closed_at >= since]
-        known = {one.id: one for one in (*stored, *live)}
-        newest = sorted(known.values(), key=lambda one: (one.opened_at, one.id), reverse=True)
-        return [one.to_json() for one in newest if state in ("all", one.state)]
+        """Merge the stored incidents with the evaluator's live ones, and return them as JSON, newest first."""
+        evaluated = self._engine.judge.incidents()
+        live = [incident for incident in evaluated if incident.closed_at is None or incident.closed_at >= since]
+        by_id = {incident.id: incident for incident in (*stored, *live)}
+        newest = sorted(by_id.values(), key=lambda incident: (incident.opened_at, incident.id), reverse=True)
+        return [incident.to_json() for incident in newest if state in ("all", incident.state)]
 
     async def incident(self, request: web.Request) -> web.Response:
-        """``GET /v1/incidents/ID``."""
-        name = request.match_info["id"]
-        live = next((one for one in self._engine.judge.incidents() if one.id == name), None)
-        found = live or await self._store.run(self._store.incident, name)
-        if found is None:
-            raise web.HTTPNotFound(text=f"no incident {name}")
-        return json_answer((await self._with_recipients([found.to_json()]))[0])
+        """Serve ``GET /v1/incidents/ID``."""
+        incident_id = request.match_info["id"]
+        live = next((candidate for candidate in self._engine.judge.incidents() if candidate.id == incident_id), None)
+        incident = live or await self._store.run(self._store.incident, incident_id)
+        if incident is None:
+            raise web.HTTPNotFound(text=f"no incident {incident_id}")
+        return json_answer((await self._with_recipients([incident.to_json()]))[0])
 
     async def _with_recipients(self, incidents: list[dict[str, Any]]) -> list[dict[str, Any]]:
-        """``told``: who is told of each beside the log; nobody, perhaps."""
-        told = await self._store.run(self._store.recipients, [one["id"] for one in incidents])
-        return [{**one, "told": told[one["id"]]} for one in incidents]
+        """Add to each incident the field ``told``: its destinations other than the log, which may be none."""
+        recipients = await self._store.run(self._store.recipients, [incident["id"] for incident in incidents])
+        return [{**incident, "told": recipients[incident["id"]]} for incident in incidents]
 
     async def pages(self, request: web.Request) -> web.Response:
-        """``GET /v1/pages?since=``."""
+        """Serve ``GET /v1/pages?since=``."""
         return json_answer({"pages": await self._store.run(self._store.pages, _number(request, "since", 0.0))})
 
     def _reason_not_ready(self) -> str | None:
@@ -199,14 +202,14 @@ class Api:
         return None
 
     async def ready(self, _: web.Request) -> web.Response:
-        """``GET /ready``."""
+        """Serve ``GET /ready``."""
         reason = self._reason_not_ready()
         if reason is None:
             return json_answer({"ready": True})
         return json_answer({"ready": False, "reason": reason}, status=503)
 
     async def metrics(self, _: web.Request) -> web.Response:
-        """``GET /metrics``."""
+        """Serve ``GET /metrics``."""
         self._metrics.pending = await self._store.run(self._store.pending_counts)
         self._metrics.pages = await self._store.run(self._store.pages_by_event)
         status: dict[str, Any] = self._engine.judge.status(self._engine.now(), SCOPES_PER_KIND_MOST)

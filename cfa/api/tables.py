@@ -1,4 +1,4 @@
-"""``GET /v1/tables`` and ``GET /v1/tables/NAME`` (shell)."""
+"""Serve per-table availability from request counters: ``GET /v1/tables`` and ``GET /v1/tables/NAME`` (shell)."""
 
 import asyncio
 from collections.abc import Callable
@@ -14,41 +14,44 @@ LIMIT_MOST = 1000
 
 
 class TablesApi:
-    """Questions about the fleet; with a ``lock``, which its owner holds during a tick, they are answered in a thread."""
+    """Handlers that query the counters of all tables.
+
+    If a ``lock`` is given (its owner holds it during each tick), queries take it and run in a thread.
+    """
 
     def __init__(self, fleet: Callable[[], Fleet], lock: asyncio.Lock | None = None) -> None:
         self._fleet, self._lock = fleet, lock
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Both routes."""
+        """Add the table routes to ``router``."""
         router.add_get("/v1/tables", self.tables)
         router.add_get("/v1/tables/{name}", self.table)
 
     async def tables(self, request: web.Request) -> web.Response:
-        """The most burned ones first: ``order=burned`` (of the 30-day budget) or a window's name, ``limit=20``."""
+        """List tables, worst first, by ``order=burned`` (30-day budget used) or a window's name; ``limit=20``."""
         order, limit = request.query.get("order", "burned"), request.query.get("limit", "20")
         if order not in ORDERS:
             raise web.HTTPBadRequest(text=f"order: one of {', '.join(ORDERS)}")
         if not limit.isascii() or not limit.isdecimal() or not 1 <= int(limit) <= LIMIT_MOST:
             raise web.HTTPBadRequest(text=f"limit: 1 to {LIMIT_MOST}")
-        return await self._answer(lambda fleet: tables_view(fleet, order, int(limit)))
+        return await self._answer(lambda counters: tables_view(counters, order, int(limit)))
 
     async def table(self, request: web.Request) -> web.Response:
-        """One table, by each vantage that counts it."""
+        """Show one table, once for each source (server or customer) that counts its requests."""
         name = request.match_info["name"]
 
         def view(fleet: Fleet) -> dict[str, object]:
-            known = [s for vantage in VANTAGES if (s := fleet.roster.subject(vantage, name)) is not None]
-            if not known:
+            subjects = [s for vantage in VANTAGES if (s := fleet.roster.subject(vantage, name)) is not None]
+            if not subjects:
                 raise web.HTTPNotFound(text=f"no counters of a table {name}")
-            return {"at": fleet.at, "views": [table_view(fleet, subject) for subject in known]}
+            return {"at": fleet.at, "views": [table_view(fleet, subject) for subject in subjects]}
 
         return await self._answer(view)
 
     async def _answer(self, view: Callable[[Fleet], dict[str, object]]) -> web.Response:
         if self._lock is None:
-            found = view(self._fleet())
+            body = view(self._fleet())
         else:
             async with self._lock:
-                found = await asyncio.to_thread(view, self._fleet())
-        return web.Response(body=msgspec.json.encode(found), content_type="application/json")
+                body = await asyncio.to_thread(view, self._fleet())
+        return web.Response(body=msgspec.json.encode(body), content_type="application/json")

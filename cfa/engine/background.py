@@ -1,7 +1,7 @@
-"""Runs what works beside the judging, so that each task fails alone: said, counted, told, and begun again (shell).
+"""Supervise the alarm engine's background tasks: log, count and ticket each failure, then restart the task (shell).
 
-An exception in the watch over deliveries, say, must not end the judgement. The judging itself is no background task: when that
-raises, the process ends and starts again from its newest snapshot.
+An exception in, say, the delivery monitor must not stop evaluation. The evaluation loop is not a background task: if it
+raises, the process exits and restarts from its newest snapshot.
 """
 
 import asyncio
@@ -27,14 +27,14 @@ Sleep = Callable[[float], Awaitable[None]]
 
 
 class BackgroundTasks(Collector):
-    """Each task by its name. As a collector of metrics it has ``cfa_task_failures_total`` and ``cfa_task_ill``."""
+    """Supervisor of named tasks, and Prometheus collector of ``cfa_task_failures_total`` and ``cfa_task_ill``."""
 
     def __init__(self, clock: Callable[[], float] = time.time, sleep: Sleep = asyncio.sleep) -> None:
         self._clock, self._sleep = clock, sleep
         self.tasks: dict[str, Task] = {}
 
     async def keep(self, name: str, work: Work) -> None:
-        """Runs ``work`` until it returns or is cancelled; begins it again, later each time, when it raises."""
+        """Run ``work`` until it returns or is cancelled, restarting it with a growing delay whenever it raises."""
         task = self.tasks[name] = Task(name=name, began_at=self._clock())
         while True:
             try:
@@ -48,26 +48,26 @@ class BackgroundTasks(Collector):
                 return
 
     async def tell(self, own: Committer) -> None:
-        """Runs until cancelled: a ticket for each task that fails."""
+        """Open a ticket for each task that fails. Runs until cancelled."""
         while True:
             now = self._clock()
             await own.decide(partial(evaluate, self.tasks, now=now), since=now - WELL_SECONDS)
             await self._sleep(LOOK_SECONDS)
 
     def view(self) -> list[dict[str, Any]]:
-        """The ``tasks`` of the status: those that have failed in this life of the process."""
+        """Return the ``tasks`` section of the status: the tasks that have failed since the process started."""
         return [task.view(self._clock()) for task in self.tasks.values() if task.failures]
 
     def collect(self) -> Iterator[Metric]:
-        """Both families, for every task."""
+        """Yield the failure count and the health of every task."""
         failures = {name: task.failures for name, task in self.tasks.items()}
         yield counter("cfa_task_failures", "Times that a task of the alarm engine raised", failures, "task")
-        ill = {name: task.is_ill(self._clock()) for name, task in self.tasks.items()}
-        yield gauge("cfa_task_ill", "1 for a task that raised within ten minutes", ill, "task")
+        unhealthy = {name: task.is_ill(self._clock()) for name, task in self.tasks.items()}
+        yield gauge("cfa_task_ill", "1 for a task that raised within ten minutes", unhealthy, "task")
 
 
 def _said(error: BaseException) -> str:
-    """The first error of a group: the group's own text says nothing."""
+    """Return the error's type and message. Uses a group's first error, because the group's own text is generic."""
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     return f"{type(error).__name__}: {error}"[:300]

@@ -1,8 +1,9 @@
-"""Carries the feed to the judgement and what follows from it to the store; never waits for a destination (shell).
+"""The main loop: read the collector's feed, pass it to the evaluator and commit the incident events (shell).
 
-One loop does everything in order, so a snapshot always belongs to its cursor: read, step, commit, next. After kill -9
-the newest snapshot is restored and the feed read again from its cursor; the judgement is deterministic, so what was
-already committed is planned again under the same identity and changes nothing.
+One loop reads, evaluates and commits in order, so a snapshot always matches its cursor (the position in the feed). It
+never waits for a notification to be delivered. After kill -9 the newest snapshot is restored and the feed is read again
+from its cursor. The evaluator is deterministic, so notifications that were already committed are planned again under
+the same ids and change nothing.
 """
 
 import asyncio
@@ -37,46 +38,49 @@ WAIT_SECONDS = 10.0
 TICK_SECONDS = 1.0
 SNAPSHOT_SECONDS = 5.0
 SNAPSHOT_SHARE = 0.02
-"""A snapshot may cost at most this share of the time: large ones are made less often."""
+"""Maximum fraction of time spent on snapshots: large ones are taken less often."""
 BACKOFF_MOST_SECONDS = 5.0
 YIELD_SECONDS = 0.02
-"""How long entries are judged in one go before the API and the deliveries get a turn."""
+"""Time spent evaluating entries before yielding to the API and the deliveries."""
 FED_SECONDS = 10.0
-"""Ready means: something was judged within this time."""
+"""The engine is ready if it has evaluated an entry within this time."""
 
 
 class Engine:
-    """The judgement in its process. Make it with :meth:`open`; its attributes are read by the API."""
+    """The loop that drives the evaluator and persists its output.
+
+    Create it with :meth:`open`. The API reads its attributes.
+    """
 
     def __init__(
         self,
         config: CfaConfig,
         store: StateStore,
         feed: Feed,
-        judge: Judgement,
+        evaluator: Judgement,
         planner: Planner,
         *,
         clock: Callable[[], float] = time.time,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self.config = config
-        self.judge = judge
+        self.judge = evaluator
         self.cursor = 0
         self.answered: set[Cell] = set()
         self.fed_at: float | None = None
-        """Monotonic time of the last entry; None before the first of this life."""
+        """Monotonic time of the last entry; None before the first entry of this process run."""
         self._feed_error: str | None = None
         self._feed_since: float | None = None
         self.gaps = 0
         self.entries = 0
         self.step_seconds = 0.0
         self.beside: Callable[[], list[Incident]] = list
-        """Open incidents of whoever judges beside us and commits to the same store."""
+        """Callback that returns the open incidents of the counter pipeline, which commits to the same database."""
         self.acted: Callable[[], Awaitable[None]] | None = None
-        """Tells them that there is something new in the journal of actions."""
+        """Callback that notifies the counter pipeline of a new record in the journal of operator actions."""
         self._store = store
         self._feed = feed
-        self._actions = Actions(judge)
+        self._actions = Actions(evaluator)
         self._merged = feed if isinstance(feed, MergedFeed) else None
         self._planner = planner
         self._clock = clock
@@ -88,9 +92,9 @@ class Engine:
         self._save_period = SNAPSHOT_SECONDS
         self._reconciled = False
         self._committed = 0
-        """Up to here an earlier life had come; before it is reached again, what is in the store is ahead of the judgement."""
+        """The cursor that an earlier run reached. Until it is reached again, the database is ahead of the evaluator."""
         self._uncommitted = False
-        """True while the judgement is ahead of the store: a snapshot would then hide events that nobody was told."""
+        """True while the evaluator is ahead of the database. A snapshot then would hide events not yet notified."""
 
     @classmethod
     async def open(
@@ -102,16 +106,16 @@ class Engine:
         routes: Routes | tuple[str, ...],
         **clocks: Callable[[], float],
     ) -> Self:
-        """The engine as its newest readable snapshot says, or a new one."""
+        """Restore the engine from its newest readable snapshot, or create a new one if there is none."""
         for snapshot in await store.run(store.snapshots):
             try:
-                judge = factory.restore(config, snapshot.judgement)
+                evaluator = factory.restore(config, snapshot.judgement)
                 planner = Planner.restore(routes, config.region, snapshot.notifications)
                 answered = msgspec.json.decode(snapshot.answered, type=set[Cell])
             except ValueError as error:
                 logger.warning("cannot use the snapshot at cursor %d: %s", snapshot.cursor, error)
                 continue
-            engine = cls(config, store, feed, judge, planner, **clocks)
+            engine = cls(config, store, feed, evaluator, planner, **clocks)
             engine.cursor, engine._received_at, engine.answered = snapshot.cursor, snapshot.received_at, answered
             engine._anchor = (max(engine._anchor[0], snapshot.received_at), engine._anchor[1])
             break
@@ -124,33 +128,33 @@ class Engine:
         return engine
 
     def on_told(self, told: Callable[[], None]) -> None:
-        """Whom to wake when new notifications are in the store."""
+        """Set the callback to run when new notifications have been committed."""
         self._committer.wake = told
 
     def now(self) -> float:
-        """UTC on the collector's clock: that of the last entry, carried on by our monotonic one."""
+        """Return UTC on the collector's clock: the time of the last entry plus the monotonic time since."""
         at, mono = self._anchor
         return at + self._monotonic() - mono
 
     async def act(self, action: Action) -> Answer:
-        """Does what an operator asks, or says why not; what is done is durable when this answers."""
-        answer = await self._actions.ask(action)
-        if isinstance(answer, Recorded) and self.acted is not None:
+        """Apply an operator's action and return once it is durable, or return the reason for rejecting it."""
+        result = await self._actions.ask(action)
+        if isinstance(result, Recorded) and self.acted is not None:
             await self.acted()
-        return answer
+        return result
 
     def can_save(self) -> bool:
-        """False while the disk is full: nobody is paged then."""
+        """Return False while commits fail, for example on a full disk. Nobody can be paged in that state."""
         return self._committer.error is None
 
     @property
     def feed_error(self) -> str | None:
-        """Why no entries are judged: our own disk, or the collector."""
+        """The error that stops evaluation, from the local disk or from the collector; None if there is none."""
         return self._committer.error or self._feed_error
 
     @property
     def feeds(self) -> list[FeedState]:
-        """Each collector that is to feed us, and whether it does."""
+        """The connection state of each configured collector."""
         if self._merged is not None:
             return self._merged.states()
         error = self._feed_error if self._feed_since is not None else "not asked yet"
@@ -158,16 +162,16 @@ class Engine:
 
     @property
     def seconds_since_fed(self) -> float | None:
-        """How long nothing has arrived; None before the first entry of this life."""
+        """Seconds since the last entry; None before the first entry of this process run."""
         return None if self.fed_at is None else self._monotonic() - self.fed_at
 
     @property
     def is_fed(self) -> bool:
-        """Whether something has arrived lately."""
+        """True if an entry has arrived within ``FED_SECONDS``."""
         return self.fed_at is not None and self._monotonic() - self.fed_at <= FED_SECONDS
 
     async def run(self) -> None:
-        """Runs until cancelled; the last snapshot is saved on the way out."""
+        """Run until cancelled, and save a final snapshot on exit."""
         failures = 0
         try:
             await self._commit_replayed()
@@ -186,12 +190,12 @@ class Engine:
                     self._note_available()
                     await self._judge_batch(entries)
         finally:
-            if not self._uncommitted:  # else the next life judges the same entries again
+            if not self._uncommitted:  # otherwise the next run evaluates the same entries again
                 with contextlib.suppress(Exception):
                     await asyncio.shield(self._save([], snapshot=True))
 
     async def _read(self) -> list[FeedEntry]:
-        """The next entries; while nothing comes, the judgement hears every second that nothing came."""
+        """Return the next entries, ticking the evaluator every second while waiting for them."""
         reading = asyncio.ensure_future(
             self._feed.read(self.cursor, limit=BATCH_ENTRIES, wait_seconds=WAIT_SECONDS),
         )
@@ -203,13 +207,13 @@ class Engine:
             reading.cancel()
 
     async def _waited(self, reading: asyncio.Future[list[FeedEntry]] | None, seconds: float) -> bool:
-        """Waits for the entries, or so long; meanwhile operators' actions are carried out. Whether the entries are there."""
-        asked = asyncio.ensure_future(self._actions.asked.wait())
+        """Wait up to ``seconds`` for entries, applying any operator actions. Return whether the entries arrived."""
+        action_queued = asyncio.ensure_future(self._actions.asked.wait())
         try:
-            waited: set[asyncio.Future[Any]] = {asked} if reading is None else {asked, reading}
-            await asyncio.wait(waited, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
+            futures: set[asyncio.Future[Any]] = {action_queued} if reading is None else {action_queued, reading}
+            await asyncio.wait(futures, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
         finally:
-            asked.cancel()
+            action_queued.cancel()
         if self._actions.asked.is_set():
             await self._carry_out()
         return reading is not None and reading.done()
@@ -221,7 +225,7 @@ class Engine:
             await self._tick()
 
     async def _commit_replayed(self) -> None:
-        """Actions of an earlier life that came after the last entry of the snapshot: no entry need follow for them to hold."""
+        """Replay and commit the operator actions that follow the snapshot's last entry, without waiting for the next."""
         events = self._actions.replay(self.cursor + 1)
         if events:
             self._uncommitted = True
@@ -229,43 +233,48 @@ class Engine:
             self._uncommitted = False
 
     async def _carry_out(self) -> None:
-        """Takes what operators ask, each in a commit of its own with what follows from it."""
-        for action, answer in self._actions.take_asked():
-            found = await self._do(action)
-            if not answer.done():
-                answer.set_result(found)
+        """Apply the queued operator actions, committing each one separately with its events."""
+        for action, future in self._actions.take_asked():
+            result = await self._do(action)
+            if not future.done():
+                future.set_result(result)
 
     async def _do(self, action: Action) -> Answer:
         at = max(self.now(), self._received_at)
-        if self.cursor < self._committed:  # its place would be in the past
+        if self.cursor < self._committed:  # its position in the feed would be in the past
             return Refusal("catching_up", "the alarm engine has just started and is catching up; try again in a moment")
-        refusal, old = self._actions.refusal(action, at), None
-        if refusal is not None and refusal.reason == "unknown_incident":
-            old = await self._store.run(self._store.incident, action.subject)
-            refusal = refusal if old is None else self._refuses_stored(action, old, refusal)
-        if refusal is not None:
-            return refusal
+        rejection, stored = self._actions.refusal(action, at), None
+        if rejection is not None and rejection.reason == "unknown_incident":
+            stored = await self._store.run(self._store.incident, action.subject)
+            rejection = rejection if stored is None else self._refuses_stored(action, stored, rejection)
+        if rejection is not None:
+            return rejection
         self._uncommitted = True
         recorded, events = self._actions.do(action, after=self.cursor, at=at)
-        if old is not None and not self._is_beside(old):  # whoever judges it beside us takes it from the journal
-            events = [on_record(old, recorded)]
+        if stored is not None and not self._is_beside(
+            stored
+        ):  # the counter pipeline reads actions on its incidents from the journal
+            events = [on_record(stored, recorded)]
         await self._save(events, snapshot=self._snapshot_due())
         self._uncommitted = False
         return recorded
 
     def _is_beside(self, incident: Incident) -> bool:
-        return any(one.id == incident.id for one in self.beside())
+        return any(other.id == incident.id for other in self.beside())
 
     def _refuses_stored(self, action: Action, incident: Incident, unknown: Refusal) -> Refusal | None:
-        """Open incidents in the store belong to whoever judges beside us, to those who watch over our machinery, or to nobody."""
+        """Return the rejection, if any, of an action on a stored incident that the evaluator does not know.
+
+        If such an incident is open, it belongs to the counter pipeline, to the engine's self-monitoring, or to nothing.
+        """
         if incident.state == "closed" or incident.is_our_own or self._is_beside(incident):
             return about_incident(action, incident)
-        if self.acted is not None:  # opened by them in an earlier life, or closed by them this moment
+        if self.acted is not None:  # the counter pipeline opened it in an earlier run, or has just closed it
             return Refusal("catching_up", f"{incident.id} is not known yet by who judges it; try again in a moment")
         return about_incident(action, incident) if action.kind == "note" else unknown
 
     async def _tick(self) -> None:
-        """What follows from silence is not in the feed, so it is saved together with a snapshot: no replay can differ."""
+        """Advance the evaluator's clock. Ticks cannot be replayed from the feed, so their events force a snapshot."""
         self._uncommitted = True
         events = self.judge.tick(self.now())
         if events or self._snapshot_due():
@@ -284,16 +293,16 @@ class Engine:
 
     async def _step_all(self, entries: list[FeedEntry]) -> list[IncidentEvent]:
         events: list[IncidentEvent] = []
-        turn = self._monotonic()
+        yielded_at = self._monotonic()
         for entry in entries:
             before = self._monotonic()
             events += self._actions.replay(entry.cursor)
             events += self.judge.step(entry)
             self.step_seconds += self._monotonic() - before
             self._note_entry(entry)
-            if self._monotonic() - turn > YIELD_SECONDS:
+            if self._monotonic() - yielded_at > YIELD_SECONDS:
                 await asyncio.sleep(0)
-                turn = self._monotonic()
+                yielded_at = self._monotonic()
         return events
 
     def _note_entry(self, entry: FeedEntry) -> None:
@@ -310,7 +319,7 @@ class Engine:
         return self._monotonic() - self._saved_at >= self._save_period
 
     async def _save(self, events: list[IncidentEvent], *, snapshot: bool) -> None:
-        """Commits the events together with the place in the feed that they belong to."""
+        """Commit the events together with the feed position that they belong to."""
         await self._committer.commit(events, partial(self._durable, snapshot))
 
     def _durable(self, snapshot: bool) -> Commit:
@@ -338,7 +347,7 @@ class Engine:
         return snapshot
 
     async def _close_orphans(self) -> None:
-        """Incidents that the store calls open and the judgement does not know (its snapshots were lost) are ended and told."""
+        """Close and notify stored open incidents that the evaluator does not know because its snapshots were lost."""
         stored = await self._store.run(self._store.open_incidents)
         events = orphans(stored, [*self.judge.incidents(), *self.beside()], self.now())
         if events:
@@ -346,7 +355,7 @@ class Engine:
             await self._save(events, snapshot=True)
 
     async def _start_at(self, oldest: int) -> None:
-        """Goes on at the oldest entry there is: later than ours after a gap, earlier when the ledger is another one."""
+        """Resume at the collector's oldest entry: ahead of the cursor after a gap, behind it if the ledger is new."""
         if oldest <= self.cursor:
             self.gaps += 1
             logger.warning("the collector has another ledger: from entry %d back to %d", self.cursor, oldest)

@@ -1,8 +1,10 @@
-"""The whole judgement as one value: feed entries and operators' actions in, incident events out (pure).
+"""The evaluator: a state machine that turns feed entries and operator actions into incident events (pure).
 
-The only clock is ``FeedEntry.received_at`` (and the ``at`` of an action or a :meth:`Judgement.tick`): the same entries
-and actions in the same order give the same events with the same incident ids, so a replay from a snapshot after kill -9
-pages nobody twice.
+:mod:`cfa.engine.engine` passes it each entry of the collector's feed. Its only clock is ``FeedEntry.received_at`` and
+the ``at`` of an action or a :meth:`Judgement.tick`. The same entries and actions in the same order therefore give the
+same events with the same incident ids, and a replay from a snapshot after kill -9 pages nobody twice.
+
+A recused host is a canary host whose results are not trusted. The evaluator is blind while no canary reports.
 """
 
 from dataclasses import asdict
@@ -41,10 +43,10 @@ from fivenines_core.wire.series import FeedEntry
 
 
 class Judgement(EvaluatorState):
-    """Windows, evidence, scope, quadrant, materiality and alarm, composed."""
+    """The state machine that updates the statistics, runs all detectors and triages their incidents."""
 
     def step(self, entry: FeedEntry) -> list[IncidentEvent]:
-        """Takes one entry in; the incident events that follow from it, in order."""
+        """Ingest one feed entry and return the resulting incident events, in order."""
         if (at := feed_time(self.at, entry.received_at)) < self.at:
             self._set_back(ceil(self.at - at))
         elif self.canary_at is not None and self.at and at - self.at > BLIND_SECONDS:
@@ -52,10 +54,13 @@ class Judgement(EvaluatorState):
         self.at = at
         self.intake.advance(self.at)
         self.servers.forget(self.at)
-        lost = [*self._miss(self.at), *(event for one in self.counted for event in one.evaluate(self.at))]
+        early_events = [
+            *self._miss(self.at),
+            *(event for detector in self.counted for event in detector.evaluate(self.at)),
+        ]
         if entry.host not in self.witnesses.recused:
-            for one in self.counted:
-                one.take(entry)
+            for detector in self.counted:
+                detector.take(entry)
         if entry.vantage is Vantage.CANARY:
             self._hear(entry)
             self.refused_canaries.take(entry)
@@ -69,33 +74,41 @@ class Judgement(EvaluatorState):
         if entry.host not in self.witnesses.recused:
             self.intake.exclude(entry.excluded)
             self.versions.take(entry, self.at)
-        found = [*self._miss(self.at), *self._look(self.at), *self._evaluate(), *self._detect()]
-        return self.triage.tell([*lost, *found, *self._end_removed()], self.at)
+        events = [*self._miss(self.at), *self._look(self.at), *self._evaluate(), *self._detect()]
+        return self.triage.tell([*early_events, *events, *self._end_removed()], self.at)
 
     def _end_removed(self) -> list[IncidentEvent]:
         removed = self.config.removed
-        known = [one.incident for one in self.triage.incidents.values() if removed and one.incident.state == "open"]
-        gone = [one.id for one in known if is_removed(one, self._place(one.scope), removed, self.at)]
+        open_incidents = [
+            triaged.incident
+            for triaged in self.triage.incidents.values()
+            if removed and triaged.incident.state == "open"
+        ]
+        gone = [
+            incident.id
+            for incident in open_incidents
+            if is_removed(incident, self._place(incident.scope), removed, self.at)
+        ]
         return [event for identity in gone for event in self._resolve(identity, NO_LONGER_WATCHED)]
 
     def _set_back(self, seconds: int) -> None:
-        """The collector's clock was set back: all that is remembered moves with it, but for the mutes that are planned."""
+        """Shift all stored times after the collector's clock was set back. Planned mutes keep their times."""
         planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(self.at)}
         snapshots.set_back(self, seconds)
         self.triage.mutes |= planned
 
     def tick(self, at: float) -> list[IncidentEvent]:
-        """Nothing arrived until ``at``: data grow stale, which is INSUFFICIENT_DATA and never an incident by itself."""
+        """Advance to ``at`` without an entry. Stale data is INSUFFICIENT_DATA, which is never an incident by itself."""
         at = max(at, self.at)
         return self.triage.tell([*self._miss(at, no_canaries.NOTICED_SECONDS), *self._look(at)], at)
 
     def refuses(self, action: Action, at: float) -> Refusal | None:
-        """Why an action cannot be done now, or None."""
+        """Return the reason why an action cannot be applied now, or None if it can."""
         known = {incident.id: incident for incident in self.incidents()}
         return refusal(action, max(at, self.at), known, self.triage.mutes)
 
     def act(self, recorded: Recorded) -> list[IncidentEvent]:
-        """An operator's action in its place between entries; the events that follow from it."""
+        """Apply an operator's action between two entries and return the resulting events."""
         self.at = max(self.at, recorded.at)
         self.triage.applied = recorded.number
         action = recorded.action
@@ -105,30 +118,36 @@ class Judgement(EvaluatorState):
             closed = self._resolve(action.subject)
         return [*self.triage.take(action, self.at), *self.triage.tell(closed, self.at)]
 
-    def _resolve(self, identity: str, reason: str = RESOLVED) -> list[IncidentEvent]:
-        """Closes an incident because an operator or the configuration says so."""
-        events = self.canaries.resolve(identity, self._scene(), reason)
+    def _resolve(self, incident_id: str, reason: str = RESOLVED) -> list[IncidentEvent]:
+        """Close an incident because an operator resolved it or its subject was removed from the configuration."""
+        events = self.canaries.resolve(incident_id, self._scene(), reason)
         if events:
             self._settle()
-        for key in [key for key, one in self.others.open.items() if one.id == identity]:
+        for key in [key for key, incident in self.others.open.items() if incident.id == incident_id]:
             events += self.others.take(Detection(Signal.CLEAR, reason, self.at, key=key))
             for detector in self.detectors:
                 if detector.key == key:
                     detector.resolved()
-        return events + [e for one in self.counted for e in one.incidents.resolve(identity, one.fleet, reason)]
+        return events + [
+            event
+            for detector in self.counted
+            for event in detector.incidents.resolve(incident_id, detector.fleet, reason)
+        ]
 
     def incidents(self) -> list[Incident]:
-        """Open incidents and those closed lately, newest first."""
-        found = [c.incident for c in (*self.canaries.open, *self.canaries.closed) if c.incident is not None]
-        found += [
+        """Return the open and recently closed incidents, newest first."""
+        incidents = [
+            alert.incident for alert in (*self.canaries.open, *self.canaries.closed) if alert.incident is not None
+        ]
+        incidents += [
             *self.others.open.values(),
             *self.others.closed,
-            *(i for one in self.counted for i in one.incidents.told),
+            *(incident for detector in self.counted for incident in detector.incidents.told),
         ]
-        return sorted(map(self.triage.view, found), key=lambda i: (i.opened_at, i.id), reverse=True)
+        return sorted(map(self.triage.view, incidents), key=lambda i: (i.opened_at, i.id), reverse=True)
 
     def status(self, at: float, most: int | None = None) -> dict[str, object]:
-        """The body of ``GET /v1/status`` (``docs/reference/api.md``); ``most``: only so many scopes of each kind."""
+        """Return the body of ``GET /v1/status`` (``docs/reference/api.md``), with up to ``limit`` scopes per kind."""
         cells = self.intake.matrix.view(max(at, self.at), self.intake.objective.allowed())
         answered, expected = self.intake.matrix.answered, self.config.matrix_cells
         return {
@@ -143,36 +162,36 @@ class Judgement(EvaluatorState):
             "availability": self.availability(at, most),
             "seen_late": seen_late(self.counters.fleet),
             "recused": self.witnesses.view(),
-            "incidents_open": sum(one.state == "open" for one in self.incidents()),
+            "incidents_open": sum(incident.state == "open" for incident in self.incidents()),
             "false_pages_per_year": self.config.false_pages_per_year,
             "mutes": [asdict(mute) for mute in self.triage.in_force(max(at, self.at))],
         }
 
     def overview(self, at: float) -> dict[str, object]:
-        """The part of the status for which nothing is counted: whether canaries are heard, and how the servers are."""
+        """Return the fields of the status that need no counting: data age, alarm state and server health."""
         age = None if self.canary_at is None else max(0.0, at - self.canary_at)
         blind = age is None or age > BLIND_SECONDS
         state = "INSUFFICIENT_DATA" if blind else "ALARM" if self.canaries.open else "OK"
         return {"data_age_seconds": age, "state": state, "targets": targets_view(self.servers)}
 
     def availability(self, at: float, most: int | None = None) -> list[dict[str, object]]:
-        """The ``availability`` part of the status: every scope seen × side, with its windows, as of ``at``."""
+        """Return the ``availability`` section of the status: the windows of every observed scope and side at ``at``."""
         self.intake.windows.advance(max(at, self.at))
         return availability_view(self.intake, max(at, self.at), most)
 
     def snapshot(self) -> bytes:
-        """Everything that :meth:`restore` needs, as versioned msgpack."""
+        """Serialise everything that :meth:`restore` needs as versioned msgpack."""
         return snapshots.dump(self)
 
     @classmethod
     def restore(cls, config: CfaConfig, data: bytes) -> Self:
-        """The judgement as it was at :meth:`snapshot`; raises ``ValueError`` on another version or damaged bytes."""
-        judgement = cls(config)
-        snapshots.load(judgement, data)
-        return judgement
+        """Rebuild an evaluator from a :meth:`snapshot`. Raises ``ValueError`` if it is unsupported or damaged."""
+        evaluator = cls(config)
+        snapshots.load(evaluator, data)
+        return evaluator
 
     def _hear(self, entry: FeedEntry) -> None:
-        """A canary's entry: its health first, then what it saw."""
+        """Ingest a canary's entry: its health reports first, then its results."""
         self.witnesses.hear(entry.host, entry.zone, self.at)
         for health in entry.health:
             if self.witnesses.health(health, self.at):
@@ -187,15 +206,15 @@ class Judgement(EvaluatorState):
             self.failed_at = failed
 
     def _disbelieve(self, host: str) -> None:
-        """A host's word of the last minute is taken back, at once and everywhere; what it said before its last return never counted."""
+        """Retract a host's results of the last minute from all statistics and open alerts."""
         rows = self.intake.attempts.rows()
-        lately = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
+        recent = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
         node = self.intake.cube.node(("observer", (host,)))
-        if node >= 0 and len(lately):
-            # what it said before its last return was taken back then, or never counted
-            counted = lately["received"] > self.witnesses.returned_at.get(host, 0.0)
-            self.intake.retract(lately.compress(counted & self.intake.cube.covered(node, lately["place"])))
-        self.intake.weigh_anew(self.witnesses.believed(self.intake.cube, lately))
+        if node >= 0 and len(recent):
+            # Results from before the host was last readmitted were either retracted then or never counted.
+            counted = recent["received"] > self.witnesses.returned_at.get(host, 0.0)
+            self.intake.retract(recent.compress(counted & self.intake.cube.covered(node, recent["place"])))
+        self.intake.weigh_anew(self.witnesses.believed(self.intake.cube, recent))
         self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS)
         self.canaries.forget_candidates()
         self.canaries.recount(self._scene())
@@ -225,14 +244,14 @@ class Judgement(EvaluatorState):
             recused=tuple(sorted(self.witnesses.recused)),
             silent=self._silent_zones(),
             blamed=tuple(
-                case.node
-                for case in (*self.canaries.open, *self.canaries.closed)
-                if case.tally.last_failure_at > self.at - REMEMBERED_SECONDS
+                alert.node
+                for alert in (*self.canaries.open, *self.canaries.closed)
+                if alert.tally.last_failure_at > self.at - REMEMBERED_SECONDS
             ),
         )
 
     def _burning(self) -> NDArray[np.int8] | None:
-        """The burn-rate rules that are met, where they are wanted."""
+        """Return the severity of the burn-rate rules that each node meets, or None without rules or nodes."""
         rules, allowed = self.config.burn_rates, np.array(self.intake.allowed_by_node)
         return severities(self.intake.windows, allowed, rules) if rules and len(allowed) else None
 
@@ -240,14 +259,14 @@ class Judgement(EvaluatorState):
         return self.intake.evidence.log_threshold(self.config.false_pages_each)
 
     def _silent_zones(self) -> tuple[str, ...]:
-        """Zones that had canaries, none of which is heard any more."""
-        heard: dict[str, float] = {}
+        """Return the zones in which all canaries have stopped reporting."""
+        last_report_at: dict[str, float] = {}
         for host, zone in self.witnesses.zones.items():
-            heard[zone] = max(heard.get(zone, 0.0), self.witnesses.heard_at[host])
-        return tuple(sorted(zone for zone, at in heard.items() if at < self.at - BLIND_SECONDS / 3))
+            last_report_at[zone] = max(last_report_at.get(zone, 0.0), self.witnesses.heard_at[host])
+        return tuple(sorted(zone for zone, at in last_report_at.items() if at < self.at - BLIND_SECONDS / 3))
 
     def _miss(self, at: float, patience: float = 0.0) -> list[IncidentEvent]:
-        """Whether nobody asks any more: a matter of the monitoring, told once."""
+        """Open or close the single incident that reports that no canary is sending results."""
         since = self.canary_at
         if since is None or (at - since <= BLIND_SECONDS + patience and no_canaries.KEY not in self.others.open):
             return []
@@ -256,7 +275,7 @@ class Judgement(EvaluatorState):
         return self.others.take(no_canaries.silence(region, at, since, servers))
 
     def _look(self, at: float) -> list[IncidentEvent]:
-        """Whether the canaries are heard at all; open incidents are told once when that changes."""
+        """Track whether any canary is reporting, and update the open incidents once when that changes."""
         blind = self.canary_at is None or at - self.canary_at > BLIND_SECONDS
         if blind == self.is_blind or self.canary_at is None:
             return []
@@ -280,52 +299,57 @@ class Judgement(EvaluatorState):
             return []
         self.evaluated_at, self.looked_at_sequence = self.at, self.intake.attempts.failed_sequence
         self.witnesses.readmit(self.intake.cube, self.intake.attempts.rows(), self.at)
-        scene = self._scene()
-        scan, explanations = self._explain(scene)
-        self.canaries.observe(explanations, scene)
-        if self._recuse_lone(explanations, scene):
-            scene = self._scene()
-            scan, explanations = self._explain(scene)
-            self.canaries.observe(explanations, scene)
-        events = self.canaries.evaluate(explanations, scan, scene)
+        context = self._scene()
+        scan, explanations = self._explain(context)
+        self.canaries.observe(explanations, context)
+        if self._recuse_lone(explanations, context):
+            context = self._scene()
+            scan, explanations = self._explain(context)
+            self.canaries.observe(explanations, context)
+        events = self.canaries.evaluate(explanations, scan, context)
         if any(event.event == "closed" for event in events):
             self._settle()
         return events
 
     def _detect(self) -> list[IncidentEvent]:
-        """What others than the canaries show."""
+        """Evaluate the simple detectors (archive, refused canaries, certificates, replicas) and return their events."""
         events: list[IncidentEvent] = []
         for detector in self.detectors:
-            found = detector.evaluate(self.at, self.others.open.get(detector.key))
-            events += self.others.take(found) if found else []
+            detection = detector.evaluate(self.at, self.others.open.get(detector.key))
+            events += self.others.take(detection) if detection else []
         return events
 
-    def _explain(self, scene: Scene) -> tuple[Scan | None, tuple[Explanation, ...]]:
-        scan = scene.scan(self.canaries.explained(scene), self.canaries.favoured)
+    def _explain(self, context: Scene) -> tuple[Scan | None, tuple[Explanation, ...]]:
+        scan = context.scan(self.canaries.explained(context), self.canaries.favoured)
         return scan, () if scan is None else scan.explain()
 
-    def _recuse_lone(self, explanations: tuple[Explanation, ...], scene: Scene) -> bool:
-        """A host that alone sees failures, while another beside it sees the same targets well, is recused."""
-        found = False
-        for e in explanations:
-            stable = e.kind == "observer" and self.canaries.is_stable(e.node, self.at, STABLE_PAGE_SECONDS)
-            since = scene.rows.compress(scene.rows["at"] >= scene.since)
-            if stable and self.witnesses.contradicted(self.intake.cube, since, e):
-                host = self.intake.cube.nodes[e.node][1][0]
+    def _recuse_lone(self, explanations: tuple[Explanation, ...], context: Scene) -> bool:
+        """Distrust each host that alone sees failures while a peer finds the same targets healthy.
+
+        Return whether any host was distrusted.
+        """
+        distrusted = False
+        for explanation in explanations:
+            stable = explanation.kind == "observer" and self.canaries.is_stable(
+                explanation.node, self.at, STABLE_PAGE_SECONDS
+            )
+            since = context.rows.compress(context.rows["at"] >= context.since)
+            if stable and self.witnesses.contradicted(self.intake.cube, since, explanation):
+                host = self.intake.cube.nodes[explanation.node][1][0]
                 self.witnesses.recuse(host, self.at)
                 self._disbelieve(host)
-                found = True
-        return found
+                distrusted = True
+        return distrusted
 
     def _settle(self) -> None:
-        """After a close: its evidence is spent; with nothing open, the episode is over."""
+        """Reset the evidence after an incident has closed, and end the failure episode if none is left open."""
         keep = np.zeros(self.intake.evidence.size, np.bool_)
-        keep[[case.node for case in self.canaries.open]] = True
+        keep[[alert.node for alert in self.canaries.open]] = True
         self.intake.evidence.reset(keep)
         if not self.canaries.open:
             rows = self._scene().rows
-            told = max((case.told_until for case in self.canaries.closed), default=0.0)
-            later = rows["at"][(rows["bad"] > 0) & (rows["at"] > told)]
-            self.episode_at = float(later.min()) if len(later) else None  # what failed before is told
+            reported_until = max((alert.told_until for alert in self.canaries.closed), default=0.0)
+            later = rows["at"][(rows["bad"] > 0) & (rows["at"] > reported_until)]
+            self.episode_at = float(later.min()) if len(later) else None  # earlier failures are already reported
             self.failed_at = self.intake.last_bad_at
             self.canaries.forget_candidates()

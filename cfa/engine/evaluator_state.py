@@ -1,4 +1,8 @@
-"""The evaluator's components and the rest of its state, wired together (pure)."""
+"""Construct the evaluator's state: its statistics, detectors and incident triage (pure).
+
+It is separate from :mod:`cfa.engine.evaluator` so that :mod:`cfa.engine.snapshots` can save and restore it without an
+import cycle. Snapshots use several attribute names as stored keys.
+"""
 
 from collections.abc import Mapping
 
@@ -40,11 +44,11 @@ class EvaluatorState:
         self.canaries = CanaryDetector(self._gates)
         self._zones: dict[str, str] = {}
         self._services: dict[str, str | None] = {}
-        """Whose a check or an address is; None: of several services, or of none."""
+        """The service that each check or address belongs to; None if it belongs to several or to none."""
         self._paths_known = 0
-        judged = (config.region, self.intake.objective, config.false_pages_each, config.table_groups)
+        settings = (config.region, self.intake.objective, config.false_pages_each, config.table_groups)
         self.triage = Triage(self._place, self._explained)
-        self.counters = Counters(judged, self.triage, config.endpoint_via)
+        self.counters = Counters(settings, self.triage, config.endpoint_via)
         slow = config.objectives.slow
         self.slow = SlowAnswers(config.region, slow, config.false_pages_each, self.triage) if slow else None
         self.counted: tuple[Counters, ...] = (self.counters, self.slow) if self.slow else (self.counters,)
@@ -53,9 +57,9 @@ class EvaluatorState:
         self.expiring_certificates = ExpiringCertificates(config.region)
         self.stale_replicas = StaleReplicas(config.region)
         self.detectors = (self.stalled_archive, self.refused_canaries, self.expiring_certificates, self.stale_replicas)
-        """In the order in which they speak."""
+        """The simple detectors, in the order in which they are evaluated."""
         self.others = OpenIncidents()
-        """The incidents of these."""
+        """The incidents of the simple detectors."""
         self.at = 0.0
         self.evaluated_at = 0.0
         self.canary_at: float | None = None
@@ -68,10 +72,10 @@ class EvaluatorState:
         return SPENT if self.triage.redundancy_spent(scope, self.at) else CALM
 
     def _explained(self, incident: Incident, at: float) -> list[str]:
-        return [cause for one in self.counted for cause in one.explained(incident, at)]
+        return [cause for detector in self.counted for cause in detector.explained(incident, at)]
 
     def _place(self, scope: Mapping[str, str]) -> Mapping[str, str]:
-        """A scope with the zone that its component is in, and the service that its check or address is of, as far as that was ever heard."""
+        """Add to a scope the zone of its component and the service of its check or address, where they are known."""
         for path in self.intake.cube.paths[self._paths_known :]:
             for name, zone in (
                 (path.host, path.observer_zone),
@@ -86,4 +90,6 @@ class EvaluatorState:
                     self._services[name] = None
         self._paths_known = len(self.intake.cube.paths)
         zones = {name: state.zone for name, state in self.servers.targets.items()} | self._zones
-        return widened(scope, self.config.region, zones, {n: own for n, own in self._services.items() if own})
+        return widened(
+            scope, self.config.region, zones, {name: owner for name, owner in self._services.items() if owner}
+        )

@@ -1,7 +1,7 @@
-"""Operators' actions on their way to the judgement: asked, put in their place, written down, found again (shell).
+"""Queue operator actions (acknowledge, silence, resolve, ...) for the evaluator, and replay them on restart (shell).
 
-The engine's loop takes them between entries. Each is committed together with what followed from it before whoever asked
-is answered; after a restart the actions since the snapshot are taken at the same places.
+The engine's loop applies actions between feed entries. Each is committed with its events before the caller gets a
+response. After a restart, the actions since the snapshot are applied again at the same feed positions.
 """
 
 import asyncio
@@ -18,54 +18,54 @@ Answer = Recorded | Refusal
 
 
 class Actions:
-    """The queue of what is asked, and the script of what an earlier life did. ``asked`` wakes the engine's loop."""
+    """New actions waiting to be applied, and stored ones waiting to be replayed. ``queued`` wakes the engine's loop."""
 
-    def __init__(self, judge: Judgement) -> None:
-        self._judge = judge
+    def __init__(self, evaluator: Judgement) -> None:
+        self._judge = evaluator
         self._script: deque[Recorded] = deque()
         self._waiting: list[tuple[Action, asyncio.Future[Answer]]] = []
         self._made: list[Recorded] = []
         self.asked = asyncio.Event()
 
     def follow(self, known: Iterable[Recorded]) -> None:
-        """What is written down and not in the judgement's snapshot."""
+        """Load the stored actions that the evaluator's snapshot does not include."""
         self._script = deque(sorted(known, key=lambda recorded: recorded.number))
 
     def replay(self, before: int) -> list[IncidentEvent]:
-        """Takes the actions whose place is before the entry ``before``; what follows was told already, under the same names."""
+        """Replay the actions that precede entry ``before``. Their events were already notified under the same ids."""
         events: list[IncidentEvent] = []
         while self._script and self._script[0].after < before:
             events += self._judge.act(self._script.popleft())
         return events
 
     async def ask(self, action: Action) -> Answer:
-        """What became of an action; answers when it is durable."""
+        """Queue an action and return its result once it is durable or rejected."""
         if len(self._waiting) >= WAITING_MOST:
             return Refusal("too_many", f"{WAITING_MOST} actions wait already; try again in a second")
-        answer: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
-        self._waiting.append((action, answer))
+        future: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
+        self._waiting.append((action, future))
         self.asked.set()
-        return await answer
+        return await future
 
     def take_asked(self) -> list[tuple[Action, asyncio.Future[Answer]]]:
-        """All that is asked and still waited for; the loop answers each."""
+        """Empty the queue and return the actions whose callers still wait. The loop must complete each future."""
         self.asked.clear()
-        taken, self._waiting = self._waiting, []
-        return [(action, answer) for action, answer in taken if not answer.done()]
+        waiting, self._waiting = self._waiting, []
+        return [(action, future) for action, future in waiting if not future.done()]
 
     def refusal(self, action: Action, at: float) -> Refusal | None:
-        """Why an action cannot be done now, or None."""
+        """Return the reason why an action cannot be applied now, or None if it can."""
         if self._script:
             return Refusal("catching_up", "the alarm engine has just started and is catching up; try again in a moment")
         return self._judge.refuses(action, at)
 
     def do(self, action: Action, *, after: int, at: float) -> tuple[Recorded, list[IncidentEvent]]:
-        """Takes a new action after the entry ``after``; to be committed with :meth:`made`."""
+        """Apply a new action after the entry ``after``. The caller must commit it through :meth:`made`."""
         recorded = Recorded(number=self._judge.triage.applied + 1, after=after, at=at, action=action)
         self._made.append(recorded)
         return recorded, self._judge.act(recorded)
 
     def made(self) -> tuple[Recorded, ...]:
-        """New actions since the last call: to be written down with the next commit."""
-        made, self._made = tuple(self._made), []
-        return made
+        """Return the actions applied since the last call, to be stored with the next commit."""
+        actions, self._made = tuple(self._made), []
+        return actions

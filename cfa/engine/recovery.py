@@ -1,4 +1,8 @@
-"""What a restarted judgement must set right: incidents that it no longer knows, cells that have answered before (pure)."""
+"""Help the engine recover after a restart: close orphaned incidents and track which cells have responded (pure).
+
+An incident is orphaned if the database has it open but the evaluator lost it with its snapshots. A cell is one
+combination of zone, endpoint, operation and connection that canaries probe.
+"""
 
 from collections.abc import Collection, Iterable
 
@@ -14,9 +18,10 @@ STATE_LOST = "judgement_state_lost"
 
 
 def answered_cells(entry: FeedEntry, seldom: Collection[str] = ()) -> set[Cell]:
-    """The cells in which a canary got an answer (a throttle is one; a refused connection is not).
+    """Return the cells in which a canary got a response. A throttle counts; a refused connection does not.
 
-    Operations that are asked ``seldom`` are not waited for, and what confirms another host's failure is in no cell.
+    Leaves out ``rare_operations``, which are probed too rarely to wait for, and attempts that confirm another host's
+    failure, which belong to no cell.
     """
     if entry.vantage is not Vantage.CANARY:
         return set()
@@ -30,13 +35,14 @@ def answered_cells(entry: FeedEntry, seldom: Collection[str] = ()) -> set[Cell]:
 
 
 def orphans(stored: Iterable[Incident], known: Iterable[Incident], at: float) -> list[IncidentEvent]:
-    """Ends every stored open incident that the judgement does not know: whoever was paged is told that it is over.
+    """Return a closing event for every stored open incident that the evaluator does not know.
 
-    Incidents of the judgement's own machinery are not its to know (:mod:`cfa.delivery.commit`).
+    Anyone who was paged is notified that it is over. Incidents about the alarm engine itself are skipped, because the
+    evaluator never holds them (:mod:`cfa.delivery.commit`).
     """
-    names = {incident.id for incident in known}
+    known_ids = {incident.id for incident in known}
     return [
         ended(incident, at, STATE_LOST)
         for incident in stored
-        if incident.state == "open" and incident.id not in names and not incident.is_our_own
+        if incident.state == "open" and incident.id not in known_ids and not incident.is_our_own
     ]

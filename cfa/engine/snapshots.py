@@ -1,4 +1,7 @@
-"""The judgement's state as bytes and back: versioned msgpack, arrays as bytes, no pickle (pure)."""
+"""Serialise the evaluator's state to a snapshot and restore it, upgrading snapshots of older versions (pure).
+
+The format is versioned msgpack with arrays as bytes; pickle is not used.
+"""
 
 from collections import Counter
 from typing import Any
@@ -18,9 +21,9 @@ from fivenines_core.wire.series import service_of
 
 VERSION = 10
 BEFORE = (5, 6, 7, 8, 9)
-"""The versions of which a snapshot is read, too."""
+"""Older snapshot versions that can still be read."""
 COUNTED = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
-"""The detectors of counters until version 7: the key of their incidents, and whose counts they judged."""
+"""The counter detectors up to version 7, each with its incident key and the source of the counts it evaluated."""
 SCALARS = (
     "at",
     "evaluated_at",
@@ -33,7 +36,7 @@ SCALARS = (
 
 
 def _parts(judgement: EvaluatorState) -> dict[str, Any]:
-    """What has a ``state`` and a ``load`` of its own, by its name in a snapshot."""
+    """Return the components that have their own ``state`` and ``load`` methods, by their key in a snapshot."""
     return {
         **{name: getattr(judgement.intake, name) for name in ("windows", "matrix", "evidence", "attempts")},
         **{name: getattr(judgement, name) for name in ("servers", "joins", "others", "versions")},
@@ -46,22 +49,22 @@ def _parts(judgement: EvaluatorState) -> dict[str, Any]:
 
 
 def dump(judgement: EvaluatorState) -> bytes:
-    """All that decides anything later on."""
-    intake, canaries, witnesses = judgement.intake, judgement.canaries, judgement.witnesses
+    """Serialise all state that can affect a later decision."""
+    intake, canaries, observers = judgement.intake, judgement.canaries, judgement.witnesses
     return msgspec.msgpack.encode(
         {
             "version": VERSION,
             "scalars": {name: getattr(judgement, name) for name in SCALARS},
             "cube": intake.cube.state(),
-            **{name: part.state() for name, part in _parts(judgement).items()},
+            **{name: component.state() for name, component in _parts(judgement).items()},
             "last_bad_at": intake.last_bad_at,
             "open": canaries.open,
             "closed": canaries.closed,
             "candidates": list(canaries.candidates.items()),
-            "recused": list(witnesses.recused.values()),
-            "zones": witnesses.zones,
-            "heard_at": witnesses.heard_at,
-            "returned_at": witnesses.returned_at,
+            "recused": list(observers.recused.values()),
+            "zones": observers.zones,
+            "heard_at": observers.heard_at,
+            "returned_at": observers.returned_at,
             "counters": judgement.counters.state(),
             "slow": judgement.slow and judgement.slow.state(),
         }
@@ -69,7 +72,7 @@ def dump(judgement: EvaluatorState) -> bytes:
 
 
 def load(judgement: EvaluatorState, data: bytes) -> None:
-    """Fills a new judgement; raises ``ValueError`` on another version or damaged bytes."""
+    """Load a snapshot into a new evaluator. Raises ``ValueError`` on an unsupported version or damaged bytes."""
     try:
         state = msgspec.msgpack.decode(data)
         version = state.get("version") if isinstance(state, dict) else None
@@ -81,39 +84,50 @@ def load(judgement: EvaluatorState, data: bytes) -> None:
 
 
 def set_back(judgement: EvaluatorState, seconds: int) -> None:
-    """Makes all that the judgement remembers so much earlier."""
+    """Shift every time in the evaluator's state back by ``seconds``."""
     state = msgspec.msgpack.decode(dump(judgement))
     rings = {name: state.pop(name) for name in ("windows", "matrix")}
     _load(judgement, earlier(state, seconds) | rings)
-    for one in judgement.counted:
-        one.fleet.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
+    for detector in judgement.counted:
+        detector.fleet.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
     judgement.intake.windows.set_back(seconds)
     judgement.intake.matrix.set_back(seconds)
     judgement.versions.set_back(seconds)
 
 
 def _upgraded(state: dict[str, Any]) -> dict[str, Any]:
-    """A snapshot as it would be today. Parts that came later are empty; until version 8 no mute repeats, which is the default."""
+    """Upgrade a snapshot to the current layout.
+
+    Components that were added later start empty. Up to version 8 no mute repeats, which is the default anyway.
+    """
     state = {"refused": {}, "expiring": {}, "stale": {}, "versions": {}} | state
     state = state if state["version"] > 5 else _with_others(state)
     return state if state["version"] > 6 else _with_services(state)
 
 
 def _with_others(state: dict[str, Any]) -> dict[str, Any]:
-    """In version 5 each detector has its own incident, at most one, and those that ended lately."""
+    """Gather under ``others`` the incidents that version 5 keeps per detector: one open at most, and recent ones."""
     keys = {
         "masked": COUNTED["masked"][0],
         "durability": archive.KEY,
         "blindness": no_canaries.KEY,
         "uncovered": COUNTED["uncovered"][0],
     }
-    known = {key: state[name]["incident"] for name, key in keys.items()}
-    closed = [one for name in keys for one in state[name]["closed"]]
-    return state | {"others": {"open": {key: one for key, one in known.items() if one is not None}, "closed": closed}}
+    open_by_key = {key: state[name]["incident"] for name, key in keys.items()}
+    closed = [incident for name in keys for incident in state[name]["closed"]]
+    return state | {
+        "others": {
+            "open": {key: incident for key, incident in open_by_key.items() if incident is not None},
+            "closed": closed,
+        }
+    }
 
 
 def _with_services(state: dict[str, Any]) -> dict[str, Any]:
-    """Until version 6 the service of a check is a table: its node, cases and incidents get their name, or what is open would page again."""
+    """Rename to ``service`` the nodes, alerts and incidents of checks, which up to version 6 are stored as ``table``.
+
+    Without this, their open incidents would page again.
+    """
     tables: dict[str, set[str | None]] = {}
     for path in (Path(*values) for values in state["cube"]["paths"]):
         tables.setdefault(path.table, set()).add(service_of(path.table, path.operation))
@@ -122,10 +136,10 @@ def _with_services(state: dict[str, Any]) -> dict[str, Any]:
         ["service" if family == "table" and values[0] in services else family, values]
         for family, values in state["cube"]["nodes"]
     ]
-    cases = [*state["open"], *state["closed"], *(candidate["case"] for _, candidate in state["candidates"])]
-    for case in cases:
-        case["kind"] = nodes[case["node"]][0]
-    for owner in [*cases, *state["desk"]["dossiers"]]:
+    alerts = [*state["open"], *state["closed"], *(candidate["case"] for _, candidate in state["candidates"])]
+    for alert in alerts:
+        alert["kind"] = nodes[alert["node"]][0]
+    for owner in [*alerts, *state["desk"]["dossiers"]]:
         incident = owner["incident"]
         if incident is not None and incident["scope"].get("table") in services:
             incident["scope"] = {"service": incident["scope"]["table"]}
@@ -133,21 +147,21 @@ def _with_services(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def _load(judgement: EvaluatorState, state: dict[str, Any]) -> None:
-    intake, canaries, witnesses = judgement.intake, judgement.canaries, judgement.witnesses
+    intake, canaries, observers = judgement.intake, judgement.canaries, judgement.witnesses
     for name in SCALARS:
         setattr(judgement, name, state["scalars"][name])
     intake.cube.load(state["cube"]["nodes"], state["cube"]["paths"])
-    for name, part in _parts(judgement).items():
-        part.load(state[name])
+    for name, component in _parts(judgement).items():
+        component.load(state[name])
     intake.last_bad_at = state["last_bad_at"]
     intake.reserve()
     canaries.open = msgspec.convert(state["open"], list[Case], dec_hook=_counter)
     canaries.closed = msgspec.convert(state["closed"], list[Case], dec_hook=_counter)
     candidates = msgspec.convert(state["candidates"], list[tuple[int, Candidate]], dec_hook=_counter)
     canaries.candidates = dict(candidates)
-    witnesses.recused = {r.host: r for r in msgspec.convert(state["recused"], list[Recused])}
-    witnesses.zones, witnesses.heard_at = state["zones"], state["heard_at"]
-    witnesses.returned_at = state["returned_at"]
+    observers.recused = {r.host: r for r in msgspec.convert(state["recused"], list[Recused])}
+    observers.zones, observers.heard_at = state["zones"], state["heard_at"]
+    observers.returned_at = state["returned_at"]
     if "counters" in state:
         judgement.counters.load(state["counters"])
         if judgement.slow and state["slow"]:
@@ -157,7 +171,7 @@ def _load(judgement: EvaluatorState, state: dict[str, Any]) -> None:
 
 
 def _adopt(judgement: EvaluatorState, state: dict[str, Any]) -> None:
-    """Until version 7 two detectors judged the counters: what they had open goes on."""
+    """Hand the open incidents of the two counter detectors of version 7 and earlier to the current detector."""
     for name, (key, vantage) in COUNTED.items():
         incident = judgement.others.open.pop(key, None)
         if incident is not None:
@@ -166,7 +180,7 @@ def _adopt(judgement: EvaluatorState, state: dict[str, Any]) -> None:
 
 
 def _counter(kind: type, value: Any) -> Any:
-    """A counter arrives as a plain dict."""
+    """Decode a ``Counter``, which msgpack stores as a plain dict."""
     if getattr(kind, "__origin__", kind) is Counter:
         return Counter(value)
     raise NotImplementedError(f"{kind} in a snapshot")

@@ -1,7 +1,8 @@
-"""One of two judgements side by side: follows the other until it has the lease, then judges and speaks until it loses it (shell).
+"""Run an alarm engine as one of an active/standby pair, switching roles as it gains or loses the lease (shell).
 
-The follower's file is a copy of the active one's, so taking over is what starting again after kill -9 is: newest snapshot, feed
-from its cursor, the same incidents under the same ids, and every delivery that is marked is known.
+Only the lease holder evaluates and notifies. The standby keeps a copy of the active engine's database, so taking over
+works like a restart after kill -9: it restores the newest snapshot, reads the feed from its cursor, gets the same
+incidents under the same ids, and knows every delivery that was recorded.
 """
 
 import asyncio
@@ -35,15 +36,15 @@ from fivenines_core.io.validation_errors import without_secrets
 logger = logging.getLogger("cfa.pair.side")
 
 PATIENCE_LEASES = 3.0
-"""One that knows nothing of the other waits for so many leases' time before it takes over."""
+"""Lease periods that an engine which has never reached its peer waits before it takes over."""
 WAIT_SECONDS_MOST = 10.0
 LOOK_SECONDS = 0.01
 LAG_SECONDS_MOST = 10.0
-"""A follower that is further behind gives no sign of life."""
+"""A standby that lags by more than this stops sending its heartbeat."""
 
 
 class SideBySide(Collector):
-    """Which of the two this is, and what it does about it."""
+    """One engine of an active/standby pair: tracks its role, runs the work of that role and exports metrics on it."""
 
     def __init__(self, config: CfaConfig, store: StateStore, tls: ssl.SSLContext | None, access: Access) -> None:
         assert config.pair is not None
@@ -61,29 +62,29 @@ class SideBySide(Collector):
         )
         self._follower: Follower | None = None
         self.is_fit: Callable[[], bool] = lambda: True
-        """An engine that cannot page lets its lease run out."""
+        """Health check of the active engine. One that cannot page lets its lease expire."""
         self._background = BackgroundTasks()
         self._leads = False
         self.takeovers = 0
 
     @property
     def active(self) -> bool:
-        """Whether we judge and speak: one that was frozen for longer than its lease does not, even before it has noticed."""
+        """True while this engine leads. A freeze longer than the lease makes it False before the loop notices."""
         return self._leads and self._lease.remaining() > 0
 
     @property
     def lag_seconds(self) -> float | None:
-        """How long the other's changes have not been had; None while nothing is followed."""
+        """Seconds since this standby was last in sync with its peer; None if it is not following."""
         return None if self._follower is None else self._follower.lag_seconds
 
     def permit(self) -> float:
-        """For how many seconds from now we may speak."""
+        """Return the seconds for which this engine may still send notifications."""
         return self._lease.remaining()
 
     async def run(
         self, work: Callable[["SideBySide"], Coroutine[Any, Any, None]], ready: asyncio.Event | None = None
     ) -> None:
-        """Runs until cancelled; ``work`` judges."""
+        """Alternate between standby and active until cancelled. ``work`` runs the engine while it is active."""
         try:
             while True:
                 await self._follow(ready)
@@ -94,7 +95,7 @@ class SideBySide(Collector):
             await self._lease.close()
 
     async def _follow(self, ready: asyncio.Event | None) -> None:
-        """Until the lease is ours."""
+        """Run as the standby until the lease is acquired."""
         self._follower = follower = Follower(self._pair, self._store)
         heartbeat = self._heartbeat(follower)
         try:
@@ -122,7 +123,7 @@ class SideBySide(Collector):
         return follower.ready_to_lead(PATIENCE_LEASES * self._pair.lease_seconds) and await self._lease.ask()
 
     async def _lead(self, work: Callable[["SideBySide"], Coroutine[Any, Any, None]]) -> None:
-        """Until the lease is lost."""
+        """Run as the active engine until the lease is lost."""
         await self._store.run(self._store.lead, self._lease.epoch)
         self._leads = True
         self.takeovers += 1
@@ -143,31 +144,31 @@ class SideBySide(Collector):
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
 
-    # --- what the other, and people, can ask --------------------------------------------------------------------------------
+    # --- HTTP endpoints, status and metrics ---
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """The other's door."""
+        """Add the replication endpoint that the peer polls."""
         router.add_get("/v1/changes", self.changes)
 
     async def changes(self, request: web.Request) -> web.Response:
-        """``GET /v1/changes?after=SEQ&wait=SECONDS``: for the other alone."""
+        """Serve ``GET /v1/changes?after=SEQ&wait=SECONDS``, a long poll for database changes, to the peer only."""
         Access(read=Token("cfa.pair.token_file", self._pair.token_file)).check(request)
         try:
             after, wait = int(request.query["after"]), float(request.query.get("wait", "0"))
         except (KeyError, ValueError):
             return web.json_response({"error": "after is the number of a change, wait a number of seconds"}, status=400)
-        ends = asyncio.get_running_loop().time() + min(max(0.0, wait), WAIT_SECONDS_MOST)
+        deadline = asyncio.get_running_loop().time() + min(max(0.0, wait), WAIT_SECONDS_MOST)
         while True:
-            seen = self._store.writes()
-            found = await self._store.run(self._store.changes, after, active=self.active)
-            left = ends - asyncio.get_running_loop().time()
-            if found.rows or after > found.newest or left <= 0:
-                return web.Response(body=msgspec.msgpack.encode(found), content_type="application/msgpack")
-            while self._store.writes() == seen and asyncio.get_running_loop().time() < ends:
+            writes = self._store.writes()
+            changes = await self._store.run(self._store.changes, after, active=self.active)
+            left = deadline - asyncio.get_running_loop().time()
+            if changes.rows or after > changes.newest or left <= 0:
+                return web.Response(body=msgspec.msgpack.encode(changes), content_type="application/msgpack")
+            while self._store.writes() == writes and asyncio.get_running_loop().time() < deadline:
                 await asyncio.sleep(LOOK_SECONDS)
 
     def view(self) -> dict[str, Any]:
-        """The ``pair`` part of the status."""
+        """Return the ``pair`` section of the status."""
         return {
             "name": self._pair.name,
             "active": self.active,
@@ -180,13 +181,13 @@ class SideBySide(Collector):
         }
 
     def collect(self) -> Iterator[Metric]:
-        """Which of the two this is."""
+        """Yield the metrics for role, takeovers and replication lag."""
         yield gauge(*ACTIVE, self.active)
         yield counter("cfa_takeovers", "Times that this alarm engine has become the active one", self.takeovers)
         yield gauge("cfa_follower_lag_seconds", "Seconds since the active one's changes were had", self.lag_seconds)
 
     def _application(self) -> web.Application:
-        """What a follower answers: who it is, and what it has copied. It is never ready: the active one is."""
+        """Build the standby's API, which serves its role and the replicated incidents. It never reports ready."""
         registry = CollectorRegistry()
         registry.register(PROCESS)
         registry.register(self)
@@ -202,8 +203,8 @@ class SideBySide(Collector):
             return web.json_response({"ready": False, "delivery": {"pair": pair}, "tasks": self._background.view()})
 
         async def incidents(_: web.Request) -> web.Response:
-            found = await self._store.run(self._store.incidents)
-            return web.json_response({"incidents": [one.to_json() for one in found]})
+            stored = await self._store.run(self._store.incidents)
+            return web.json_response({"incidents": [incident.to_json() for incident in stored]})
 
         async def gate(_: web.Request) -> web.Response:
             reason = f"this alarm engine is the standby; ask the active one at {without_secrets(self._pair.peer)}"
@@ -220,12 +221,12 @@ class SideBySide(Collector):
         return app
 
     def _peer_console(self) -> str | None:
-        """Where the other's console is if both machines are set up alike."""
+        """Return the URL of the peer's console, assuming that both machines are configured alike."""
         own, host = URL(self._config.console_url or ""), URL(self._pair.peer).host
         return str(own.with_user(None).with_host(host)) if host and own.host not in (None, host) else None
 
     def _heartbeat(self, follower: Follower) -> Heartbeat | None:
-        """Each of the two has a dead-man's switch of its own: a follower that does not follow must be noticed too."""
+        """Build the standby's own dead man's switch, so that a standby that stops replicating is noticed too."""
         if self._config.heartbeat is None:
             return None
 

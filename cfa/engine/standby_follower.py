@@ -1,4 +1,4 @@
-"""Keeps this judgement's file equal to the other's, change by change, while the other is the active one (shell)."""
+"""Replicate the active alarm engine's database to the standby by polling its ``/v1/changes`` endpoint (shell)."""
 
 import asyncio
 import logging
@@ -22,7 +22,7 @@ COPY_BYTES_MOST = 1024 * 1024 * 1024
 
 
 class Follower:
-    """Asks the other what has changed. What is copied anew replaces everything at once, so half a copy is never used."""
+    """The standby's replication client. A full copy is applied atomically, so a partial one is never used."""
 
     def __init__(self, pair: Pair, store: StateStore, *, monotonic: Callable[[], float] = time.monotonic) -> None:
         self._pair = pair
@@ -32,20 +32,20 @@ class Follower:
         self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=tls))
         self._began = monotonic()
         self.answered_at: float | None = None
-        """When the other last answered and we had all that it has, or it had nothing for us."""
+        """Monotonic time at which the peer last responded and had no changes left to send."""
         self.problem: str | None = None
 
     def ready_to_lead(self, patience_seconds: float) -> bool:
-        """Whether we have what the other had, or have waited for it long enough."""
+        """Return whether this engine has synced with its peer, or has waited long enough for it."""
         return self.answered_at is not None or self._monotonic() - self._began > patience_seconds
 
     @property
     def lag_seconds(self) -> float | None:
-        """Since we last had everything; None before."""
+        """Seconds since the last complete sync; None before the first."""
         return None if self.answered_at is None else self._monotonic() - self.answered_at
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Replicate until cancelled, retrying after errors."""
         while True:
             try:
                 await self.follow()
@@ -57,21 +57,21 @@ class Follower:
                 await asyncio.sleep(0.3)
 
     async def follow(self) -> None:
-        """Everything that is new, or a whole copy when the other has another file than the one we know."""
-        here = await self._store.run(self._store.position)
-        answer = await self._get(here.seq if here.source else 0, wait=WAIT_SECONDS if here.source else 0.0)
-        newer = answer.epoch > here.epoch or (answer.active and answer.epoch == here.epoch)
+        """Fetch and apply the new changes, or a full copy if the peer's database is not the one replicated so far."""
+        position = await self._store.run(self._store.position)
+        changes = await self._get(position.seq if position.source else 0, wait=WAIT_SECONDS if position.source else 0.0)
+        newer = changes.epoch > position.epoch or (changes.active and changes.epoch == position.epoch)
         if not newer:
-            await asyncio.sleep(0.2)  # it knows nothing that we do not
-        elif answer.store == here.source and here.seq >= answer.pruned:
-            await self._take(answer, anew=False)
+            await asyncio.sleep(0.2)  # the peer has nothing newer
+        elif changes.store == position.source and position.seq >= changes.pruned:
+            await self._take(changes, anew=False)
         else:
             logger.info("copying the other alarm engine's state")
-            await self._take(answer if not here.source else await self._get(0, wait=0.0), anew=True)
+            await self._take(changes if not position.source else await self._get(0, wait=0.0), anew=True)
         self.answered_at = self._monotonic()
 
     async def _take(self, answer: Changes, *, anew: bool) -> None:
-        """Only what reaches the newest change is taken: in between, a snapshot could be there without the pages that it knows of."""
+        """Fetch up to the newest change, then apply all at once: a prefix could hold a snapshot without its pages."""
         rows, size = list(answer.rows), 0
         while answer.rows and answer.rows[-1][0] < answer.newest:
             answer = await self._get(answer.rows[-1][0], wait=0.0)
@@ -90,14 +90,14 @@ class Follower:
         headers = bearer(self._pair.token_file)
         async with self._session.get(
             url, params=query, headers=headers, timeout=timeout, allow_redirects=False
-        ) as answer:
-            body = await answer.content.read(ANSWER_BYTES_MOST) if answer.status != 200 else await _whole(answer)
-            if answer.status != 200:
-                raise ValueError(f"HTTP {answer.status} {body[:100].decode(errors='replace')}")
+        ) as response:
+            body = await response.content.read(ANSWER_BYTES_MOST) if response.status != 200 else await _whole(response)
+            if response.status != 200:
+                raise ValueError(f"HTTP {response.status} {body[:100].decode(errors='replace')}")
             return msgspec.msgpack.decode(body, type=Changes)
 
     async def close(self) -> None:
-        """Closes the connections."""
+        """Close the HTTP connections."""
         await self._session.close()
 
 

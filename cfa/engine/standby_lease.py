@@ -1,8 +1,8 @@
-"""Asks the collectors whether this judgement may speak, and remembers until when (shell).
+"""Acquire and renew, at the collectors, the lease that makes one alarm engine of a pair the active one (shell).
 
-It may while it holds the lease at every collector that answers, and at least one does. Two judgements that see the same
-collector never hold it both. If a cut in the network leaves each with a collector of its own, both speak: a page twice is
-better than none, and receivers that know an incident by its id show it once.
+An engine is active while it holds the lease at every collector that responds, and at least one does. Two engines that
+reach the same collector never both hold it. If a network partition leaves each with its own collector, both are active:
+a duplicate page is better than none, and receivers that deduplicate by incident id show it once.
 """
 
 import asyncio
@@ -23,7 +23,7 @@ from fivenines_core.io.secret_file import token_in
 logger = logging.getLogger("cfa.pair.lease")
 
 MARGIN = 0.9
-"""Of the lease we use so much: the collector's clock may go a little faster than ours."""
+"""Fraction of the lease period that is relied on, because the collector's clock may run slightly faster."""
 
 
 class _Grant(msgspec.Struct, frozen=True):
@@ -34,7 +34,7 @@ class _Grant(msgspec.Struct, frozen=True):
 
 
 class Lease:
-    """One name at several collectors."""
+    """A named lease, held at several collectors at once."""
 
     def __init__(
         self,
@@ -56,62 +56,65 @@ class Lease:
         self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=tls or True))
         self.epoch = 0
         self.other = ""
-        """Who holds it instead."""
+        """The name of the other engine, if it holds the lease."""
 
     @property
     def pause_seconds(self) -> float:
-        """How often to ask."""
+        """The interval between attempts to acquire or renew the lease."""
         return self._seconds / 5
 
     def remaining(self) -> float:
-        """For how many seconds from now we may speak; 0 when we may not."""
+        """Return the seconds for which the lease is still held, or 0 if it is not held."""
         return max(0.0, self._until - self._monotonic())
 
     async def ask(self) -> bool:
-        """One round, always in the same order, so that of two that ask at once one is first everywhere."""
+        """Acquire or renew the lease at every collector, and return whether it was granted.
+
+        Collectors are always contacted in the same order, so that of two competing engines one is first everywhere.
+        """
         began, held = self._monotonic(), self.remaining() > 0
         granted: list[_Grant] = []
         for url in self._urls:
-            answer = await self._post(url, self._seconds, self.epoch if held else 0)
-            if answer is None:
+            grant = await self._post(url, self._seconds, self.epoch if held else 0)
+            if grant is None:
                 continue
-            if not answer.granted:
-                self.other = answer.holder
+            if not grant.granted:
+                self.other = grant.holder
                 await self.release()
                 return False
-            granted.append(answer)
+            granted.append(grant)
         if granted:
-            self.epoch = max(one.epoch for one in granted)
+            self.epoch = max(grant.epoch for grant in granted)
             self._until = began + MARGIN * self._seconds
             self.other = ""
         return bool(granted)
 
     async def release(self) -> None:
-        """Gives it back where we have it: the other need not wait."""
+        """Release the lease at every collector, so that the peer need not wait for it to expire."""
         self._until = float("-inf")
         await asyncio.gather(*(self._post(url, 0.0, 0) for url in self._urls))
 
     async def _post(self, url: str, seconds: float, epoch: int) -> _Grant | None:
-        """The collector's answer; None when there is none."""
+        """Send a lease request to one collector. Return None if it gives no valid response."""
         body = {"name": self._name, "holder": self._holder, "seconds": seconds, "epoch": epoch}
         timeout = aiohttp.ClientTimeout(total=max(0.3, self._seconds / 6))
         try:
             headers = bearer(self._token_file)
-            if self._pair_token_file is not None:  # keeps other readers of the collector from our lease
+            if self._pair_token_file is not None:  # stops other clients of the collector from taking the lease
                 with contextlib.suppress(OSError, ValueError):  # an unreadable file must not stop the pages
                     headers["Lease-Key"] = hmac.digest(
                         token_in(self._pair_token_file).encode(), b"lease", "sha256"
                     ).hex()
             async with self._session.post(
                 f"{url.rstrip('/')}/v1/lease", json=body, headers=headers, timeout=timeout
-            ) as answer:
-                if answer.status != 200:
-                    logger.warning("%s does not lend: HTTP %d", url, answer.status)
+            ) as response:
+                if response.status != 200:
+                    logger.warning("%s does not lend: HTTP %d", url, response.status)
                     return None
-                return msgspec.json.decode(await answer.read(), type=_Grant)
+                return msgspec.json.decode(await response.read(), type=_Grant)
         except (TimeoutError, aiohttp.ClientError, OSError, msgspec.DecodeError):
             return None
 
     async def close(self) -> None:
-        """Closes the connections; the lease ends by itself."""
+        """Close the HTTP connections. The lease expires by itself."""
         await self._session.close()

@@ -1,4 +1,8 @@
-"""What ``GET /v1/status`` and ``/v1/availability`` show, from counts (pure)."""
+"""Build the JSON of ``GET /v1/status`` and ``GET /v1/availability`` from the evaluator's rolling counts (pure).
+
+A node is one scope that is counted (a region, zone, service, ...), and its family is the kind of scope. A side is
+``read`` or ``write``.
+"""
 
 from itertools import groupby, islice
 from typing import Any
@@ -12,52 +16,53 @@ from cfa.statistics.outage import DAY, seen_after, shown
 from cfa.statistics.windows import BAD, EXCLUDED, GOOD, Counts
 
 SHOWN = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table", "partition")
-"""Families in the availability view; routers, nodes and observers are followed for evidence only."""
+"""Families in the availability view. Routers, nodes and observers are tracked only as evidence."""
 
 
 def availability_view(intake: Intake, at: float, most: int | None = None) -> list[dict[str, object]]:
-    """Every shown node × side that was ever observed, with its windows and the calendar month (UTC) so far.
+    """Return a row for every shown node and side ever observed, with its windows and the UTC month so far.
 
-    ``whole`` false: the month is longer than what is kept here, and the ledger must be asked. ``most``: nodes of each family.
+    ``limit`` caps the nodes of each family. A month with ``whole`` false reaches back further than the counts kept
+    here, so the complete figure must come from the ledger.
     """
     rows: list[dict[str, object]] = []
     sums = intake.windows.sums
-    # One failure is enough: what canaries saw fail they ask again at once.
-    asked = sums[:DAY, ..., [GOOD, BAD]].sum(axis=-1)
-    seen = seen_after(asked.reshape(DAY, -1), 1).reshape(-1, len(SIDES))
+    # One failure is enough to see an outage, because canaries probe again at once after a failure.
+    attempts = sums[:DAY, ..., [GOOD, BAD]].sum(axis=-1)
+    detection_seconds = seen_after(attempts.reshape(DAY, -1), 1).reshape(-1, len(SIDES))
     order = sorted(
         (SHOWN.index(family), values, i) for i, (family, values) in enumerate(intake.cube.nodes) if family in SHOWN
     )
     is_seen = sums[-1].any(axis=(1, 2))
-    families = groupby((one for one in order if is_seen[one[2]]), key=lambda one: one[0])
-    order = [one for _, members in families for one in islice(members, most)]
-    months, whole = intake.windows.month(at, [node for _, _, node in order])
+    families = groupby((item for item in order if is_seen[item[2]]), key=lambda item: item[0])
+    order = [item for _, members in families for item in islice(members, most)]
+    months, is_complete = intake.windows.month(at, [node for _, _, node in order])
     for (family, _, node), month in zip(order, months, strict=True):
         for side, name in enumerate(SIDES):
             if sums[-1, node, side].any():
                 windows = {w: counts_view(intake, sums[i, node, side], node) for i, (w, _) in enumerate(WINDOWS)}
-                this_month = counts_view(intake, month[side], node) | {"whole": whole}
+                this_month = counts_view(intake, month[side], node) | {"whole": is_complete}
                 scope = scope_of(intake.cube.nodes[node])
-                after = shown(max(seen[node, side], KINDS[SHOWN[family]].sustained_seconds))
+                after = shown(max(detection_seconds[node, side], KINDS[SHOWN[family]].sustained_seconds))
                 row = {"scope": scope, "side": name, "windows": windows, "month": this_month}
                 rows.append(row | {"outage_seen_after_seconds": after})
     return rows
 
 
 def of_kind(rows: list[dict[str, Any]], kind: str) -> list[dict[str, Any]]:
-    """Rows of the availability view with one kind of scope, such as ``zone`` or ``zone_endpoint``."""
+    """Return the availability rows with one kind of scope, such as ``zone`` or ``zone_endpoint``."""
     wanted = set(kind.replace("×", "_").split("_"))
     return [row for row in (*rows, *as_tables(rows)) if set(row["scope"]) == wanted]
 
 
 def as_tables(rows: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Services once more as ``table``: queries and alerts that call them so go on."""
+    """Return copies of the service rows with the scope key ``table``, for queries and alerts that use that name."""
     return [row | {"scope": {"table": row["scope"]["service"]}} for row in rows if set(row["scope"]) == {"service"}]
 
 
 def counts_view(intake: Intake, counts: Counts, node: int) -> dict[str, object]:
-    """What counts of a node say; what cannot be known is null."""
-    # Snapshots of earlier versions may hold less than nothing: what a canary had said was taken back twice.
+    """Return a node's counts with the statistics derived from them. A value that cannot be known is None."""
+    # Snapshots of earlier versions may hold negative counts, where a canary's results were retracted twice.
     good, bad = (max(0, int(counts[kind])) for kind in (GOOD, BAD))
     allowed = intake.allowed(node)
     low, high = jeffreys(bad, good + bad) if good + bad else (None, None)
@@ -75,7 +80,7 @@ def counts_view(intake: Intake, counts: Counts, node: int) -> dict[str, object]:
 
 
 def targets_view(servers: ServersView) -> list[dict[str, object]]:
-    """The ``targets`` of the status."""
+    """Return the ``targets`` section of the status: the state of each scraped server."""
     return [
         {"target": t.target, "zone": t.zone, "role": t.role, "up": t.up, "at": t.at, "detail": t.detail}
         for _, t in sorted(servers.targets.items())

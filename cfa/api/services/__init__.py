@@ -1,1 +1,1 @@
-"""One row a service: its state, its figures and its history."""
+"""Per-service summaries for the API: each service's state, availability, error budget and history."""

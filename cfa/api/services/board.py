@@ -1,4 +1,9 @@
-"""State and figures of every service at one moment, in arrays, worst first (pure)."""
+"""Compute the state and availability of every service at one moment, sorted worst first (pure).
+
+The result backs ``GET /v1/services`` and the per-service metrics. A service's counts come from canary probes if it has
+any, and otherwise from the request counters of servers or customers. Services are indexes into NumPy arrays, as
+numbered by :class:`cfa.api.services.catalogue.Catalogue`.
+"""
 
 import fnmatch
 from collections.abc import Collection, Iterable, Mapping
@@ -22,54 +27,57 @@ OK, MAINTENANCE, UNKNOWN, DEGRADED, FAILING = range(len(STATES))
 SHOWN = {name: w for w, (name, _) in enumerate(WINDOWS) if name in ("5m", "1h", "1d", "30d")}
 SECONDS = [seconds for _, seconds in WINDOWS]
 NOW_SECONDS = 20
-"""A service whose probes all failed for so long is not ok, even before that makes an incident."""
+"""A service whose probes have all failed for this long is degraded, even before an incident opens."""
 USUAL_CADENCE_SECONDS = 20.0
-"""Assumed for a service that the configuration does not name."""
+"""The probe interval assumed for a service that is not in the configuration."""
 _BRIEF = ("id", "severity", "category", "summary", "first_failure_at", "acknowledged_by", "muted_by")
 
 
 class Board:
-    """A copy: it stays valid while the judgement goes on. ``counts[window, service]`` is good and bad."""
+    """The state of all services at one time. It is a copy, and stays valid while the evaluator continues.
 
-    def __init__(self, judge: Judgement, catalogue: Catalogue, incidents: Iterable[Incident], at: float) -> None:
-        self.at, self._config, self._store = at, judge.config, catalogue.store
-        judge.intake.windows.advance(at)
-        catalogue.learn(judge.intake, judge.counters.fleet.roster)
-        self._incidents = _by_service(judge, catalogue, incidents)
+    ``counts[window, service]`` holds the good and the bad count.
+    """
+
+    def __init__(self, evaluator: Judgement, catalogue: Catalogue, incidents: Iterable[Incident], at: float) -> None:
+        self.at, self._config, self._store = at, evaluator.config, catalogue.store
+        evaluator.intake.windows.advance(at)
+        catalogue.learn(evaluator.intake, evaluator.counters.fleet.roster)
+        self._incidents = _by_service(evaluator, catalogue, incidents)
         self.names = list(catalogue.numbers)
-        self._allowed = np.array([judge.intake.objective.allowed(name) for name in self.names])
-        probed = _probed(judge.intake.windows.sums, catalogue)
+        self._allowed = np.array([evaluator.intake.objective.allowed(name) for name in self.names])
+        probed = _probed(evaluator.intake.windows.sums, catalogue)
         self._is_probed = probed[-1].any(axis=1)
-        self.counts = np.where(self._is_probed[:, None], probed, _counted(judge.counters.fleet, catalogue))
-        self.state, self._since = self._by_data(judge, catalogue)
+        self.counts = np.where(self._is_probed[:, None], probed, _counted(evaluator.counters.fleet, catalogue))
+        self.state, self._since = self._by_data(evaluator, catalogue)
         is_listed = self._listed(catalogue.numbers)
-        self._mark_maintenance(judge, catalogue.numbers)
+        self._mark_maintenance(evaluator, catalogue.numbers)
         for number in self._incidents:
             self._mark_incidents(number)
             is_listed[number] |= bool(self._open(number))
-        used = self.counts[-1, :, BAD] / np.maximum(self._allowed * self.counts[-1].sum(axis=1), 1e-12)
-        order = np.lexsort((np.array(self.names, str), -used, -self.state))
+        budget_used = self.counts[-1, :, BAD] / np.maximum(self._allowed * self.counts[-1].sum(axis=1), 1e-12)
+        order = np.lexsort((np.array(self.names, str), -budget_used, -self.state))
         self.order: list[int] = order[is_listed[order]].tolist()
 
-    def _by_data(self, judge: Judgement, catalogue: Catalogue) -> tuple[Counts, NDArray[np.float64]]:
-        """Unknown (since the last result), degraded or ok, by recent results alone."""
+    def _by_data(self, evaluator: Judgement, catalogue: Catalogue) -> tuple[Counts, NDArray[np.float64]]:
+        """Return each service's state from recent results alone, and the last result's time if the state is unknown."""
         size, config = len(self.names), self._config
         last = np.full(size, np.nan)
         cells, owners = _columns(catalogue.of_cell)
-        np.fmax.at(last, owners, np.array(judge.intake.matrix.last_at, float)[cells])
-        usual = max(USUAL_CADENCE_SECONDS, config.seldom_asked_seconds.get("check", 0.0))
-        patience = BLIND_SECONDS + 2 * np.array([config.services.get(name, usual) for name in self.names])
-        recent = self.counts[np.searchsorted(SECONDS[:-1], patience), np.arange(size)]
-        is_probed_now = (self.at - last <= patience) & (self.at - (judge.canary_at or 0.0) <= BLIND_SECONDS)
-        is_counted_now = self.at - (judge.counters.fleet.at or 0) <= SECONDS[0]
+        np.fmax.at(last, owners, np.array(evaluator.intake.matrix.last_at, float)[cells])
+        default_cadence = max(USUAL_CADENCE_SECONDS, config.seldom_asked_seconds.get("check", 0.0))
+        stale_after = BLIND_SECONDS + 2 * np.array([config.services.get(name, default_cadence) for name in self.names])
+        recent = self.counts[np.searchsorted(SECONDS[:-1], stale_after), np.arange(size)]
+        is_probed_now = (self.at - last <= stale_after) & (self.at - (evaluator.canary_at or 0.0) <= BLIND_SECONDS)
+        is_counted_now = self.at - (evaluator.counters.fleet.at or 0) <= SECONDS[0]
         is_known = np.where(self._is_probed, is_probed_now, is_counted_now) & recent.any(axis=1)
-        now = _probed(judge.intake.windows.over(NOW_SECONDS)[None], catalogue)[0]
+        now = _probed(evaluator.intake.windows.over(NOW_SECONDS)[None], catalogue)[0]
         newest = np.where(now.any(axis=1)[:, None], now, recent)
         state = np.where(is_known, np.where(newest[:, GOOD] > 0, OK, DEGRADED), UNKNOWN)
         return state, np.where(is_known, np.nan, last)
 
     def _listed(self, numbers: Mapping[str, int]) -> NDArray[np.bool_]:
-        """All that are configured or had results in 30 days, but for silent ones that left the configuration."""
+        """Select the services that are configured or had results in 30 days, except removed ones that are silent."""
         is_listed: NDArray[np.bool_] = self.counts[-1].any(axis=1) | (self.at - self._since < SECONDS[-1])
         for kind, _, name in (key.partition("=") for key in self._config.removed):
             if kind == "service" and name in numbers:
@@ -77,8 +85,8 @@ class Board:
         is_listed[: len(self._config.services)] = True
         return is_listed
 
-    def _mark_maintenance(self, judge: Judgement, numbers: Mapping[str, int]) -> None:
-        for mute in judge.triage.in_force(self.at):
+    def _mark_maintenance(self, evaluator: Judgement, numbers: Mapping[str, int]) -> None:
+        for mute in evaluator.triage.in_force(self.at):
             pattern = mute.scope.get("service")
             if pattern and mute.kind == "maintenance":
                 for name in [pattern] if pattern in numbers else fnmatch.filter(numbers, pattern):
@@ -86,31 +94,31 @@ class Board:
                         self.state[numbers[name]], self._since[numbers[name]] = MAINTENANCE, mute.starts_at
 
     def _mark_incidents(self, number: int) -> None:
-        """A silence does not make a service well; only maintenance explains its incidents."""
+        """Set a service's state from its incidents. Maintenance excuses an incident; a silence does not."""
         state = self.state[number]
-        if found := [one for one in self._open(number) if state != MAINTENANCE or not one.muted_by]:
-            self.state[number] = FAILING if found[0].severity == "page" else DEGRADED
-            self._since[number] = found[0].first_failure_at
+        if incidents := [incident for incident in self._open(number) if state != MAINTENANCE or not incident.muted_by]:
+            self.state[number] = FAILING if incidents[0].severity == "page" else DEGRADED
+            self._since[number] = incidents[0].first_failure_at
         elif state == OK:
-            self._since[number] = max(one.closed_at or 0.0 for one in self._incidents[number])
+            self._since[number] = max(incident.closed_at or 0.0 for incident in self._incidents[number])
 
     def _open(self, number: int) -> list[Incident]:
-        return [one for one in self._incidents.get(number, ()) if one.state == "open"]
+        return [incident for incident in self._incidents.get(number, ()) if incident.state == "open"]
 
     def by_state(self) -> dict[str, int]:
-        """How many services are in each state, the worst first."""
+        """Return the number of services in each state, worst state first."""
         counts = np.bincount(self.state[self.order], minlength=len(STATES)).tolist()
         return dict(zip(STATES[::-1], counts[::-1], strict=True))
 
     def find(self, text: str = "", state: str | None = None, names: Collection[str] = ()) -> list[int]:
-        """The services that have every word of ``text`` in their names, are in ``state`` and among ``names``."""
-        found = [number for number in self.order if self.names[number] in names] if names else self.order
+        """Return the services whose names contain every word of ``text``, filtered by ``state`` and ``names``."""
+        matches = [number for number in self.order if self.names[number] in names] if names else self.order
         for word in set(text.casefold().split()):
-            found = [number for number in found if word in self.names[number].casefold()]
-        return [number for number in found if STATES[self.state[number]] == state] if state else found
+            matches = [number for number in matches if word in self.names[number].casefold()]
+        return [number for number in matches if STATES[self.state[number]] == state] if state else matches
 
     def row(self, number: int) -> dict[str, Any]:
-        """The SERVICE of ``docs/reference/api.md``."""
+        """Return one service as the SERVICE object of ``docs/reference/api.md``."""
         name, allowed, since = self.names[number], float(self._allowed[number]), float(self._since[number])
         hour, (good, bad) = self.counts[SHOWN["1h"], number].tolist(), self.counts[-1, number].tolist()
         slow, left = self._config.objectives.slow.get(name), budget_remaining(good, bad, allowed)
@@ -121,7 +129,7 @@ class Board:
             "kind": "store" if name == self._store else "service",
             "state": STATES[self.state[number]],
             "since": None if np.isnan(since) else since,
-            "incidents": [{key: getattr(one, key) for key in _BRIEF} for one in self._open(number)],
+            "incidents": [{key: getattr(incident, key) for key in _BRIEF} for incident in self._open(number)],
             "source": "canaries" if self._is_probed[number] else "counters" if good + bad else None,
             "objective": round(1 - allowed, 15),
             "good": good,
@@ -135,9 +143,10 @@ class Board:
 
 
 def _budget_lasts(left: float | None, rate: float | None, hours: float) -> float | None:
-    """Seconds until the budget is spent; ``hours``: how many hours like the last one the window holds.
+    """Return the seconds until the error budget is spent at the current burn rate, or None.
 
-    A window that is not full yet earns budget with every attempt. A full one is taken to lose failures at its average rate.
+    ``hours`` is the window's traffic as a multiple of the last hour's. A window that is not yet full earns budget with
+    every attempt. A full one is assumed to shed old failures at its average rate.
     """
     if left is None or rate is None or left <= 0 or rate <= 1:
         return None
@@ -146,31 +155,39 @@ def _budget_lasts(left: float | None, rate: float | None, hours: float) -> float
 
 
 def worst_first(incidents: Iterable[Incident]) -> list[Incident]:
-    """Pages before tickets, and of equals the oldest first."""
-    return sorted(incidents, key=lambda one: (-SEVERITY_ORDER.index(one.severity), one.first_failure_at, one.id))
+    """Sort incidents by severity, pages first, and then oldest first."""
+    return sorted(
+        incidents,
+        key=lambda incident: (-SEVERITY_ORDER.index(incident.severity), incident.first_failure_at, incident.id),
+    )
 
 
 def windows_view(counts: Counts) -> dict[str, dict[str, Any]]:
-    """Figures of ``counts[window]``, which is good and bad."""
+    """Return good, bad and availability for each shown window. ``counts[window]`` holds good and bad."""
     pairs = zip(SHOWN, counts[list(SHOWN.values())].tolist(), strict=True)
     return {name: {"good": good, "bad": bad, "availability": availability(good, bad)} for name, (good, bad) in pairs}
 
 
 def subject_counts(fleet: Fleet) -> Counts:
-    """``[window, subject]``: good and bad of reads and writes together."""
+    """Return good and bad by ``[window, subject]``, reads plus writes. A subject is one table from one source."""
     rows = np.stack([fleet.tables.rings.sums[kind][:, : fleet.tables.rows] for kind in (GOOD, BAD)], axis=-1)
     return np.cumsum(rows[:, 0::2] + rows[:, 1::2], axis=0)
 
 
-def _by_service(judge: Judgement, catalogue: Catalogue, incidents: Iterable[Incident]) -> dict[int, list[Incident]]:
-    """An incident of counters names only its worst tables; its case has all."""
-    cases = {case.incident.id: case.subjects().tolist() for case in judge.counters.incidents.open if case.incident}
-    found: dict[int, list[Incident]] = {}
-    for one in worst_first(incidents):
-        named = map(catalogue.number, catalogue.services_of(one))
-        for number in {*named, *(catalogue.of_subject[subject] for subject in cases.get(one.id, ()))}:
-            found.setdefault(number, []).append(one)
-    return found
+def _by_service(evaluator: Judgement, catalogue: Catalogue, incidents: Iterable[Incident]) -> dict[int, list[Incident]]:
+    """Group incidents by service. A counter incident names only its worst tables, so its alert supplies the rest."""
+    subjects_by_incident = {
+        alert.incident.id: alert.subjects().tolist() for alert in evaluator.counters.incidents.open if alert.incident
+    }
+    by_service: dict[int, list[Incident]] = {}
+    for incident in worst_first(incidents):
+        named = map(catalogue.number, catalogue.services_of(incident))
+        for number in {
+            *named,
+            *(catalogue.of_subject[subject] for subject in subjects_by_incident.get(incident.id, ())),
+        }:
+            by_service.setdefault(number, []).append(incident)
+    return by_service
 
 
 def _columns(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
@@ -178,9 +195,9 @@ def _columns(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
 
 
 def _added(counts: Counts, owners: Counts, size: int) -> Counts:
-    found = np.zeros((len(counts), size, 2), np.int64)
-    np.add.at(found.swapaxes(0, 1), owners, counts.swapaxes(0, 1))
-    return np.maximum(found, 0)
+    sums = np.zeros((len(counts), size, 2), np.int64)
+    np.add.at(sums.swapaxes(0, 1), owners, counts.swapaxes(0, 1))
+    return np.maximum(sums, 0)
 
 
 def _probed(sums: Counts, catalogue: Catalogue) -> Counts:
@@ -189,8 +206,10 @@ def _probed(sums: Counts, catalogue: Catalogue) -> Counts:
 
 
 def _counted(fleet: Fleet, catalogue: Catalogue) -> Counts:
-    """Servers and customers count the same requests: the servers' counts are taken where there are any."""
+    """Return each service's request counts, from servers if any, else from customers: both count the same requests."""
     counts, owners = subject_counts(fleet), np.array(catalogue.of_subject, np.int64)
     is_server = fleet.roster.vantages == VANTAGES.index(Vantage.SERVER)
-    servers, customers = (_added(counts[:, of], owners[of], len(catalogue.numbers)) for of in (is_server, ~is_server))
+    servers, customers = (
+        _added(counts[:, mask], owners[mask], len(catalogue.numbers)) for mask in (is_server, ~is_server)
+    )
     return np.where(servers[-1].any(axis=1)[:, None], servers, customers)

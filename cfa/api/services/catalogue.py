@@ -1,4 +1,8 @@
-"""Which services there are, and which counts and incidents belong to each (pure)."""
+"""Number the known services and map counts and incidents to the service that they belong to (pure).
+
+Counts are indexed in three places: the cube (one node per scope, such as a zone or a table), the matrix (one cell per
+probed endpoint, operation, zone and connection) and the roster (one subject per table with request counters).
+"""
 
 from collections.abc import Collection
 
@@ -10,23 +14,23 @@ from fivenines_core.wire.series import service_of
 
 
 class Catalogue:
-    """Services by number. It follows the cube, the matrix and the roster, which only ever grow."""
+    """An index of services by number, updated incrementally as the cube, the matrix and the roster grow."""
 
     def __init__(self, configured: Collection[str]) -> None:
         self.store = "(store)" if "store" in configured else "store"
-        """The service of all tables that belong to no other."""
+        """The name of the service that groups all tables which belong to no other service."""
         self.numbers = {name: number for number, name in enumerate(configured)}
         self.of_node: dict[int, int] = {}
-        """The nodes of the cube whose counts add up to a service's."""
+        """The service number of each cube node whose counts add up to that service's total."""
         self.of_place: list[int] = []
         self.of_cell: dict[int, int] = {}
         self.of_subject: list[int] = []
         self.not_followed: set[int] = set()
-        """Services for which the cube had no room."""
+        """The services that are not tracked because the cube is full."""
         self._of_endpoint: dict[str, int] = {}
 
     def learn(self, intake: Intake, roster: Roster) -> None:
-        """Takes in what is new."""
+        """Index the paths, cells and tables that were added since the last call."""
         cube, cells = intake.cube, intake.matrix.cells
         for path in cube.paths[len(self.of_place) :]:
             service = service_of(path.table, path.operation)
@@ -43,18 +47,18 @@ class Catalogue:
         self.of_subject += [self.number(service_of(table, "")) for table in roster.tables[len(self.of_subject) :]]
 
     def number(self, service: str | None) -> int:
-        """The number of a service, new or known; None is the store."""
+        """Return a service's number, assigning one if it is new. None stands for the store."""
         return self.numbers.setdefault(service or self.store, len(self.numbers))
 
     def services_of(self, incident: Incident) -> list[str]:
-        """The services that an incident is about; none if it is about the monitoring."""
+        """Return the services that an incident affects: none if it is about the monitoring or a fire drill."""
         if incident.category in ("monitoring", "fire_drill"):
             return []
         if "service" in incident.scope:
             return [incident.scope["service"]]
         operations = incident.blast_radius.operations
-        found = set()
+        services = set()
         for table in incident.blast_radius.tables or (incident.scope.get("table", ""),):
             is_checked = operations == ("check",) or ("check" in operations and table in self.numbers)
-            found.add(service_of(table, "check" if is_checked else "") or self.store)
-        return sorted(found)
+            services.add(service_of(table, "check" if is_checked else "") or self.store)
+        return sorted(services)

@@ -1,4 +1,7 @@
-"""One service in detail: its matrix, and its checks, zones, addresses and counted parts (pure)."""
+"""Build the detail view of one service: recent probe results, and availability by check, zone and address (pure).
+
+The view also lists the service's components that report request counters.
+"""
 
 from collections.abc import Iterator
 from typing import Any
@@ -12,23 +15,25 @@ from cfa.engine.evaluator import Judgement
 from cfa.statistics.cube import NOWHERE, scope_of
 
 
-def detail(judge: Judgement, catalogue: Catalogue, board: Board, number: int) -> dict[str, Any]:
-    """The body of ``GET /v1/services/NAME``."""
+def detail(evaluator: Judgement, catalogue: Catalogue, board: Board, number: int) -> dict[str, Any]:
+    """Return the body of ``GET /v1/services/NAME``."""
     row, cells = board.row(number), [cell for cell, owner in catalogue.of_cell.items() if owner == number]
-    matrix = judge.intake.matrix.view(board.at, 1 - row["objective"], cells)
-    parts = [*_probed(judge, catalogue, number), *_counted(judge, catalogue, number)]
-    removed = judge.config.removed
+    matrix = evaluator.intake.matrix.view(board.at, 1 - row["objective"], cells)
+    components = [*_probed(evaluator, catalogue, number), *_counted(evaluator, catalogue, number)]
+    removed = evaluator.config.removed
     return row | {
         "at": board.at,
         "windows": windows_view(board.counts[:, number]),
         "matrix": [cell for cell in matrix if f"endpoint={cell['endpoint']}" not in removed],
-        "parts": [part for part in parts if f"endpoint={part['scope'].get('endpoint')}" not in removed],
+        "parts": [
+            component for component in components if f"endpoint={component['scope'].get('endpoint')}" not in removed
+        ],
     }
 
 
-def _probed(judge: Judgement, catalogue: Catalogue, number: int) -> Iterator[dict[str, Any]]:
-    """An address that serves other services, too, is left out: its counts are not this one's."""
-    cube, is_own = judge.intake.cube, np.array(catalogue.of_place) == number
+def _probed(evaluator: Judgement, catalogue: Catalogue, number: int) -> Iterator[dict[str, Any]]:
+    """Yield the service's probed endpoints, addresses and zones, except those shared with another service."""
+    cube, is_own = evaluator.intake.cube, np.array(catalogue.of_place) == number
     members = cube.membership[: len(is_own)]
     nodes = np.unique(members[is_own])
     nodes = nodes[~np.isin(nodes, members[~is_own]) & (nodes != NOWHERE)]
@@ -36,12 +41,12 @@ def _probed(judge: Judgement, catalogue: Catalogue, number: int) -> Iterator[dic
     for node in sorted(nodes.tolist(), key=cube.nodes.__getitem__):
         if cube.nodes[node][0] in ("endpoint", "router", zones):
             scope = {key: value for key, value in scope_of(cube.nodes[node]).items() if key != "service"}
-            counts = np.maximum(judge.intake.windows.sums[:, node, :, :2].sum(axis=1), 0)
+            counts = np.maximum(evaluator.intake.windows.sums[:, node, :, :2].sum(axis=1), 0)
             yield {"scope": scope, "vantage": "canary", "windows": windows_view(counts)}
 
 
-def _counted(judge: Judgement, catalogue: Catalogue, number: int) -> Iterator[dict[str, Any]]:
-    roster, counts = judge.counters.fleet.roster, subject_counts(judge.counters.fleet)
+def _counted(evaluator: Judgement, catalogue: Catalogue, number: int) -> Iterator[dict[str, Any]]:
+    roster, counts = evaluator.counters.fleet.roster, subject_counts(evaluator.counters.fleet)
     subjects = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
     for subject in sorted(subjects, key=roster.tables.__getitem__):
         yield {

@@ -1,4 +1,4 @@
-"""The figures of every service as Prometheus metrics (pure)."""
+"""Export each service's state, availability and error budget as Prometheus metrics (pure)."""
 
 from collections.abc import Iterator
 
@@ -17,7 +17,7 @@ _FIELDS = {
 
 
 def service_metrics(board: Board) -> Iterator[Metric]:
-    """All families, in pieces; what is unknown has no sample."""
+    """Yield the service metrics in chunks. An unknown value has no sample."""
     yield gauge("cfa_services", "Services by state", board.by_state(), "state")
     for numbers in pieces(board.order):
         yield from _families(board, numbers)
@@ -30,9 +30,9 @@ def _families(board: Board, numbers: list[int]) -> Iterator[Metric]:
     for field, (metric, text) in _FIELDS.items():
         yield gauge(metric, text, {name: row[field] for name, row in rows.items()}, "service")
     ratios = {
-        (board.names[number], window): figures["availability"]
+        (board.names[number], window): values["availability"]
         for number in numbers
-        for window, figures in windows_view(board.counts[:, number]).items()
+        for window, values in windows_view(board.counts[:, number]).items()
     }
     yield gauge("cfa_service_availability_ratio", "good / valid in the rolling window", ratios, "service", "window")
     attempts = {(name, result): row[result] for name, row in rows.items() for result in ("good", "bad")}
@@ -40,9 +40,9 @@ def _families(board: Board, numbers: list[int]) -> Iterator[Metric]:
     limits = {name: row["slow_ms"] and row["slow_ms"] / 1000 for name, row in rows.items()}
     yield gauge("cfa_service_slow_limit_seconds", "Answers that take longer are slow", limits, "service")
     starts = {
-        (name, one["id"], one["severity"]): one["first_failure_at"]
+        (name, incident["id"], incident["severity"]): incident["first_failure_at"]
         for name, row in rows.items()
-        for one in row["incidents"]
+        for incident in row["incidents"]
     }
     labels = ("service", "incident", "severity")
     yield gauge("cfa_service_incident_start_timestamp_seconds", "First failure, while open", starts, *labels)

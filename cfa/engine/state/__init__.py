@@ -1,1 +1,1 @@
-"""Every table of ``cfa.sqlite``."""
+"""The alarm engine's SQLite database, ``cfa.sqlite``: ``database`` opens it, each ``*_rows`` mixin adds queries."""

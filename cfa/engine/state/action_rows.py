@@ -1,4 +1,8 @@
-"""The journal of operators' actions in the judgement's file: who did what, when, and after which entry (shell)."""
+"""Store the journal of operator actions in the alarm engine's database (shell).
+
+Each row records who did what, when, and after which feed entry, so that a restart can replay the action at the same
+position.
+"""
 
 import sqlite3
 
@@ -13,30 +17,32 @@ CREATE TABLE IF NOT EXISTS actions (
 
 
 class ActionRows:
-    """The part of :class:`cfa.engine.state.database.StateStore` that keeps actions; blocking, called on the store's thread."""
+    """Mixin of :class:`cfa.engine.state.database.StateStore` for operator actions. Call it on the store's thread."""
 
     _db: sqlite3.Connection
 
     def _keep_actions(self, actions: tuple[Recorded, ...]) -> None:
-        rows = [(one.number, one.after, one.at, msgspec.json.encode(one.action)) for one in actions]
+        rows = [
+            (recorded.number, recorded.after, recorded.at, msgspec.json.encode(recorded.action)) for recorded in actions
+        ]
         self._db.executemany("INSERT OR IGNORE INTO actions VALUES (?, ?, ?, ?)", rows)
 
     def actions_after(self, number: int, limit: int = 1_000_000) -> list[Recorded]:
-        """What was done after the ``number``-th action, in order."""
+        """Return the actions after the ``number``-th, in order."""
         rows = self._db.execute(
             "SELECT number, after, at, body FROM actions WHERE number > ? ORDER BY number LIMIT ?", (number, limit)
         )
         return [_recorded(row) for row in rows]
 
     def newest_actions(self, since: float, limit: int = 1_000) -> list[Recorded]:
-        """What was done since, newest first."""
+        """Return the actions at or after the time ``since``, newest first."""
         rows = self._db.execute(
             "SELECT number, after, at, body FROM actions WHERE at >= ? ORDER BY number DESC LIMIT ?", (since, limit)
         )
         return [_recorded(row) for row in rows]
 
     def _place_actions_first(self) -> None:
-        """The ledger is another one: what was done comes before its first entry."""
+        """Move all actions before the first feed entry, for when the collector's ledger has been replaced."""
         self._db.execute("UPDATE actions SET after = 0")
 
 

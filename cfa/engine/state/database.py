@@ -1,7 +1,8 @@
-"""What the judgement's process must not lose: cursor, incidents, outbox, snapshots, in one SQLite file (shell).
+"""The alarm engine's durable state in one SQLite file: feed cursor, incidents, outbox and snapshots (shell).
 
-All of one batch's effects are one transaction. WAL with ``synchronous=NORMAL``: kill -9 loses nothing; a power cut may
-lose the newest transactions, and the feed is then read again from the older cursor.
+All effects of one batch of feed entries are written in one transaction. The file uses WAL with ``synchronous=NORMAL``:
+kill -9 loses nothing. A power cut may lose the newest transactions, and the feed is then read again from the older
+cursor.
 """
 
 import asyncio
@@ -32,7 +33,7 @@ from cfa.incidents.notification import Notification, Pending
 __all__ = ["Commit", "Pending", "Snapshot", "StateStore"]
 
 ALL = -1
-"""As a limit: every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
+"""The ``LIMIT`` value that selects every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
 SNAPSHOTS_KEPT = 3
 RETENTION_SECONDS = 400 * 86400.0
 """Closed incidents and their pages are kept for a year and a month, so that last year's week can be reported."""
@@ -67,7 +68,11 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """The judgement's whole state after the entry at ``cursor``, received at ``received_at``."""
+    """The engine's complete state after the entry at ``cursor``, which was received at ``received_at``.
+
+    ``judgement`` is the serialised evaluator, ``notifications`` the notification planner, and ``answered`` the cells
+    that have responded.
+    """
 
     cursor: int
     received_at: float
@@ -78,7 +83,10 @@ class Snapshot:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Commit:
-    """All that one batch of the feed (or one tick) changed; applied whole or not at all."""
+    """The changes from one batch of feed entries or one tick, applied atomically.
+
+    ``runs`` record the merge order of several feeds; ``tables`` holds the inputs of the counter pipeline.
+    """
 
     cursor: int = 0
     received_at: float = 0.0
@@ -92,9 +100,9 @@ class Commit:
 
 
 class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, ReplicaRows):
-    """The file, behind one thread of its own: a slow disk delays neither the API nor a delivery in flight.
+    """The database, accessed on its own thread so that a slow disk delays neither the API nor a delivery.
 
-    The methods are plain and blocking; call them as ``await store.run(store.apply, …)``.
+    Its methods block; call them as ``await store.run(store.apply, …)``.
     """
 
     def __init__(self, path: Path) -> None:
@@ -110,11 +118,11 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
         self._db.executescript(_ACTIONS + _TABLES)
 
     async def run(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
-        """Runs one of this store's methods on its thread."""
+        """Run one of this store's methods on its thread."""
         return await asyncio.get_running_loop().run_in_executor(self._thread, lambda: work(*args, **kwargs))
 
     def close(self) -> None:
-        """Waits for the work in hand, then closes the file."""
+        """Wait for pending calls, then close the file."""
         self._thread.shutdown(wait=True)
         self._db.close()
 
@@ -125,7 +133,10 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
         self.close()
 
     def apply(self, commit: Commit, now: float) -> int:
-        """Writes one commit; the number of notifications that were new. Replayed notifications and older incident states change nothing."""
+        """Write a commit and return the number of new notifications.
+
+        Replayed notifications and older incident states change nothing.
+        """
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
             self._db.executemany(
@@ -143,7 +154,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
         return new
 
     def _keep_runs(self, commit: Commit) -> None:
-        """In which order several feeds were judged (:mod:`cfa.feeds.merging`); what no kept snapshot needs any more goes."""
+        """Save the merge order of several feeds (:mod:`cfa.feeds.merging`), and drop rows that no snapshot needs."""
         if commit.forget_runs_after is not None:
             self._db.execute("DELETE FROM merged WHERE number > ?", (commit.forget_runs_after,))
         rows = [(run.index, run.feed, run.cursor) for run in commit.runs]
@@ -155,11 +166,14 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
             )
 
     def merged(self) -> list[Run]:
-        """The order of several feeds since the oldest snapshot, and where each feed was then."""
+        """Return the merge order of the feeds since the oldest snapshot, and each feed's position at that time."""
         return [Run(*row) for row in self._db.execute("SELECT number, feed, cursor FROM merged ORDER BY number")]
 
     def _keep_incident(self, changed_at: float, incident: Incident) -> None:
-        """Not an older state, as of a replay; but an end always: the clock may have been set back since the beginning."""
+        """Save an incident unless a newer state is stored, as during a replay.
+
+        Closing is always saved, because the clock may have been set back since the incident opened.
+        """
         row = (incident.id, incident.opened_at, incident.closed_at, incident.severity, changed_at)
         self._db.execute(
             "INSERT INTO incidents VALUES (?, ?, ?, ?, ?, ?) ON CONFLICT (id) DO UPDATE SET opened_at = excluded.opened_at, "
@@ -174,7 +188,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
             (
                 snapshot.cursor,
                 snapshot.received_at,
-                zlib.compress(snapshot.judgement, level=1),  # windows are mostly alike: a tenth of the size
+                zlib.compress(snapshot.judgement, level=1),  # the windows are repetitive and shrink to a tenth
                 snapshot.notifications,
                 snapshot.answered,
             ),
@@ -184,33 +198,33 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
         )
 
     def committed_cursor(self) -> int:
-        """The newest entry whose effects are in the store; 0 before the first."""
+        """Return the cursor of the newest entry whose effects are stored, or 0 before the first."""
         row = self._db.execute("SELECT value FROM meta WHERE key = 'cursor'").fetchone()
         return 0 if row is None else int(row[0])
 
     def forget_cursor(self) -> None:
-        """The collector's ledger is another one, and its cursors start again."""
+        """Drop the cursor and the snapshots, because the collector has a new ledger whose cursors start over."""
         self._db.execute("DELETE FROM meta WHERE key = 'cursor'")
         self._db.execute("DELETE FROM snapshots")
         self._place_actions_first()
 
     def snapshots(self) -> list[Snapshot]:
-        """The kept snapshots, newest first: an unreadable one is followed by an older one."""
+        """Return the stored snapshots, newest first, so that the caller can fall back on an older one."""
         rows = self._db.execute(
             "SELECT cursor, received_at, judgement, notices, answered FROM snapshots ORDER BY number DESC"
         )
         return [Snapshot(cursor, at, _inflated(judgement), *rest) for cursor, at, judgement, *rest in rows]
 
     def incidents(self, since: float = 0.0, until: float = 1e18, limit: int = 1000) -> list[Incident]:
-        """Incidents that were open at some time in ``[since, until)``, newest first; no fire drills."""
+        """Return the incidents that were open at any time in ``[since, until)``, newest first, without fire drills."""
         return self._incidents("opened_at < ? AND (closed_at IS NULL OR closed_at >= ?)", until, since, limit=limit)
 
     def open_incidents(self) -> list[Incident]:
-        """All incidents that are open, newest first; no fire drills."""
+        """Return all open incidents, newest first, without fire drills."""
         return self._incidents("closed_at IS NULL", limit=ALL)
 
     def incidents_after(self, name: str, since: float) -> list[Incident]:
-        """The next few incidents by id that were open at some time since; no fire drills."""
+        """Return the next batch, in id order, of the incidents open at any time since ``since``. Omits fire drills."""
         return self._incidents("id > ? AND (closed_at IS NULL OR closed_at >= ?)", name, since, limit=200, order="id")
 
     def _incidents(
@@ -220,24 +234,24 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
         return [msgspec.json.decode(body, type=Incident) for (body,) in self._db.execute(query, (*values, limit))]
 
     def incident(self, name: str) -> Incident | None:
-        """One incident by its id."""
+        """Return the incident with this id, or None."""
         row = self._db.execute("SELECT body FROM incidents WHERE id = ?", (name,)).fetchone()
         return None if row is None else msgspec.json.decode(row[0], type=Incident)
 
     def forget_old(self, now: float) -> None:
-        """Deletes what is older than the retention."""
-        old = (now - RETENTION_SECONDS,)
+        """Delete the rows that are older than the retention period."""
+        cutoff = (now - RETENTION_SECONDS,)
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
-            self._db.execute("DELETE FROM incidents WHERE closed_at < ?", old)
-            self._db.execute("DELETE FROM outbox WHERE created_at < ?", old)
-            self._db.execute("DELETE FROM actions WHERE at < ?", old)
-            self._db.execute("DELETE FROM tables_placed WHERE at < ?", old)
-            self._db.execute("DELETE FROM tables_causes WHERE at < ?", old)
+            self._db.execute("DELETE FROM incidents WHERE closed_at < ?", cutoff)
+            self._db.execute("DELETE FROM outbox WHERE created_at < ?", cutoff)
+            self._db.execute("DELETE FROM actions WHERE at < ?", cutoff)
+            self._db.execute("DELETE FROM tables_placed WHERE at < ?", cutoff)
+            self._db.execute("DELETE FROM tables_causes WHERE at < ?", cutoff)
 
 
 def _inflated(data: bytes) -> bytes:
-    """Damaged bytes are nobody's snapshot: the judgement refuses what is empty."""
+    """Decompress a snapshot. Damaged data gives empty bytes, which the evaluator rejects."""
     try:
         return zlib.decompress(data)
     except zlib.error:

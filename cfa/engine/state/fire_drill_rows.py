@@ -1,4 +1,7 @@
-"""Fire drills in the judgement's file: incidents and notifications like all others, under ids of their own (shell)."""
+"""Query fire drills (scheduled test pages) in the alarm engine's database (shell).
+
+A drill is stored as an ordinary incident with ordinary notifications; only its id prefix sets it apart.
+"""
 
 import sqlite3
 
@@ -9,12 +12,12 @@ from cfa.incidents.notification import Told
 
 
 class FireDrillRows:
-    """The part of :class:`cfa.engine.state.database.StateStore` that fire drills use; blocking, called on the store's thread."""
+    """Mixin of :class:`cfa.engine.state.database.StateStore` for fire drills. Call it on the store's thread."""
 
     _db: sqlite3.Connection
 
     def fire_drills(self, limit: int = 1) -> list[tuple[Incident, list[Told]]]:
-        """The newest drills, newest first, each with what became of its page."""
+        """Return the latest drills, newest first, each with the delivery status of its page at every destination."""
         bodies = self._db.execute(
             "SELECT body FROM incidents WHERE id >= ? AND id < ? ORDER BY id DESC LIMIT ?", (TESTS, f"{TESTS}~", limit)
         )
@@ -29,7 +32,7 @@ class FireDrillRows:
         return [Told(destination=name, delivered_at=at, error=error) for name, at, error in rows]
 
     def give_up_tests(self, now: float) -> None:
-        """A test page that its destination has not taken when the drill is over wakes nobody later."""
+        """Abandon the undelivered pages of finished drills, so that they wake nobody later."""
         self._db.execute(
             "UPDATE outbox SET abandoned_at = ? WHERE delivered_at IS NULL AND abandoned_at IS NULL AND notify = 'trigger' "
             "AND incident IN (SELECT id FROM incidents WHERE id >= ? AND id < ? AND closed_at IS NOT NULL)",

@@ -1,4 +1,7 @@
-"""The outbox in the judgement's file: what is to be told, to whom, and whether it was taken (shell)."""
+"""SQL for the outbox: the table of notifications, with one row per destination and its delivery status (shell).
+
+A ``trigger`` notification starts a page; ``update`` and ``resolve`` follow it. :mod:`cfa.delivery` sends the rows.
+"""
 
 import sqlite3
 from collections.abc import Collection, Iterable
@@ -14,11 +17,11 @@ _WAITS = "delivered_at IS NULL AND abandoned_at IS NULL"
 _PENDING = "number, created_at, attempts, next_at, body"
 _UNANSWERED = "no answer yet"
 _COUNTED = f"attempts = attempts + (last_error IS NOT '{_UNANSWERED}')"
-"""An attempt that had no answer for long was counted then."""
+"""Counts an attempt, unless it was already counted when it was marked as unanswered."""
 
 
 class OutboxRows:
-    """The part of :class:`cfa.engine.state.database.StateStore` that the deliveries use; blocking, called on the store's thread."""
+    """Mixin of :class:`cfa.engine.state.database.StateStore` for the outbox. Call it on the store's thread."""
 
     _db: sqlite3.Connection
 
@@ -31,13 +34,13 @@ class OutboxRows:
         ).rowcount
 
     def tell_too(self, notifications: Iterable[Notification], origin: str, now: float) -> int:
-        """Adds notifications that the judgement did not plan; ``origin`` says why. How many were new."""
+        """Add notifications that the planner did not produce, and return how many were new. ``origin`` says why."""
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
             return sum(self._keep_notice(notification, now, origin) for notification in notifications)
 
     def heads(self, destination: str, limit: int = 200) -> list[Pending]:
-        """The oldest waiting notification of every incident, whether its time has come or not; nothing overtakes it."""
+        """Return each incident's oldest pending notification, due or not. Later ones must not overtake it."""
         rows = self._db.execute(
             f"SELECT MIN(number), created_at, attempts, next_at, body FROM outbox WHERE destination = ? AND {_WAITS} "  # noqa: S608 -- a constant
             "GROUP BY incident ORDER BY next_at LIMIT ?",
@@ -46,7 +49,7 @@ class OutboxRows:
         return [_pending(row) for row in rows]
 
     def waiting(self, destination: str, limit: int = 200) -> list[Pending]:
-        """All that waits for a destination, oldest first."""
+        """Return the pending notifications of a destination, oldest first."""
         rows = self._db.execute(
             f"SELECT {_PENDING} FROM outbox WHERE destination = ? AND {_WAITS} ORDER BY number LIMIT ?",  # noqa: S608
             (destination, limit),
@@ -54,7 +57,7 @@ class OutboxRows:
         return [_pending(row) for row in rows]
 
     def triggers_waiting(self, limit: int = 500) -> list[Pending]:
-        """The pages that their destination has not taken, oldest first."""
+        """Return the pages that their destination has not accepted yet, oldest first."""
         rows = self._db.execute(
             f"SELECT {_PENDING} FROM outbox INDEXED BY outbox_pending WHERE notify = 'trigger' AND {_WAITS} ORDER BY number LIMIT ?",  # noqa: S608
             (limit,),
@@ -62,7 +65,7 @@ class OutboxRows:
         return [_pending(row) for row in rows]
 
     def delivered(self, numbers: Iterable[int] | int, now: float, remark: str | None = None) -> None:
-        """Their destination took the notifications; ``remark``: what is wrong all the same."""
+        """Mark notifications as accepted by their destination. ``remark`` records a problem despite the success."""
         rows = [(now, remark, number) for number in ([numbers] if isinstance(numbers, int) else numbers)]
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
@@ -72,14 +75,17 @@ class OutboxRows:
             )
 
     def unanswered(self, numbers: Iterable[int]) -> None:
-        """Their destination is slow: they wait for its answer and not for another attempt."""
+        """Mark notifications as waiting for a slow destination's response rather than for a retry."""
         self._db.executemany(
             f"UPDATE outbox SET {_COUNTED}, last_error = '{_UNANSWERED}' WHERE number = ?",  # noqa: S608
             [(number,) for number in numbers],
         )
 
     def failed(self, number: int, *, error: str, next_at: float, now: float, left: Notification | None = None) -> bool:
-        """One attempt failed; true when the notification is so old that it is abandoned. ``left``: what is still to be sent."""
+        """Record a failed attempt, and return True if the notification is so old that it is now abandoned.
+
+        ``left`` replaces the notification with the part of it that still has to be sent.
+        """
         self._db.execute(
             f"UPDATE outbox SET {_COUNTED}, last_error = ?, next_at = ?, body = COALESCE(?, body), "  # noqa: S608
             "abandoned_at = CASE WHEN created_at < ? THEN ? END WHERE number = ?",
@@ -89,7 +95,7 @@ class OutboxRows:
         return bool(row and row[0])
 
     def abandon_unknown(self, destinations: tuple[str, ...], now: float) -> int:
-        """Gives up what was meant for destinations that are no longer configured; how many."""
+        """Abandon the notifications for destinations that are no longer configured, and return their number."""
         marks = ",".join("?" * len(destinations))
         return self._db.execute(
             "UPDATE outbox SET abandoned_at = ?, last_error = 'no longer configured' "  # noqa: S608 -- only marks are joined
@@ -98,13 +104,13 @@ class OutboxRows:
         ).rowcount
 
     def pending_counts(self) -> dict[str, int]:
-        """How many notifications wait, per destination."""
+        """Return the number of pending notifications by destination."""
         return dict(
             self._db.execute(f"SELECT destination, COUNT(*) FROM outbox WHERE {_WAITS} GROUP BY destination").fetchall()  # noqa: S608
         )
 
     def told(self, destination: str, since: float) -> list[tuple[Notification, Incident]]:
-        """What was last taken here of every incident that is open or was so after ``since``, and the incident as it is now."""
+        """Return the last notification delivered here, and the current state, of each incident open since ``since``."""
         rows = self._db.execute(
             "SELECT told.body, i.body, MAX(number) FROM incidents i INDEXED BY incidents_over CROSS JOIN outbox AS told "
             "ON told.incident = i.id WHERE COALESCE(i.closed_at, 9e18) >= ? AND destination = ? "
@@ -112,24 +118,24 @@ class OutboxRows:
             (since, destination),
         )
         return [
-            (msgspec.json.decode(told, type=Notification), msgspec.json.decode(incident, type=Incident))
-            for told, incident, _ in rows
+            (msgspec.json.decode(notification, type=Notification), msgspec.json.decode(incident, type=Incident))
+            for notification, incident, _ in rows
         ]
 
     def recipients(self, incidents: Collection[str]) -> dict[str, dict[str, float | None]]:
-        """By incident, who is told of it beside the log, and when each first had a message (None: not yet)."""
+        """Return each incident's destinations other than the log, with the time of the first delivery or None."""
         rows = self._db.execute(
             "SELECT incident, destination, MIN(delivered_at) FROM outbox WHERE destination != 'log' "
             "AND incident IN (SELECT value FROM json_each(?)) GROUP BY incident, destination ORDER BY MIN(number)",
             (msgspec.json.encode(list(incidents)).decode(),),
         )
-        found: dict[str, dict[str, float | None]] = {name: {} for name in incidents}
+        recipients: dict[str, dict[str, float | None]] = {name: {} for name in incidents}
         for incident, destination, at in rows:
-            found[incident][destination] = at
-        return found
+            recipients[incident][destination] = at
+        return recipients
 
     def open_pages(self) -> list[tuple[Incident, Notification]]:
-        """Every incident that is open and was paged, as it is now, with its newest trigger."""
+        """Return the current state and the newest trigger of every open incident that has paged."""
         rows = self._db.execute(
             "SELECT i.body, o.body, MAX(o.n) FROM incidents i INDEXED BY incidents_open CROSS JOIN outbox o ON o.incident = i.id AND o.notify = 'trigger' "
             "WHERE i.closed_at IS NULL GROUP BY i.id"
@@ -140,9 +146,9 @@ class OutboxRows:
         ]
 
     def unfollowed(self, since: float = 0.0) -> list[Notification]:
-        """Updates and the resolve that somebody told by a second route has not been sent: the judgement's plan does not know them.
+        """Return the updates and resolves still owed to destinations that were paged by fallback or escalation.
 
-        ``since``: when they were told, at the earliest.
+        The planner does not know about those destinations. Only pages created at or after ``since`` are considered.
         """
         rows = self._db.execute(
             "SELECT told.destination, MIN(next.number), next.body FROM (SELECT t.incident, t.destination, "
@@ -158,7 +164,7 @@ class OutboxRows:
         return [replace(msgspec.json.decode(body, type=Notification), destination=name) for name, _, body in rows]
 
     def standings(self) -> dict[str, Standing]:
-        """The destinations that have refused a page and have not taken it since."""
+        """Return the destinations that failed to accept a page and have not accepted it since."""
         rows = self._db.execute(
             f"SELECT destination, MIN(created_at), last_error FROM outbox WHERE {_WAITS} AND notify != 'ticket' "  # noqa: S608
             "AND attempts > 0 AND NOT COALESCE(json_array_length(CAST(body AS TEXT), '$.only'), 0) GROUP BY destination"
@@ -166,7 +172,7 @@ class OutboxRows:
         return {name: Standing(waits_since=since, error=error or "") for name, since, error in rows}
 
     def taken_at(self) -> dict[str, float]:
-        """When each destination took something last."""
+        """Return the time of each destination's last successful delivery."""
         return dict(
             self._db.execute(
                 "SELECT destination, MAX(delivered_at) FROM outbox WHERE delivered_at IS NOT NULL GROUP BY destination"
@@ -174,7 +180,10 @@ class OutboxRows:
         )
 
     def times_to_page(self, since: float, until: float = 1e18, limit: int = 1000) -> list[float]:
-        """Seconds from an incident's first failure until the first destination beside the log had the page, newest first."""
+        """Return the seconds from first failure to first delivered page of availability incidents, newest first.
+
+        Delivery to the log counts only if no other destination got the page.
+        """
         rows = self._db.execute(
             "SELECT body, MIN(CASE WHEN destination = 'log' THEN NULL ELSE delivered_at END), MIN(delivered_at) FROM outbox "
             "WHERE notify = 'trigger' AND n = 1 AND delivered_at IS NOT NULL AND created_at >= ? AND created_at < ? "
@@ -185,11 +194,13 @@ class OutboxRows:
             (msgspec.json.decode(body, type=Notification), first or logged) for body, first, logged in rows
         ]
         return [
-            at - one.incident.first_failure_at for one, at in notifications if one.incident.category == "availability"
+            at - notification.incident.first_failure_at
+            for notification, at in notifications
+            if notification.incident.category == "availability"
         ]
 
     def pages(self, since: float, limit: int = 1000) -> list[dict[str, Any]]:
-        """``GET /v1/pages``: what was (or will be) told to people, newest first; tickets are not pages, nor are fire drills."""
+        """Return the sent and pending pages for ``GET /v1/pages``, newest first, without tickets and fire drills."""
         rows = self._db.execute(
             "SELECT incident, notify, n, destination, at, created_at, delivered_at, attempts, last_error, abandoned_at "
             "FROM outbox WHERE notify != 'ticket' AND created_at >= ? AND incident NOT LIKE 't-%' ORDER BY number DESC LIMIT ?",
@@ -202,7 +213,7 @@ class OutboxRows:
         ]
 
     def pages_by_event(self) -> dict[str, int]:
-        """How many notifications of each kind were planned for the log, which gets every page once."""
+        """Count the notifications of each kind that were planned for the log, which gets every page once."""
         return dict(
             self._db.execute(
                 "SELECT notify, COUNT(*) FROM outbox WHERE destination = 'log' AND incident NOT LIKE 't-%' GROUP BY notify"

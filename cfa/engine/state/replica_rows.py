@@ -1,7 +1,8 @@
-"""What changed in the judgement's file, row by row, so that a second judgement can have the same file (shell).
+"""Track row changes in the alarm engine's database, so that a standby engine can replicate it (shell).
 
-Triggers note the key of every row that is written; the row itself is read when it is asked for, so that the notes never
-hold more than one line for each row. All tables are followed, whoever made them, as long as they have a key of one column.
+Triggers record the key of every written row. The row itself is read only when the standby requests it, so the change
+log holds at most one entry per row. Every table with a single-column primary key is tracked, whichever module created
+it.
 """
 
 import sqlite3
@@ -12,7 +13,7 @@ import msgspec
 
 ROWS_MOST, BYTES_MOST = 500, 4 * 1024 * 1024
 PRUNE_EVERY, PRUNE_BEHIND = 20_000, 10_000
-"""After so many changes, those of rows that are gone are forgotten, except the newest."""
+"""Every ``PRUNE_EVERY`` changes, entries for deleted rows are dropped, except in the last ``PRUNE_BEHIND`` changes."""
 _OWN = ("changes", "local")
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS changes (seq INTEGER PRIMARY KEY AUTOINCREMENT, tbl TEXT NOT NULL, pk NOT NULL, UNIQUE (tbl, pk));
@@ -20,23 +21,23 @@ CREATE TABLE IF NOT EXISTS local (key TEXT PRIMARY KEY, value NOT NULL) WITHOUT 
 """
 
 Row = tuple[int, str, Any, dict[str, Any] | None]
-"""Number of the change, table, key, and the row as it is now; None: it is gone."""
+"""One change: its sequence number, the table, the key and the current row, or None if the row was deleted."""
 
 
 class Changes(msgspec.Struct, frozen=True, kw_only=True):
-    """What a follower is told. ``store`` names the file; ``newest`` is the last change there is."""
+    """A batch of changes for the standby. ``store`` identifies the database; ``newest`` is its latest change."""
 
     store: str
     epoch: int
     active: bool
     newest: int
     pruned: int = 0
-    """Up to here, changes that took a row away are forgotten: who is further behind must copy everything."""
+    """Deletions up to this change have been dropped from the log. A standby further behind needs a full copy."""
     rows: list[Row] = []
 
 
 class Position(msgspec.Struct, frozen=True, kw_only=True):
-    """Whose file this one is a copy of, up to which change, and the epoch of its content."""
+    """A replica's progress: the id of the source database, the last change applied, and the lease epoch of the data."""
 
     source: str = ""
     seq: int = 0
@@ -44,13 +45,13 @@ class Position(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ReplicaRows:
-    """The part of :class:`cfa.engine.state.database.StateStore` that two judgements side by side use; on the store's thread."""
+    """Mixin of :class:`cfa.engine.state.database.StateStore` for replication. Call it on the store's thread."""
 
     _db: sqlite3.Connection
     _keys: dict[str, str]
 
     def track(self) -> None:
-        """Begins to note changes; rows that are there already count as changed."""
+        """Start recording changes. Existing rows count as changed."""
         self._db.executescript(_SCHEMA)
         self._db.execute("INSERT OR IGNORE INTO local VALUES ('store', ?)", (uuid.uuid4().hex,))
         names = [row[0] for row in self._db.execute("SELECT name FROM sqlite_master WHERE type = 'table'")]
@@ -77,17 +78,17 @@ class ReplicaRows:
             )
 
     def writes(self) -> int:
-        """Grows with every write; may be asked from any thread."""
+        """Return a number that grows with every write. Safe to call from any thread."""
         return self._db.total_changes
 
     def changes(self, after: int, *, active: bool) -> Changes:
-        """What changed after this one, oldest first, bounded."""
+        """Return the changes after sequence number ``after``, oldest first, limited in count and size."""
         rows: list[Row] = []
         size = 0
-        found = self._db.execute(
+        change_log = self._db.execute(
             "SELECT seq, tbl, pk FROM changes WHERE seq > ? ORDER BY seq LIMIT ?", (after, ROWS_MOST)
         )
-        for seq, name, key in found.fetchall():
+        for seq, name, key in change_log.fetchall():
             if size > BYTES_MOST or name not in self._keys:
                 break
             cursor = self._db.execute(f"SELECT * FROM {name} WHERE {self._keys[name]} = ?", (key,))  # noqa: S608
@@ -102,7 +103,7 @@ class ReplicaRows:
         return Changes(store=str(local["store"]), epoch=epoch, active=active, newest=newest, pruned=pruned, rows=rows)
 
     def _prune(self, newest: int) -> int:
-        """Each snapshot that went left a line; they are not kept for ever."""
+        """Drop old log entries of deleted rows (each discarded snapshot leaves one). Return the pruned position."""
         pruned = int(self._local().get("pruned", 0))
         if newest - pruned < PRUNE_EVERY:
             return pruned
@@ -117,14 +118,14 @@ class ReplicaRows:
         return limit
 
     def position(self) -> Position:
-        """Where this file stands."""
+        """Return this database's replication position."""
         local = self._local()
         return Position(
             source=str(local.get("source", "")), seq=int(local.get("seq", 0)), epoch=int(local.get("epoch", 0))
         )
 
     def take_changes(self, rows: list[Row], position: Position, *, anew: bool) -> None:
-        """Makes the same changes here, whole or not at all. ``anew``: instead of everything that is here."""
+        """Apply replicated changes atomically. With ``full_copy`` they replace all existing rows."""
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
             if anew:
@@ -136,7 +137,7 @@ class ReplicaRows:
             self._note(source=position.source, seq=position.seq, epoch=position.epoch)
 
     def lead(self, epoch: int) -> None:
-        """From now on this file is its own."""
+        """Mark this database as no longer a replica of another."""
         with self._db:
             self._note(source="", seq=0, epoch=epoch)
 

@@ -1,4 +1,4 @@
-"""The last weekly report that each receiver got, among the state's named numbers (shell)."""
+"""Record in the database's ``meta`` table the last weekly report that each receiver was sent (shell)."""
 
 import sqlite3
 
@@ -6,17 +6,17 @@ PREFIX = "report:"
 
 
 class ReportRows:
-    """The part of :class:`cfa.engine.state.database.StateStore` that weekly reports use; blocking, called on the store's thread."""
+    """Mixin of :class:`cfa.engine.state.database.StateStore` for weekly reports. Call it on the store's thread."""
 
     _db: sqlite3.Connection
 
     def reports_sent(self) -> dict[str, int]:
-        """Receiver → the number of its last week."""
+        """Return the number of the last reported week, by receiver."""
         rows = self._db.execute("SELECT key, value FROM meta WHERE key LIKE ?", (f"{PREFIX}%",))
         return {key.removeprefix(PREFIX): int(week) for key, week in rows}
 
     def expect_reports(self, names: list[str], week: int) -> None:
-        """These are all receivers now; a new one begins after ``week``."""
+        """Replace the set of receivers. A new receiver gets the reports after ``week``."""
         known = self.reports_sent()
         self._db.executemany(
             "DELETE FROM meta WHERE key = ?", [(PREFIX + name,) for name in known if name not in names]
@@ -24,5 +24,5 @@ class ReportRows:
         self.note_report([name for name in names if name not in known], week)
 
     def note_report(self, names: list[str], week: int) -> None:
-        """These receivers are done with ``week``."""
+        """Record that these receivers need no more reports up to and including ``week``."""
         self._db.executemany("INSERT OR REPLACE INTO meta VALUES (?, ?)", [(PREFIX + name, week) for name in names])

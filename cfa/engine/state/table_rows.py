@@ -1,6 +1,8 @@
-"""The journal of the lane of tables in the judgement's file: what came from outside its feed, and at which tick (shell).
+"""Journal the inputs that the counter pipeline gets from outside its feed, so that a replay is exact (shell).
 
-Ticks are UTC seconds on the collector's clock. Whoever reads the feed again takes the same at the same ticks.
+The counter pipeline (:mod:`cfa.engine.counters`) evaluates per-table request counters. Its outside inputs are operator
+actions and causes (other incidents that can explain failures). Each is stored with its tick, in UTC seconds on the
+collector's clock, and a replay applies it at the same tick.
 """
 
 import sqlite3
@@ -16,7 +18,7 @@ CREATE TABLE IF NOT EXISTS tables_causes (at REAL PRIMARY KEY, body BLOB NOT NUL
 
 
 class TableRows:
-    """The part of :class:`cfa.engine.state.database.StateStore` that the lane of tables needs; blocking, called on the store's thread."""
+    """Mixin of :class:`cfa.engine.state.database.StateStore` for the counter pipeline. Call it on the store's thread."""
 
     _db: sqlite3.Connection
 
@@ -26,7 +28,7 @@ class TableRows:
         self._db.executemany("INSERT OR IGNORE INTO tables_causes VALUES (?, ?)", rows)
 
     def table_inputs(self, number: int, at: float) -> TableInputs:
-        """Actions after the ``number``-th, and the causes known at the tick ``at`` and from then on."""
+        """Return the ticks of the actions after the ``number``-th, and the causes known at tick ``at`` and later."""
         placed = self._db.execute("SELECT number, at FROM tables_placed WHERE number > ? ORDER BY number", (number,))
         causes = self._db.execute(
             "SELECT at, body FROM tables_causes WHERE at >= (SELECT COALESCE(MAX(at), 0) FROM tables_causes WHERE at <= ?) "
@@ -36,6 +38,6 @@ class TableRows:
         reached = self._db.execute("SELECT value FROM meta WHERE key = 'tables_at'").fetchone()
         return TableInputs(
             placed=tuple((n, after) for n, after in placed),
-            causes=tuple((known, msgspec.json.decode(body, type=tuple[Cause, ...])) for known, body in causes),
+            causes=tuple((tick, msgspec.json.decode(body, type=tuple[Cause, ...])) for tick, body in causes),
             reached=0.0 if reached is None else float(reached[0]),
         )
