@@ -62,7 +62,7 @@ class Durability:
         return asdict(self)
 
     def problems(self, *, durable: bool, whole: bool) -> list[str]:
-        """Return a message for each failed check; ``durable`` and ``whole`` select the checks that the scenario expects."""
+        """Return a message for each failed check; ``durable`` and ``whole`` select the checks to apply."""
         messages = []
         if self.power_offs == 0:
             messages.append("no power-off fitted into the time; let it last longer")

@@ -77,7 +77,7 @@ class ExpectedFigure(BaseModel):
 
 
 class Point(NamedTuple):
-    """One sample of a line. ``weight`` is the value's divisor, so that the mean of a ratio is the ratio of the totals."""
+    """One sample of a line. ``weight`` is the value's divisor, so that a ratio's mean is the ratio of the totals."""
 
     at: float
     value: float

@@ -56,9 +56,9 @@ class RegionLoss:
 def agreement(comparisons: Sequence[Mapping[str, Any]], regions: Sequence[str]) -> str:
     """Return ``clean`` if every region was compared with another and nothing differs, or else the problems."""
     problems = [
-        f"{comparison['table']} {comparison['partition']} in {comparison['destination']}: {comparison['problem'] or str(comparison['mismatches']) + ' differ'}"
-        for comparison in comparisons
-        if not comparison["clean"]
+        f"{scrub['table']} {scrub['partition']} in {scrub['destination']}: {scrub['problem'] or str(scrub['mismatches']) + ' differ'}"
+        for scrub in comparisons
+        if not scrub["clean"]
     ]
     compared = {
         comparison["destination"] for comparison in comparisons if comparison["compared"] > comparison["in_flight"]

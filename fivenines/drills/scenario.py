@@ -147,7 +147,7 @@ class DrillTraffic(Frozen):
 
 
 class DrillTable(Frozen):
-    """A table that exists only during the drill. ``units`` is its provisioned or maximum reads and writes per second."""
+    """A table that exists only during the drill. ``units``: provisioned or maximum reads and writes per second."""
 
     name: str
     mode: Literal["provisioned", "on_demand"]

@@ -66,7 +66,7 @@ class Witness:
         self.keys = tuple(f"drill-{run}-{number:04}" for number in range(traffic.keys))
 
     async def work(self, until: asyncio.Event) -> None:
-        """Send requests at a fixed rate, however slow the store is, until the event is set; then await the responses."""
+        """Send requests at a fixed rate, however slow the store is, until the event is set; await the responses."""
         started, sent = time.monotonic(), 0
         async with asyncio.TaskGroup() as group:
             in_flight: set[asyncio.Task[None]] = set()

@@ -1,4 +1,4 @@
-"""A minimal DynamoDB client for drills that never retries, and reports when and by whom a request was served (shell)."""
+"""A minimal DynamoDB client for drills: it never retries, and reports which replica responded and when (shell)."""
 
 import hashlib
 import json

@@ -1,4 +1,4 @@
-"""``python -m fivenines.simulation``: live through many seeds, or one again."""
+"""``python -m fivenines.simulation``: run the store simulation for many seeds, or replay a single seed."""
 
 import argparse
 import json
@@ -15,51 +15,59 @@ EPILOG = """
 Example: .venv/bin/python -m fivenines.simulation --seeds 200
 Example: .venv/bin/python -m fivenines.simulation --seed 17 --trace > seed-17.txt
 Example: .venv/bin/python -m fivenines.simulation --seeds 200 --mutation one_fsync
-Exit status: 0 every promise was kept, 1 one was broken, 2 the command was wrong.
+Exit status: 0 all invariants held, 1 one was violated, 2 usage error.
 """
 
 
 def parser() -> argparse.ArgumentParser:
-    """The options."""
-    found = argparse.ArgumentParser(
+    """Build the command-line parser."""
+    argument_parser = argparse.ArgumentParser(
         prog="python -m fivenines.simulation",
-        description="The whole bundled store in virtual time, under faults drawn from a seed, with every promise checked.",
+        description="Run the bundled store in virtual time under faults drawn from a seed, and check its invariants.",
         epilog=EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
-    found.add_argument("--seed", type=int, help="live through this one seed, twice, and say what happened")
-    found.add_argument("--seeds", type=int, default=100, metavar="N", help="so many seeds (default: 100)")
-    found.add_argument("--first", type=int, default=1, metavar="K", help="the first of them (default: 1)")
-    found.add_argument("--mutation", choices=sorted(MUTATIONS), help="plant this bug first; the checkers must find it")
-    found.add_argument("--trace", action="store_true", help="with --seed: print everything that happened, in order")
-    found.add_argument("--processes", type=int, default=os.cpu_count() or 1, metavar="P", help="processes side by side")
-    found.add_argument("--keep-going", action="store_true", help="do not stop at the first seeds that fail")
-    found.add_argument("--json", action="store_true", help="one JSON object instead of a table")
-    return found
+    argument_parser.add_argument("--seed", type=int, help="run this one seed twice and report the result")
+    argument_parser.add_argument(
+        "--seeds", type=int, default=100, metavar="N", help="number of seeds to run (default: 100)"
+    )
+    argument_parser.add_argument("--first", type=int, default=1, metavar="K", help="first seed (default: 1)")
+    argument_parser.add_argument(
+        "--mutation", choices=sorted(MUTATIONS), help="inject this bug, which the checkers must find"
+    )
+    argument_parser.add_argument(
+        "--trace", action="store_true", help="with --seed: print everything that happened, in order"
+    )
+    argument_parser.add_argument(
+        "--processes", type=int, default=os.cpu_count() or 1, metavar="P", help="number of parallel processes"
+    )
+    argument_parser.add_argument("--keep-going", action="store_true", help="do not stop at the first seeds that fail")
+    argument_parser.add_argument("--json", action="store_true", help="print one JSON object instead of a table")
+    return argument_parser
 
 
 def main(arguments: list[str] | None = None) -> int:
-    """The command; its exit status."""
-    asked = parser().parse_args(arguments)
-    if asked.seeds < 1 or asked.processes < 1:
+    """Run the command and return its exit status."""
+    options = parser().parse_args(arguments)
+    if options.seeds < 1 or options.processes < 1:
         parser().error("--seeds and --processes must be at least 1")
-    tally = Tally()
-    if asked.seed is not None:
-        _one(asked.seed, asked.mutation, tally, trace=asked.trace)
+    totals = Tally()
+    if options.seed is not None:
+        _one(options.seed, options.mutation, totals, trace=options.trace)
     else:
-        _many(asked, tally)
-    if asked.json:
-        print(json.dumps(tally.summary(), indent=2))
-    elif not asked.trace:
-        print(tally.table())
-    return 1 if tally.failures else 0
+        _many(options, totals)
+    if options.json:
+        print(json.dumps(totals.summary(), indent=2))
+    elif not options.trace:
+        print(totals.table())
+    return 1 if totals.failures else 0
 
 
 def _one(seed: int, mutation: str | None, tally: Tally, *, trace: bool) -> None:
     with planted(mutation):
-        for keeps in (trace, False):
-            report = run(seed, keeps_trace=keeps)
-            if keeps:
+        for keep_lines in (trace, False):
+            report = run(seed, keeps_trace=keep_lines)
+            if keep_lines:
                 print("\n".join(report.lines))
             _take(report, mutation, tally)
 

@@ -1,1 +1,1 @@
-"""What must be true of every run, each promise as one object that watches."""
+"""Checkers for the invariants ("promises") that the store must keep in every simulated run."""

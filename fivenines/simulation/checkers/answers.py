@@ -1,4 +1,4 @@
-"""What clients were told makes sense: strong operations in one order, eventual reads of nothing that was never written (pure)."""
+"""Check a client history: strong operations are linearizable, and eventual reads return only written values (pure)."""
 
 from fivenines.simulation.checkers.history import WRITES, History, Kind, Operation, Outcome
 from fivenines.simulation.checkers.linearizable import explain
@@ -8,7 +8,7 @@ REFUSED = frozenset({Outcome.FAILED, Outcome.CONDITION_FALSE})
 
 
 def judge(history: History, slots: tuple[str, ...], verdict: Verdict, at: float) -> None:
-    """Judge a whole history. ``slots``: the sort keys of each partition key."""
+    """Check a complete history and record violations in ``verdict``. ``slots`` are the sort keys in use."""
     for pk in sorted({operation.pk for operation in history.operations}):
         operations = history.of(pk)
         if (problem := explain(operations, slots)) is not None:
@@ -17,7 +17,7 @@ def judge(history: History, slots: tuple[str, ...], verdict: Verdict, at: float)
 
 
 def _eventual(operations: list[Operation], verdict: Verdict, at: float) -> None:
-    """An eventual read may show an old value, but one that somebody wrote, and not one from the future."""
+    """Check that each eventual read returns a value, possibly stale, whose write began before the read returned."""
     written = {operation.value: operation for operation in operations if operation.kind in WRITES and operation.value}
     for read in operations:
         if read.kind is not Kind.EVENTUAL_READ or read.outcome is not Outcome.OK:

@@ -1,4 +1,7 @@
-"""What transactions promise a bank: its sum stays, and each transfer happens once or never (pure)."""
+"""Check transactions with a model bank: balances sum to zero, and each transfer is applied once or never (pure).
+
+The workload that makes the transfers is in ``store.bank``.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -6,7 +9,7 @@ from dataclasses import dataclass, field
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """``entries``: the names of the transfers and plain writes that changed it."""
+    """An account as read from the store. ``entries`` names the transfers and plain writes that changed it."""
 
     balance: int
     entries: tuple[str, ...]
@@ -14,22 +17,26 @@ class Account:
 
 @dataclass(slots=True)
 class Books:
-    """What the customers know. Every account starts at 0, and may be overdrawn."""
+    """The clients' knowledge of all transfers and plain writes. Every account starts at 0 and may be overdrawn."""
 
     accounts_of: dict[str, Sequence[int]] = field(default_factory=dict)
-    """By entry: the accounts that it was sent to."""
+    """The accounts that each entry was sent to."""
     happened: set[str] = field(default_factory=set)
-    """Entries that were acknowledged, or that a read has shown."""
+    """Entries that were acknowledged or returned by a read."""
     cancelled: set[str] = field(default_factory=set)
 
     def problems(self, seen: Mapping[int, Account], before: set[str], *, whole: bool) -> Iterator[tuple[str, str]]:
-        """The promises that one read breaks, with evidence. ``before``: what had happened when it began."""
-        shown = {entry for account in seen.values() for entry in account.entries}
+        """Yield the name and the evidence of each invariant that one read violates.
+
+        ``known_before`` holds the entries known to be applied when the read began. ``complete`` means that the read
+        covers all accounts.
+        """
+        visible = {entry for account in seen.values() for entry in account.entries}
         if whole and sum(account.balance for account in seen.values()) != 0:
             yield "sum_stays", f"the balances do not add up to 0: {seen}"
-        for entry in sorted(shown & self.cancelled):
+        for entry in sorted(visible & self.cancelled):
             yield "cancelled_never", f"{entry} was cancelled, and is in {seen}"
-        for entry in sorted(before | shown):
+        for entry in sorted(before | visible):
             for number in self.accounts_of[entry]:
                 if number in seen and (times := seen[number].entries.count(entry)) != 1:
                     yield "exactly_once", f"{entry} has happened, and is {times} times in account {number}"

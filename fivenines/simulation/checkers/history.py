@@ -1,6 +1,7 @@
-"""What clients asked and what they were told: the only evidence that the promises are judged by (pure).
+"""The history of client operations and their outcomes, which is the input of the consistency checkers (pure).
 
-The words are Jepsen's: an operation that timed out is *unknown*, not failed; it may have happened, may yet happen, or never.
+The terms are Jepsen's: an operation that timed out is *unknown*, not failed. It may have taken effect, may do so later,
+or may never.
 """
 
 from dataclasses import dataclass, field
@@ -10,11 +11,11 @@ UNRETURNED = float("inf")
 
 
 class Kind(StrEnum):
-    """What a client asked for."""
+    """The type of a client operation."""
 
     PUT = "put"
     PUT_IF = "put_if"
-    """A put on condition that the item is what the client believes it to be."""
+    """A put on condition that the item has the value that the client last saw."""
     DELETE = "delete"
     READ = "read"
     EVENTUAL_READ = "eventual_read"
@@ -23,14 +24,14 @@ class Kind(StrEnum):
 
 
 class Outcome(StrEnum):
-    """What became of it, as far as the client knows."""
+    """The outcome of an operation as far as the client knows. ``OPEN`` means that it has not returned yet."""
 
     OPEN = "open"
     OK = "ok"
     CONDITION_FALSE = "condition_false"
-    """Certainly not written; ``seen`` holds the item as it was."""
+    """The condition failed, so nothing was written; ``seen`` holds the item's value at that time."""
     FAILED = "failed"
-    """Certainly not done."""
+    """The operation certainly did not take effect."""
     UNKNOWN = "unknown"
 
 
@@ -39,9 +40,10 @@ WRITES = frozenset({Kind.PUT, Kind.PUT_IF, Kind.DELETE})
 
 @dataclass(slots=True)
 class Operation:
-    """One operation. Values are texts, each written once in the whole history; None is "no such item".
+    """One client operation. Values are strings, each written only once in a history; None means "no such item".
 
-    ``seen``: by sort key, what the answer showed (a write's answer shows the item before it). Times in true (virtual) seconds.
+    ``seen`` holds the values in the response by sort key; for a write, that is the previous value. Times are true
+    (virtual) seconds, without clock drift.
     """
 
     number: int
@@ -58,15 +60,15 @@ class Operation:
     reason: str = ""
 
     def __str__(self) -> str:
-        """One line of a readable history."""
-        what = {
+        """Format the operation as one line of a history."""
+        description = {
             Kind.PUT: f"{self.sk} := {self.value}",
             Kind.PUT_IF: f"{self.sk} := {self.value} if it is {self.expected}",
             Kind.DELETE: f"{self.sk} := nothing",
         }.get(self.kind, self.sk)
         seen = ", ".join(f"{sk}={value or 'nothing'}" for sk, value in sorted(self.seen.items()))
         times = f"{self.called_at:.4f} .. {self.returned_at:.4f}"
-        return f"[{times}] {self.client} {self.kind} {self.pk}: {what} -> {self.outcome} {self.reason}{seen}"
+        return f"[{times}] {self.client} {self.kind} {self.pk}: {description} -> {self.outcome} {self.reason}{seen}"
 
 
 @dataclass(slots=True)
@@ -76,11 +78,11 @@ class History:
     operations: list[Operation] = field(default_factory=list)
 
     def call(self, client: str, kind: Kind, *, pk: str, sk: str, at: float) -> Operation:
-        """A client asks."""
+        """Record the start of an operation and return it; the caller fills in the outcome."""
         operation = Operation(len(self.operations), client, kind, pk, sk, at)
         self.operations.append(operation)
         return operation
 
     def of(self, pk: str) -> list[Operation]:
-        """The operations on one partition key."""
+        """Return the operations on one partition key."""
         return [operation for operation in self.operations if operation.pk == pk]

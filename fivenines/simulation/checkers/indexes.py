@@ -1,4 +1,4 @@
-"""An index equals its table (pure).
+"""Check that a scan of a secondary index matches the items of its table (pure).
 
 The checker shares no code with the store's indexes. It filters and sorts the table's items as Python values.
 """
@@ -13,14 +13,16 @@ _TABLE_KEYS = (KeyAttribute("pk", "S"), KeyAttribute("sk", "S"))
 
 
 def difference(index: Index, table: Iterable[Item], scanned: Sequence[Item]) -> str | None:
-    """How a scan of the index differs from the table's items; None when it has the right items, projections and order."""
+    """Describe how an index scan differs from the table, or return None if items, projection and order match."""
     members = [item for item in table if all(item.get(key.name, {}).get(key.type) for key in index.keys)]
     members.sort(key=lambda item: _values(item, index.keys + _TABLE_KEYS))
-    shown = {*(key.name for key in index.keys + _TABLE_KEYS), *index.included}
-    expected = [{name: item[name] for name in item if index.projection == "ALL" or name in shown} for item in members]
+    projected = {*(key.name for key in index.keys + _TABLE_KEYS), *index.included}
+    expected = [
+        {name: item[name] for name in item if index.projection == "ALL" or name in projected} for item in members
+    ]
     # Partition keys come in any order. The sort is stable, so it keeps the index's order within each.
-    found = sorted(scanned, key=lambda item: _values(item, index.hash_keys))
-    return None if found == expected else f"{index.id} has {found}, but the table makes {expected}"
+    actual = sorted(scanned, key=lambda item: _values(item, index.hash_keys))
+    return None if actual == expected else f"{index.id} has {actual}, but the table makes {expected}"
 
 
 def _values(item: Item, keys: Iterable[KeyAttribute]) -> list[Any]:

@@ -1,7 +1,8 @@
-"""What an eventual global table holds in the end is what a last writer wrote (pure).
+"""Check that the final value of an item in an eventually consistent global table obeys last-writer-wins (pure).
 
-It uses only what customers saw, never the store's versions. A write that began after another was acknowledged must win over it if both
-were made in one region, if it saw the other's value, or if more time lay between them than clocks can be wrong.
+The check uses only what clients observed, never the store's version numbers. A write that began after another was
+acknowledged must win if both went to the same region, if it saw the other's value, or if they are further apart than
+the maximum clock skew.
 """
 
 from collections.abc import Mapping, Sequence
@@ -9,13 +10,16 @@ from collections.abc import Mapping, Sequence
 from fivenines.simulation.checkers.history import WRITES, Kind, Operation, Outcome
 
 TICKS_SECONDS = 0.001
-"""A hybrid timestamp runs ahead of the clocks by a microsecond for each write."""
+"""Margin for hybrid timestamps, which run ahead of the clocks by a microsecond per write."""
 
 
 def explain(
     operations: Sequence[Operation], final: str | None, region_of: Mapping[str, str], skew_seconds: float
 ) -> tuple[str, str] | None:
-    """The promise that ``final`` breaks after the operations on one item, and why. ``region_of``: by client."""
+    """Return the invariant that an item's ``final`` value violates and the evidence, or None.
+
+    ``region_of`` maps each client to its region.
+    """
     writes = [op for op in operations if op.kind in WRITES and op.outcome in (Outcome.OK, Outcome.UNKNOWN)]
     acknowledged = [write for write in writes if write.outcome is Outcome.OK]
 

@@ -1,13 +1,13 @@
-"""Strong operations are linearizable: each took effect at one instant between its call and its return (pure).
+"""Check that strong operations are linearizable: each took effect at one instant between call and return (pure).
 
-The objects are partition keys: a map from sort key to value that puts, deletes and reads change and show (Herlihy & Wing,
-"Linearizability", 1990). The search is Wing & Gong's with the memory of Lowe ("Testing for linearizability", 2017), and is
-exact. What makes it quick:
+Each partition key is one object: a map from sort key (*slot*) to value that puts and deletes change and reads return
+(Herlihy & Wing, "Linearizability", 1990). The search is exact. It is Wing & Gong's, with Lowe's memoization ("Testing
+for linearizability", 2017). Three things make it fast:
 
-* every written value is unique, so a write of unknown outcome whose value nobody has seen may be left out, and one whose
-  value was seen was made before the first that saw it returned;
-* a read that fits the present state may always be taken at once: no branch;
-* a write's answer shows the item before it, which leaves one order for most writes.
+* Every written value is unique. A write of unknown outcome can be left out if its value was never read; otherwise it
+  took effect before the first operation that saw the value returned.
+* A read that matches the current state can always be applied at once, without branching.
+* A write's response contains the previous value, which leaves only one possible order for most writes.
 """
 
 from collections.abc import Iterable
@@ -21,9 +21,9 @@ State = tuple[str | None, ...]
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """An operation as the search sees it: it ``needs`` slots to hold values, and then puts ``value`` into ``slot`` (-1: a read).
+    """An operation as the search models it: it ``needs`` slots to hold given values, then puts ``value`` in ``slot``.
 
-    ``optional``: it may also never have happened.
+    ``slot`` is -1 for a read. An ``optional`` step may never have happened. ``of`` is the original operation.
     """
 
     called_at: float
@@ -35,33 +35,33 @@ class Step:
     of: Operation | None = None
 
     def fits(self, state: State) -> bool:
-        """Whether it could take effect in ``state``."""
+        """Return whether the step can take effect in ``state``."""
         return all(state[slot] == value for slot, value in self.needs)
 
     def after(self, state: State) -> State:
-        """The state once it has taken effect."""
+        """Return the state after the step has taken effect."""
         if self.slot < 0:
             return state
         return (*state[: self.slot], self.value, *state[self.slot + 1 :])
 
 
 def explain(operations: Iterable[Operation], slots: tuple[str, ...]) -> str | None:
-    """Why these operations on one partition key cannot have happened one after the other; None when they can.
+    """Return None if the operations on one partition key are linearizable, or else an explanation.
 
-    ``slots``: its sort keys; all are absent at first.
+    ``slots`` are its sort keys, all of which are initially absent.
     """
     steps = _settled([step for operation in operations if (step := _step(operation, slots)) is not None])
     stuck = _search(steps, tuple(None for _ in slots))
     if stuck is None:
         return None
     state, candidates = stuck
-    shown = ", ".join(f"{slot}={value or 'nothing'}" for slot, value in zip(slots, state, strict=True))
+    items = ", ".join(f"{slot}={value or 'nothing'}" for slot, value in zip(slots, state, strict=True))
     lines = "\n".join(f"  {steps[i].of}" for i in candidates)
-    return f"not linearizable: in the longest order that fits, the items are {shown}, and none of these can come next:\n{lines}"
+    return f"not linearizable: in the longest order that fits, the items are {items}, and none of these can come next:\n{lines}"
 
 
 def _step(operation: Operation, slots: tuple[str, ...]) -> Step | None:
-    """The operation for the search; None when it says nothing (failed, or a read without an answer)."""
+    """Convert an operation to a step; return None if it failed, or is an eventual read or a read without a response."""
     unknown = operation.outcome in (Outcome.UNKNOWN, Outcome.OPEN)
     if operation.outcome is Outcome.FAILED or operation.kind is Kind.EVENTUAL_READ:
         return None
@@ -70,37 +70,37 @@ def _step(operation: Operation, slots: tuple[str, ...]) -> Step | None:
         return None if unknown else Step(operation.called_at, operation.returned_at, needs, of=operation)
     slot = slots.index(operation.sk)
     if operation.kind is Kind.PUT_IF:
-        # If its answer shows another item than the one that it was conditional on, nothing can ever fit.
+        # If the response shows a different value than the condition required, no state can ever match.
         needs = (*needs, (slot, operation.expected))
     returned_at = UNRETURNED if unknown else operation.returned_at
     return Step(operation.called_at, returned_at, needs, slot, operation.value, unknown, operation)
 
 
 def _settled(steps: list[Step]) -> list[Step]:
-    """Decide writes of unknown outcome by whether their value was seen; in the order of calls."""
+    """Resolve writes of unknown outcome by whether their value was seen, and sort the steps by call time."""
     seen_at: dict[str, float] = {}
     for step in steps:
         for _, value in step.needs:
             if value is not None and not step.optional:
                 seen_at[value] = min(seen_at.get(value, UNRETURNED), step.returned_at)
-    found = []
-    # An optional write that is shown to have happened may itself show that another did.
+    resolved = []
+    # An optional write that is proved to have happened may in turn prove that another one did.
     pending = [step for step in steps if step.optional and step.value is not None]
-    while made := [step for step in pending if step.value in seen_at]:
-        for step in made:
+    while proved := [step for step in pending if step.value in seen_at]:
+        for step in proved:
             pending.remove(step)
             until = seen_at[step.value or ""]
-            found.append(replace(step, optional=False, returned_at=until))
+            resolved.append(replace(step, optional=False, returned_at=until))
             for _, value in step.needs:
                 if value is not None:
                     seen_at[value] = min(seen_at.get(value, UNRETURNED), until)
-    found += [step for step in steps if not step.optional or step.value is None]
-    return sorted(found, key=lambda step: (step.called_at, step.returned_at))
+    resolved += [step for step in steps if not step.optional or step.value is None]
+    return sorted(resolved, key=lambda step: (step.called_at, step.returned_at))
 
 
 def _search(steps: list[Step], state: State) -> tuple[State, list[int]] | None:
-    """None when an order exists; else the state and the candidates where the longest attempt got stuck."""
-    known: set[tuple[int, State]] = set()
+    """Return None if a valid order exists, or else the state and candidates at which the longest attempt got stuck."""
+    visited: set[tuple[int, State]] = set()
     stack = [(0, 0, state)]
     best = (-1, state, list[int]())
     while stack:
@@ -108,9 +108,9 @@ def _search(steps: list[Step], state: State) -> tuple[State, list[int]] | None:
         done, first, candidates = _take_reads(steps, done, first, state)
         if not any(not steps[i].optional for i in candidates):
             return None
-        if (done, state) in known:
+        if (done, state) in visited:
             continue
-        known.add((done, state))
+        visited.add((done, state))
         if done.bit_count() > best[0]:
             best = (done.bit_count(), state, candidates)
         writes = _worth_trying(steps, candidates, state)
@@ -119,8 +119,11 @@ def _search(steps: list[Step], state: State) -> tuple[State, list[int]] | None:
 
 
 def _worth_trying(steps: list[Step], candidates: list[int], state: State) -> list[int]:
-    """Writes that may come next. Deletes of unknown outcome are all alike: the first will do, where there is something to delete."""
-    found: list[int] = []
+    """Return the writes that may come next.
+
+    Deletes of unknown outcome are interchangeable, so only the first is tried for each slot that holds a value.
+    """
+    writes: list[int] = []
     deleted: set[int] = set()
     for i in candidates:
         step = steps[i]
@@ -130,16 +133,19 @@ def _worth_trying(steps: list[Step], candidates: list[int], state: State) -> lis
             if step.slot in deleted or state[step.slot] is None:
                 continue
             deleted.add(step.slot)
-        found.append(i)
-    return found
+        writes.append(i)
+    return writes
 
 
 def _take_reads(steps: list[Step], done: int, first: int, state: State) -> tuple[int, int, list[int]]:
-    """Take every read that may come next and fits; then what may come next, and the first operation that is not done."""
+    """Apply every read that may come next and matches the state.
+
+    Return the bit mask of applied steps, the index of the first step not yet applied, and the steps that may come next.
+    """
     while True:
         candidates: list[int] = []
         until = UNRETURNED
-        taken = False
+        applied = False
         while first < len(steps) and done >> first & 1:
             first += 1
         for i in range(first, len(steps)):
@@ -150,9 +156,9 @@ def _take_reads(steps: list[Step], done: int, first: int, state: State) -> tuple
                 break
             if step.slot < 0 and step.fits(state):
                 done |= 1 << i
-                taken = True
+                applied = True
                 break
             candidates.append(i)
             until = min(until, step.returned_at)
-        if not taken:
+        if not applied:
             return done, first, candidates

@@ -1,4 +1,4 @@
-"""Partitions tile the ring, and a split neither loses nor doubles a row (pure)."""
+"""Check that partitions cover the hash ring exactly once, and that a split neither loses nor duplicates rows (pure)."""
 
 from collections.abc import Callable, Sequence
 
@@ -13,13 +13,16 @@ from fivenines.simulation.checkers.verdict import Verdict
 
 
 def tiles(partitions: Sequence[Partition]) -> bool:
-    """Whether each position of the ring is in exactly one of them, in order."""
+    """Return whether the partitions are in order and cover each position of the ring exactly once."""
     edges = [0, *(partition.end for partition in partitions)]
     return edges == [*(partition.start for partition in partitions), RING_END] and edges == sorted(set(edges))
 
 
 class Succession:
-    """Follows every group's chosen entries with a model of its rows, apart from any replica's storage."""
+    """Checks that the two children of a split open with exactly the rows of their sealed parent.
+
+    It replays each group's chosen log entries into its own model of the rows, independent of any replica's storage.
+    """
 
     def __init__(self, verdict: Verdict, now: Callable[[], float]) -> None:
         self._verdict, self._now = verdict, now
@@ -29,18 +32,18 @@ class Succession:
         self._inherited: dict[str, dict[Position, bytes]] = {}
 
     def applied(self, group: str, entry: Entry) -> None:
-        """A replica applies the entry; only the first one counts."""
+        """Apply a log entry to the model, unless another replica has already applied it."""
         if entry.lsn <= self._lsn.get(group, 0):
             return
         self._lsn[group], rows, marks = entry.lsn, self._rows.setdefault(group, {}), []
         for change in changes_of(entry.payload):
-            place = (change.hash, change.partition_key, change.sort_key)
-            if not split_rows.is_copied(place):
+            position = (change.hash, change.partition_key, change.sort_key)
+            if not split_rows.is_copied(position):
                 marks.append(change.body)
             elif change.body is None:
-                rows.pop(place, None)
+                rows.pop(position, None)
             else:
-                rows[place] = change.body
+                rows[position] = change.body
         if (split_rows.SEALED in marks or group in self._sealed) and self._sealed.setdefault(group, dict(rows)) != rows:
             self._break(f"{group} changes a row at LSN {entry.lsn}, after its seal")
         if split_rows.OPEN in marks and group not in self._inherited:
@@ -55,10 +58,10 @@ class Succession:
         lower, upper = (self._inherited.get(parent + half) for half in lineage.HALVES)
         if lower is None or upper is None:
             return
-        found, wanted = sorted(lower.items()) + sorted(upper.items()), sorted(self._sealed[parent].items())
-        if found != wanted:
-            wrong = sorted({*found} ^ {*wanted})
-            self._break(f"{parent} had {len(wanted)} rows, its children have {len(found)}; different: {wrong}")
+        actual, expected = sorted(lower.items()) + sorted(upper.items()), sorted(self._sealed[parent].items())
+        if actual != expected:
+            wrong = sorted({*actual} ^ {*expected})
+            self._break(f"{parent} had {len(expected)} rows, its children have {len(actual)}; different: {wrong}")
 
     def _break(self, text: str) -> None:
         self._verdict.breaks("split_keeps_rows", self._now(), text)

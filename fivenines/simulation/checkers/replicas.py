@@ -1,4 +1,8 @@
-"""Replicas agree: one value at a log position, applied in order; one leader under a ballot; one lease at any instant (pure)."""
+"""Check the safety invariants of replication on every step of every replica (pure).
+
+Each log position has one value, entries are applied in order, each ballot has one leader, and at most one lease is
+valid at any instant.
+"""
 
 from collections.abc import Callable
 
@@ -7,11 +11,11 @@ from cluster.replication.watch import Watched
 from fivenines.simulation.checkers.verdict import Verdict
 
 Place = tuple[str, str]
-"""Group and node."""
+"""The names of a replica's group and node."""
 
 
 class Agreement:
-    """A :class:`cluster.replication.watch.Watch` over all nodes of a region."""
+    """Checks that the replicas of a region agree, as a :class:`cluster.replication.watch.Watch`."""
 
     def __init__(self, verdict: Verdict, now: Callable[[], float]) -> None:
         self._verdict, self._now = verdict, now
@@ -22,23 +26,23 @@ class Agreement:
         self.elections = 0
 
     def opened(self, group: Watched, recovered: Recovered | None) -> None:  # noqa: ARG002 (asks the replica itself)
-        """It goes on after what its table holds."""
+        """Record the LSN after which a newly opened replica continues to apply entries."""
         self._applied[group.name, group.node] = group.replica.applied_lsn
 
     def dropped(self, group: Watched) -> None:
-        """It leads nothing any more."""
+        """Stop counting a dropped replica as a leader."""
         self._leaders.get(group.name, {}).pop(group.node, None)
 
     def closed(self, node: str) -> None:
-        """The node is down: it leads nothing."""
+        """Stop counting a node that is down as the leader of any group."""
         for leaders in self._leaders.values():
             leaders.pop(node, None)
 
     def stepped(self, group: Watched, event: Input, effects: list[Effect]) -> None:
-        """Look at one decision."""
+        """Check the effects of one replica step."""
         snapshot = event.lsn if isinstance(event, SnapshotInstalled) else 0
-        place = group.name, group.node
-        self._applied[place] = max(self._applied[place], snapshot)
+        replica_id = group.name, group.node
+        self._applied[replica_id] = max(self._applied[replica_id], snapshot)
         for effect in effects:
             if isinstance(effect, Apply):
                 self._apply(group, effect.entries, snapshot)
@@ -48,12 +52,12 @@ class Agreement:
             self._lease(group)
 
     def _apply(self, group: Watched, entries: tuple[Entry, ...], snapshot: int) -> None:
-        """``snapshot``: with this step everything up to there is in the table, whatever is said of single entries below."""
-        place = group.name, group.node
+        """Check the entries' order and values. Those covered by this step's ``snapshot`` may be out of order."""
+        replica_id = group.name, group.node
         for entry in entries:
-            if entry.lsn != self._applied[place] + 1 and entry.lsn > snapshot:
-                self._break("applied_in_order", f"{place} applies {entry.lsn} after {self._applied[place]}")
-            self._applied[place] = max(self._applied[place], entry.lsn)
+            if entry.lsn != self._applied[replica_id] + 1 and entry.lsn > snapshot:
+                self._break("applied_in_order", f"{replica_id} applies {entry.lsn} after {self._applied[replica_id]}")
+            self._applied[replica_id] = max(self._applied[replica_id], entry.lsn)
             value = _value(entry)
             known = self._chosen.setdefault((group.name, entry.lsn), value)
             if known != value:
@@ -71,7 +75,7 @@ class Agreement:
             self._break("one_leader", f"{group.name}: {known} and {group.node} lead under {effect.ballot}")
 
     def _lease(self, group: Watched) -> None:
-        """A lease begins, or goes on, with a step of its holder; so two that overlap are seen when the later one begins."""
+        """Check for overlapping leases. Only a step of its holder starts or extends one, so no overlap is missed."""
         leaders = self._leaders[group.name]
         if len(leaders) < 2:
             return
@@ -84,5 +88,5 @@ class Agreement:
 
 
 def _value(entry: Entry) -> tuple[object, ...]:
-    """What is chosen: all of an entry but the ballot that it was proposed under."""
+    """Return the fields on which replicas must agree: all but the ballot under which the entry was proposed."""
     return tuple(getattr(entry, name) for name in entry.__struct_fields__ if name != "ballot")

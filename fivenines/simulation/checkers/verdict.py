@@ -1,27 +1,27 @@
-"""What the checkers found (pure)."""
+"""The invariant violations that the checkers find in a simulated run (pure)."""
 
 from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, slots=True)
 class Broken:
-    """A promise that was broken. ``promise``: its name, one per checker; ``at``: virtual seconds, when it was noticed."""
+    """A violated invariant. ``promise`` is its name, ``at`` the virtual time of detection, ``text`` the evidence."""
 
     promise: str
     at: float
     text: str
 
     def __str__(self) -> str:
-        """One line, and the evidence below it."""
+        """Format the invariant's name, the time and the evidence."""
         return f"{self.promise} at {self.at:.3f} s: {self.text}"
 
 
 @dataclass(slots=True)
 class Verdict:
-    """All that was broken, in the order in which it was noticed. A run ends soon after the first."""
+    """All violations of a run in the order of detection. A run ends soon after the first."""
 
     broken: list[Broken] = field(default_factory=list)
 
     def breaks(self, promise: str, at: float, text: str) -> None:
-        """Remember it; raising here would only stop one replica, which is a fault like others."""
+        """Record a violation. Raising instead would only stop one replica, which looks like any other fault."""
         self.broken.append(Broken(promise, at, text))

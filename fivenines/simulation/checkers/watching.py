@@ -1,4 +1,4 @@
-"""All checkers that look on at the replicas, as one watch (pure)."""
+"""Forward the events of every replica to the agreement, durability and split checkers (pure)."""
 
 from collections.abc import Callable
 
@@ -11,7 +11,7 @@ from fivenines.simulation.checkers.verdict import Verdict
 
 
 class Watching:
-    """A :class:`cluster.replication.watch.Watch`."""
+    """Combines the three checkers into one :class:`cluster.replication.watch.Watch`."""
 
     def __init__(self, verdict: Verdict, now: Callable[[], float], zone_of: dict[str, str]) -> None:
         self.agreement = Agreement(verdict, now)
@@ -19,17 +19,17 @@ class Watching:
         self.succession = Succession(verdict, now)
 
     def opened(self, group: Watched, recovered: Recovered | None) -> None:
-        """A replica was opened."""
+        """Notify the checkers that a replica was opened."""
         self.agreement.opened(group, recovered)
         self.durability.opened(group, recovered)
 
     def dropped(self, group: Watched) -> None:
-        """A replica is gone for good."""
+        """Notify the checkers that a replica was permanently removed."""
         self.durability.dropped(group)
         self.agreement.dropped(group)
 
     def stepped(self, group: Watched, event: Input, effects: list[Effect]) -> None:
-        """A replica took an input."""
+        """Pass a replica's input event and the resulting effects to the checkers."""
         self.durability.stepped(group, event, effects)
         self.agreement.stepped(group, event, effects)
         for effect in effects:
@@ -38,5 +38,5 @@ class Watching:
                     self.succession.applied(group.name, entry)
 
     def closed(self, node: str) -> None:
-        """A node is down."""
+        """Notify the checkers that a node is down."""
         self.agreement.closed(node)

@@ -1,1 +1,1 @@
-"""The embedded stack in virtual time: store, canaries, collector and judgement, each with its own production code."""
+"""Simulated drills: the production code of the store, canaries, collector and alarm engine, run in virtual time."""

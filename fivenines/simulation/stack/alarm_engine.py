@@ -1,4 +1,4 @@
-"""The simulated alarm engine: the production one, asked without HTTP, with destinations that take every page (shell)."""
+"""Run the production alarm engine in a simulated drill, without HTTP and with fake page destinations (shell)."""
 
 import asyncio
 import time
@@ -18,7 +18,7 @@ DELIVERY_SECONDS = 0.02
 
 
 class _Destination:
-    """Somebody who takes whatever is sent."""
+    """A notification destination that accepts and discards everything."""
 
     refresh_seconds = None
 
@@ -26,15 +26,15 @@ class _Destination:
         self.name = name
 
     async def send(self, _notification: Notification, _now: float) -> None:
-        """See the port."""
+        """Accept the notification after a short delay."""
         await asyncio.sleep(DELIVERY_SECONDS)
 
     async def close(self) -> None:
-        """Nothing is held."""
+        """Do nothing: there are no resources to release."""
 
 
 class SimulatedJudgement:
-    """One alarm engine. Its questions are those of :class:`fivenines.clients.alarm_engine.JudgementClient`."""
+    """A running alarm engine with the query methods of :class:`fivenines.clients.alarm_engine.JudgementClient`."""
 
     def __init__(self, store: StateStore, built: AlarmEngine, stack: AsyncExitStack) -> None:
         self._store, self._built, self._stack = store, built, stack
@@ -42,7 +42,7 @@ class SimulatedJudgement:
 
     @classmethod
     async def start(cls, config: CfaConfig, feed: Feed, call_hook: CallHook) -> "SimulatedJudgement":
-        """An engine at this feed. Counters of tables, signs of life, scheduled test pages and reports are no part of a drill."""
+        """Start an engine that reads ``feed``, without table counters, heartbeats, scheduled test pages or reports."""
 
         async def collectors(*_: object) -> Feed:
             return feed
@@ -51,7 +51,7 @@ class SimulatedJudgement:
             collectors=collectors,
             destinations=lambda config: [_Destination(name) for name in named(config.destinations)],
             call_hook=call_hook,
-            clock=time.time,  # virtual by now, which the port's default is not
+            clock=time.time,  # patched to virtual time by now, unlike the default in Ports
             monotonic=time.monotonic,
         )
         config = config.model_copy(
@@ -63,33 +63,33 @@ class SimulatedJudgement:
         return cls(store, await stack.enter_async_context(build(config, store, ports)), stack)
 
     async def stop(self) -> None:
-        """End it."""
+        """Stop the engine and close its state store."""
         self._running.cancel()
         await asyncio.gather(self._running, return_exceptions=True)
         await self._stack.aclose()
 
-    # --- what can be asked --------------------------------------------------------------------------------------------------
+    # --- queries ----------------------------------------------------------------------------------------------------
 
     def status(self) -> dict[str, Any]:
-        """``GET /v1/status``; of its availability a drill reads only the region's."""
+        """Return ``GET /v1/status``, with only the region's availability, which is all that a drill reads."""
         return self._built.api.compute_status(most=1)
 
     def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
-        """``GET /v1/incidents``."""
+        """Return the incidents of ``GET /v1/incidents``."""
         return self._built.api.current_incidents(self._store.incidents(since or 0.0), state, since or 0.0)
 
     def pages(self, since: float) -> list[dict[str, Any]]:
-        """``GET /v1/pages``, as far as somebody has them."""
+        """Return the pages of ``GET /v1/pages`` that have been delivered."""
         return [page for page in self._store.pages(since) if page["delivered_at"] is not None]
 
     def gate(self, query: dict[str, Any]) -> dict[str, Any]:
-        """``GET /v1/gate``."""
+        """Return the deployment gate's decision, as ``GET /v1/gate`` does."""
         return self._built.api.gate.answer(query)
 
     def mitigation(self) -> dict[str, Any]:
-        """``GET /v1/mitigations``."""
+        """Return the response to ``GET /v1/mitigations``."""
         return self._built.mitigator.view()
 
     def mitigations(self) -> list[dict[str, Any]]:
-        """What was done about incidents by itself, newest first."""
+        """Return the automatic mitigation actions, newest first."""
         return list(self.mitigation()["actions"])

@@ -1,4 +1,4 @@
-"""The simulated collector: the production one, whose threads and clock are the loop's, asked without HTTP (shell)."""
+"""Run the production collector in a simulated drill, on the virtual loop and called directly, not by HTTP (shell)."""
 
 import asyncio
 import random
@@ -20,18 +20,18 @@ from fivenines_core.wire.confirmation import Asks
 from fivenines_core.wire.series import FeedEntry
 
 Note = Callable[[str, str], None]
-"""Takes a line for the trace: its kind, and the text."""
+"""Appends an event to the trace, given its kind and text."""
 COMMIT_SECONDS = (0.001, 0.006)
-"""Bounds of the time for a batch to arrive, be committed and be answered."""
+"""The range of time that a batch takes to arrive, be committed and be acknowledged."""
 
 
 class SimulatedCollector:
-    """One collector: canaries offer it batches, the judgement reads its feed. While it is ``down`` nobody hears from it."""
+    """A collector that can be stopped and restarted. Canaries send it batches, and the alarm engine reads its feed."""
 
     def __init__(self, config: CollectorConfig, draw: random.Random, note: Note) -> None:
         customers = config.customers.model_copy(
             update={"csm_port": None}
-        )  # events come by :meth:`hear`, not by a socket
+        )  # SDK events are passed in directly, not through a socket
         self._config = config.model_copy(update={"customers": customers})
         self._draw, self._note = draw, note
         self._parts: process.Collector | None = None
@@ -41,20 +41,20 @@ class SimulatedCollector:
 
     @property
     def down(self) -> bool:
-        """Whether nobody hears from it."""
+        """True while the collector is stopped."""
         return self._parts is None
 
-    # --- life -------------------------------------------------------------------------------------------------------------
+    # --- lifecycle --------------------------------------------------------------------------------------------------
 
     async def start(self) -> None:
-        """Switch it on."""
+        """Start the collector and wait until it is ready."""
         ready = asyncio.Event()
         ports = process.Ports(clock=time.time, session=new_session, listen=self._listening)
         self._running = asyncio.create_task(process.run(self._config, ready, ports))
         await ready.wait()
 
     async def stop(self) -> None:
-        """Its process is gone; what was durable is there when it comes back."""
+        """Stop the collector as if its process had died. Durable data survives until the next start."""
         self._running.cancel()
         await asyncio.wait([self._running])
 
@@ -73,7 +73,7 @@ class SimulatedCollector:
     # --- customers ----------------------------------------------------------------------------------------------------------
 
     def hear(self, datagram: bytes) -> None:
-        """An SDK's event; nobody hears it while the collector is down."""
+        """Ingest an SDK's monitoring event, or drop it while the collector is down."""
         if self._parts is not None:
             self._parts.customers.csm.take(datagram, time.time())
 
@@ -85,7 +85,7 @@ class SimulatedCollector:
     # --- canaries -----------------------------------------------------------------------------------------------------------
 
     async def take(self, body: bytes) -> Answer:
-        """What ``POST /v1/batches`` does, and what a canary makes of its answer."""
+        """Ingest a batch as ``POST /v1/batches`` does, and return the outcome as a canary would classify it."""
         if self._parts is None:
             return Answer.NOT_TAKEN
         await asyncio.sleep(self._draw.uniform(*COMMIT_SECONDS))
@@ -97,20 +97,20 @@ class SimulatedCollector:
             return Answer.REFUSED
         return Answer.TAKEN
 
-    def _tell(self, asks: Asks) -> None:
-        for ask in asks.asks:
-            for hear in self._listeners:
-                asyncio.get_running_loop().call_later(self._draw.uniform(*COMMIT_SECONDS), hear, ask)
+    def _tell(self, requests: Asks) -> None:
+        for request in requests.asks:
+            for listener in self._listeners:
+                asyncio.get_running_loop().call_later(self._draw.uniform(*COMMIT_SECONDS), listener, request)
 
-    def listen(self, hear: Hear) -> Callable[[], None]:
-        """Tell ``hear`` of each new request to confirm, until the returned function is called."""
-        self._listeners.append(hear)
-        return lambda: self._listeners.remove(hear)
+    def listen(self, listener: Hear) -> Callable[[], None]:
+        """Call ``listener`` with each new confirmation request, until the returned function is called."""
+        self._listeners.append(listener)
+        return lambda: self._listeners.remove(listener)
 
     # --- the feed (:class:`cfa.feeds.port.Feed`) ---------------------------------------------------------------------------------
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """Entries after the cursor; raises :class:`~cfa.feeds.port.FeedUnavailable` while the collector is down."""
+        """Return the entries after the cursor; raise :class:`~cfa.feeds.port.FeedUnavailable` while stopped."""
         await asyncio.sleep(self._draw.uniform(*COMMIT_SECONDS) / 2)
         if self._parts is None:
             raise FeedUnavailable("connection refused")
@@ -123,13 +123,13 @@ class SimulatedCollector:
         finally:
             reading.cancel()
         for entry in entries:
-            requests = sum(sum(one.counts.values()) for one in entry.readings)
+            requests = sum(sum(summary.counts.values()) for summary in entry.readings)
             self._note("stored", f"{entry.cursor} of {entry.host}: {requests} requests")
         return entries
 
 
 async def _feed(parts: process.Collector, after: int, limit: int, wait_seconds: float) -> list[FeedEntry]:
-    """What ``GET /v1/feed`` does."""
+    """Long-poll the feed as ``GET /v1/feed`` does."""
     with suppress(TimeoutError):
         async with asyncio.timeout(wait_seconds):
             await parts.writer.grown(after)
@@ -144,28 +144,28 @@ class Stream:
         self._collector, self.name = collector, name
 
     async def offer(self, bound: Bound) -> Answer:
-        """See the port."""
+        """Deliver a batch to the collector and return the outcome."""
         return await self._collector.take(bound.body)
 
     async def probe(self) -> bool:
-        """See the port."""
+        """Return whether the collector is up."""
         await asyncio.sleep(COMMIT_SECONDS[0])
         return not self._collector.down
 
     async def close(self) -> None:
-        """Nothing is held."""
+        """Do nothing: there are no resources to release."""
 
 
 class Confirmations:
-    """A canary's :class:`~canary.reporting.confirmation_requests.ConfirmationSource`."""
+    """A :class:`~canary.reporting.confirmation_requests.ConfirmationSource` fed by the simulated collector."""
 
     def __init__(self, collector: SimulatedCollector) -> None:
         self._collector = collector
 
     async def run(self, hear: Hear) -> None:
-        """Until cancelled."""
-        leave = self._collector.listen(hear)
+        """Pass the collector's confirmation requests to the callback until cancelled."""
+        unsubscribe = self._collector.listen(hear)
         try:
             await asyncio.Event().wait()
         finally:
-            leave()
+            unsubscribe()

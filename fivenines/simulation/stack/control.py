@@ -1,4 +1,4 @@
-"""Faults on the simulated stack: the same values, routed by the same rules as on the real one (shell)."""
+"""Inject a drill's faults into the simulated stack, routing them by the same rules as on the real stack (shell)."""
 
 import time
 from dataclasses import dataclass
@@ -17,20 +17,20 @@ from fivenines.simulation.stack.region import Region
 
 
 class Processes(Protocol):
-    """What the supervisor does with processes."""
+    """Kills and restarts simulated processes, as the supervisor does with real ones."""
 
     async def kill(self, name: str) -> None:
-        """End one at once, and hold it down until :meth:`release`, however often it was killed."""
+        """Kill a process, and keep it down until :meth:`release` has been called once for each kill."""
         ...
 
     async def release(self, name: str) -> None:
-        """One killer less holds it down."""
+        """Undo one :meth:`kill`, and restart the process if that was the last."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Active:
-    """A fault in force."""
+    """An active fault, with the plan by which it was applied and the time at which it took effect."""
 
     id: str
     fault: Fault
@@ -39,7 +39,10 @@ class Active:
 
 
 class SimulatedControl:
-    """See :class:`fivenines.drills.ground.Control`. ``canaries``: the faults in force in each canary process, by its zone."""
+    """The simulated :class:`fivenines.drills.ground.Control`.
+
+    ``canaries`` holds the active faults of each canary process, by zone.
+    """
 
     def __init__(
         self,
@@ -57,37 +60,37 @@ class SimulatedControl:
         self._ids = count(1)
 
     def active(self) -> list[Active]:
-        """What is in force, oldest first."""
+        """Return the active faults, oldest first."""
         return list(self._active.values())
 
     async def faults(self) -> list[dict[str, Any]]:
-        """See the port."""
-        return [{"id": one.id} for one in self.active()]
+        """Return the id of each active fault."""
+        return [{"id": active.id} for active in self.active()]
 
     async def add(self, fault: Fault, lasts: float | None = None) -> dict[str, Any]:
-        """See the port; whoever puts a fault in force here takes it away again, so it has no length of its own."""
+        """Inject a fault. ``lasts`` is not supported: the caller removes the fault itself."""
         assert lasts is None
-        identity = f"f{next(self._ids)}"
+        fault_id = f"f{next(self._ids)}"
         try:
-            what = plan(fault, self._config, self._topology)
-            for name in what.kill:
+            fault_plan = plan(fault, self._config, self._topology)
+            for name in fault_plan.kill:
                 await self._processes.kill(name)
-            for name in what.freeze:
+            for name in fault_plan.freeze:
                 self._region.freeze(_zone(name))
-            for name in what.tell:
-                await self._tell(name, identity, fault)
+            for name in fault_plan.tell:
+                await self._tell(name, fault_id, fault)
         except (FaultRefused, NotHere) as error:
             raise ControlError(str(error)) from error
         at = time.time()
-        for name in what.restart:
+        for name in fault_plan.restart:
             await self._region.restart_zone(_zone(name))
-        if not what.restart:
-            self._active[identity] = Active(identity, fault, what, at)
-        self._region.note("fault", f"{identity} {fault.kind} in force")
-        return {"id": identity, "in_force_at": at}
+        if not fault_plan.restart:
+            self._active[fault_id] = Active(fault_id, fault, fault_plan, at)
+        self._region.note("fault", f"{fault_id} {fault.kind} in force")
+        return {"id": fault_id, "in_force_at": at}
 
     async def remove(self, identity: str) -> dict[str, Any]:
-        """See the port."""
+        """Remove a fault and undo its effects; raise ControlError if it is not active."""
         active = self._active.pop(identity, None)
         if active is None:
             raise ControlError(f"no fault '{identity}' is in force")
@@ -100,27 +103,27 @@ class SimulatedControl:
         self._region.note("fault", f"{identity} {active.fault.kind} removed")
         return {"id": identity, "removed_at": time.time()}
 
-    async def _tell(self, part: str, identity: str, fault: Fault) -> None:
+    async def _tell(self, part: str, fault_id: str, fault: Fault) -> None:
         if part == "dns":
-            self._region.names.admin.installed[identity] = fault
+            self._region.names.admin.installed[fault_id] = fault
         elif part == "traffic":
-            self._customers.add(identity, fault)
+            self._customers.add(fault_id, fault)
         elif part.startswith("canary-"):
-            self._canaries[_zone(part)][identity] = CanaryFault.model_validate(fault.as_told())
+            self._canaries[_zone(part)][fault_id] = CanaryFault.model_validate(fault.as_told())
         else:
-            await self._region.strike(_zone(part), identity, fault)
+            await self._region.strike(_zone(part), fault_id, fault)
 
-    async def _untell(self, part: str, identity: str, fault: Fault) -> None:
+    async def _untell(self, part: str, fault_id: str, fault: Fault) -> None:
         if part == "dns":
-            del self._region.names.admin.installed[identity]
+            del self._region.names.admin.installed[fault_id]
         elif part == "traffic":
-            self._customers.remove(identity)
+            self._customers.remove(fault_id)
         elif part.startswith("canary-"):
-            del self._canaries[_zone(part)][identity]
+            del self._canaries[_zone(part)][fault_id]
         elif fault.kind is not FaultKind.RESTART:
-            await self._region.relieve(_zone(part), identity, fault)
+            await self._region.relieve(_zone(part), fault_id, fault)
 
 
 def _zone(part: str) -> str:
-    """The zone in the name of a process."""
+    """Return the zone in a process name such as ``canary-az1``."""
     return part.partition("-")[2]

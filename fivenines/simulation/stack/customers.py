@@ -1,4 +1,4 @@
-"""The simulated stack's customers: the sample applications, and the ``load`` fault (shell)."""
+"""Customer traffic for the simulated stack: the sample applications and the ``load`` fault (shell)."""
 
 import asyncio
 from collections.abc import Callable
@@ -15,43 +15,43 @@ NOWHERE = ("", 0)
 
 
 class _Wire:
-    """Where SDKs send their events: to the collector, while it is up."""
+    """Stands in for the UDP socket through which SDKs send monitoring events to the collector."""
 
-    def __init__(self, hear: Callable[[bytes], None]) -> None:
-        self._hear = hear
+    def __init__(self, on_event: Callable[[bytes], None]) -> None:
+        self._hear = on_event
 
     def sendto(self, data: bytes, _address: tuple[str, int]) -> int:
-        """One event."""
+        """Pass one event to the callback."""
         self._hear(data)
         return len(data)
 
     def close(self) -> None:
-        """Nothing is held."""
+        """Do nothing: there are no resources to release."""
 
 
 class Customers:
-    """They ask as on the real stack, and all are heard as SDKs with monitoring on are: ``hear`` takes their events."""
+    """Runs the sample applications as on the real stack. All send SDK monitoring events, which go to ``on_event``."""
 
-    def __init__(self, config: TrafficConfig, hear: Callable[[bytes], None]) -> None:
+    def __init__(self, config: TrafficConfig, on_event: Callable[[bytes], None]) -> None:
         self._config = config
         self._session = new_session(timeout=aiohttp.ClientTimeout(total=ATTEMPT_SECONDS))
         self._applications = [
             Application(
-                table, config, self._session, SdkMonitor(f"{table}-service/{table}", NOWHERE, _Wire(hear)), seed
+                table, config, self._session, SdkMonitor(f"{table}-service/{table}", NOWHERE, _Wire(on_event)), seed
             )
             for seed, table in enumerate(config.tables)
         ]
         self._loads: dict[str, asyncio.Task[None]] = {}
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Send steady traffic until cancelled."""
         await steady(self._config, self._applications)
 
-    def add(self, identity: str, fault: Fault) -> None:
-        """Put a load on one key."""
+    def add(self, fault_id: str, fault: Fault) -> None:
+        """Start the traffic of a ``load`` fault."""
         loader = Application("", self._config, self._session, None, seed=0)
-        self._loads[identity] = asyncio.create_task(load(loader, fault.model_dump(mode="json")))
+        self._loads[fault_id] = asyncio.create_task(load(loader, fault.model_dump(mode="json")))
 
-    def remove(self, identity: str) -> None:
-        """Take it away."""
-        self._loads.pop(identity).cancel()
+    def remove(self, fault_id: str) -> None:
+        """Stop the traffic of a ``load`` fault."""
+        self._loads.pop(fault_id).cancel()

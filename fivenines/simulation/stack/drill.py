@@ -1,4 +1,4 @@
-"""One drill in virtual time, from nothing to its verdict (shell)."""
+"""Run one drill in virtual time: build a simulated stack, run the scenario on it, and return the verdict (shell)."""
 
 import asyncio
 import gc
@@ -28,9 +28,10 @@ ROOMS = ("canary", "cfa", "cluster", "collector", "traffic")
 
 @dataclass(frozen=True, slots=True)
 class Lived:
-    """A drill that was lived through. ``digest``: of everything that happened; ``lines``: all of it, when it was to be kept.
+    """The result of a simulated drill.
 
-    ``seconds``: virtual, the start and the wait for calm included; ``cpu_seconds``: real.
+    ``digest`` is the hash of the trace, and ``lines`` the trace itself if it was kept. ``seconds`` is virtual time,
+    including start-up and the wait for a healthy stack. ``cpu_seconds`` is real time.
     """
 
     verdict: Verdict
@@ -48,31 +49,31 @@ def live(scenario: Scenario, config: Config, *, seed: int, progress: Progress, k
         config = with_two_regions(config) if scenario.expect.region_loss else config
         regions = prepared_regions(_acting(scenario, config), Path(folder))
 
-        async def story() -> Lived:
+        async def main() -> Lived:
             loop = asyncio.get_running_loop()
             with exchanged(loop.time, lambda: WALL_CLOCK_EPOCH + loop.time()):
-                async with running_regions(regions, seed, stage) as ground:
-                    return await _run(scenario, ground, stage, seed=seed, progress=progress)
+                async with running_regions(regions, seed, stage) as environment:
+                    return await _run(scenario, environment, stage, seed=seed, progress=progress)
 
         random.seed(seed)
-        lived: Lived = act(stage, story, NetworkedLoop, ROOMS)
+        result: Lived = act(stage, main, NetworkedLoop, ROOMS)
     gc.collect()
-    return replace(lived, cpu_seconds=time.process_time() - began)
+    return replace(result, cpu_seconds=time.process_time() - began)
 
 
-async def _run(scenario: Scenario, ground: Ground, stage: Stage, *, seed: int, progress: Progress) -> Lived:
+async def _run(scenario: Scenario, environment: Ground, stage: Stage, *, seed: int, progress: Progress) -> Lived:
     loop = asyncio.get_running_loop()
     began = loop.time()
     try:
-        verdict = await run_one(scenario, ground, seed=seed, progress=progress)
+        verdict = await run_one(scenario, environment, seed=seed, progress=progress)
     except DrillFailed as error:
         verdict = could_not_run(scenario, seed, str(error))
-    # What follows is the end of all processes, which cancels tasks in no order: it is no part of the history.
+    # Take the digest now: the shutdown that follows cancels tasks in a nondeterministic order.
     return Lived(_with_promises(verdict, stage), stage.trace.digest, list(stage.trace.lines), loop.time() - began)
 
 
 def _with_promises(verdict: Verdict, stage: Stage) -> Verdict:
-    """A promise of the store that was broken meanwhile fails the drill, whatever the judgement made of it."""
+    """Fail the drill if the store violated an invariant during it, whatever the alarm engine reported."""
     if not stage.verdict.broken:
         return verdict
     problem = f"the store has broken a promise: {stage.verdict.broken[0]}"
@@ -80,7 +81,7 @@ def _with_promises(verdict: Verdict, stage: Stage) -> Verdict:
 
 
 def _acting(scenario: Scenario, config: Config) -> Config:
-    """Mitigations may act here, where a drill is about them: nothing real can be hurt."""
+    """Enable automatic mitigation if the scenario expects it, which is safe because nothing real is affected."""
     if scenario.expect.mitigated is None:
         return config
     mitigation = config.cfa.mitigation.model_copy(update={"mode": "act"})

@@ -1,4 +1,7 @@
-"""HTTP inside the simulated stack: small pages that programs serve, and the client that reads them (shell)."""
+"""A minimal HTTP server and a stand-in for aiohttp's client, both on the simulation's sockets (shell).
+
+The simulated stack uses them for metrics endpoints, the canaries' echo endpoint and customers' requests.
+"""
 
 import asyncio
 import errno
@@ -21,35 +24,35 @@ from cluster.api.connection import Connections, Limits, Request, Response
 from cluster.config.topology import Address
 
 Answer = Callable[[str], Awaitable[tuple[int, bytes]]]
-"""Status and body for a path."""
+"""Returns the status and the body for a request path."""
 
 
 class Site:
-    """A :class:`cluster.api.connection.Site` of a few pages."""
+    """A :class:`cluster.api.connection.Site` that passes the path of every request to one handler."""
 
     def __init__(self, answer: Answer) -> None:
         self._answer = answer
 
     async def answer(self, request: Request) -> Response:
-        """Whatever the path says."""
+        """Return the handler's response for the request's path."""
         return Response(*await self._answer(request.target))
 
     def begin(self, request: Request, then: Callable[[bytes | None], None]) -> None:  # noqa: ARG002 - Site's signature
-        """Every page has a task."""
+        """Decline the fast path, so that every request is handled in a task."""
         then(None)
 
     def refuse(self, reason: str) -> Response:
-        """Nobody here sends what is to be refused."""
+        """Reject a malformed request with 400; simulated clients do not send any."""
         return Response(400, reason.encode())
 
     def max_body_bytes(self, _headers: dict[str, str]) -> int:
-        """There are only questions."""
+        """Return 0: requests to this site have no body."""
         return 0
 
 
 @asynccontextmanager
 async def served(answer: Answer, address: Address) -> AsyncIterator[None]:
-    """Serve the pages at ``address`` inside the block."""
+    """Serve ``handler`` at ``address`` for the duration of the block."""
     connections = Connections(Site(answer), Limits())
     server = await connections.loop.create_server(lambda: connections.accept(""), address.host, address.port)
     try:
@@ -78,23 +81,23 @@ class _Content(msgspec.Struct):
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """An answer, as far as our programs look at :class:`aiohttp.ClientResponse`."""
+    """The subset of :class:`aiohttp.ClientResponse` that the simulated programs use."""
 
     status: int
     headers: Mapping[str, str]
     content: _Content
 
     async def read(self) -> bytes:
-        """The whole body."""
+        """Return the whole body."""
         return self.content.body
 
     async def json(self, **_options: object) -> Any:
-        """The body, which is JSON."""
+        """Parse the body as JSON."""
         return json.loads(self.content.body)
 
 
 class Session:
-    """What our programs use of :class:`aiohttp.ClientSession`: ``get``, with one deadline for all of it."""
+    """The subset of :class:`aiohttp.ClientSession` that the simulated programs use, with one timeout per request."""
 
     def __init__(self, *, timeout: aiohttp.ClientTimeout, **_options: Any) -> None:
         self._patience = timeout.total
@@ -109,31 +112,31 @@ class Session:
                 connection.abort()
 
     def get(self, url: Any, **_options: object) -> AbstractAsyncContextManager[Page]:
-        """A page; raises TimeoutError or :class:`aiohttp.ClientError`."""
+        """Send a GET request; raise TimeoutError or :class:`aiohttp.ClientError` on failure."""
         return self._ask("GET", str(url), {}, b"")
 
     def post(self, url: str, *, data: bytes, headers: Mapping[str, str]) -> AbstractAsyncContextManager[Page]:
-        """An answer to ``data``; raises what :meth:`get` does."""
+        """Send a POST request; raise the same errors as :meth:`get`."""
         return self._ask("POST", url, headers, data)
 
     @asynccontextmanager
     async def _ask(self, method: str, url: str, headers: Mapping[str, str], data: bytes) -> AsyncIterator[Page]:
         parts = urlsplit(url)
-        place = (parts.hostname or "", parts.port or 80)
+        address = (parts.hostname or "", parts.port or 80)
         target = f"{parts.path or '/'}?{parts.query}" if parts.query else parts.path or "/"
         lines = [f"{method} {target} HTTP/1.1", f"Host: {parts.netloc}", *(f"{n}: {v}" for n, v in headers.items())]
-        asked = "\r\n".join([*lines, f"Content-Length: {len(data)}", "\r\n"]).encode() + data
+        request = "\r\n".join([*lines, f"Content-Length: {len(data)}", "\r\n"]).encode() + data
         async with asyncio.timeout(self._patience):
-            connection = await self._connected(place)
+            connection = await self._connected(address)
             try:
-                said = await connection.ask(asked)
+                response = await connection.ask(request)
             except (ConnectionLost, MalformedHttp) as error:
                 raise aiohttp.ServerDisconnectedError(str(error)) from error
             except BaseException:
                 connection.abort()
                 raise
-        self._idle.setdefault(place, []).append(connection)
-        yield Page(said.status, CIMultiDict(said.headers), _Content(said.body))
+        self._idle.setdefault(address, []).append(connection)
+        yield Page(response.status, CIMultiDict(response.headers), _Content(response.body))
 
     async def _connected(self, place: tuple[str, int]) -> HttpConnection:
         idle = self._idle.get(place)
@@ -148,4 +151,4 @@ class Session:
 
 
 new_session = cast("Callable[..., aiohttp.ClientSession]", Session)
-"""Makes one, for programs that expect the real thing."""
+"""The session's constructor, typed as aiohttp's for code that expects a real session."""

@@ -1,4 +1,4 @@
-"""The simulated region as customers meet it: routers that listen, names, certificates, metrics pages (shell)."""
+"""The simulated store as a drill needs it: with listening routers, DNS, certificates and metrics endpoints (shell)."""
 
 import asyncio
 import dataclasses
@@ -34,11 +34,14 @@ _DOWN = frozenset({FaultKind.CRASH, FaultKind.POWER_OFF, FaultKind.RESTART})
 
 STARTED = "process_start_time_seconds"
 READ = ("store_requests", NODE_FAMILY, "store_build_info", STARTED, *DURABILITY_GAUGES)
-"""Families of the servers' metrics that the collector reads; writing the others out would cost more than all probes."""
+"""The metric families that the collector reads. Rendering the others would cost more than all the probes."""
 
 
 class WhatIsRead(CollectorRegistry):
-    """A router's registry that shows only those, and a start time of its own: all routers live in one process here."""
+    """A router's registry that exposes only the metrics that the collector reads; a second registry has them all.
+
+    It has its own start time metric, because all simulated routers share one process.
+    """
 
     def __init__(self, started: float) -> None:
         super().__init__()
@@ -46,27 +49,27 @@ class WhatIsRead(CollectorRegistry):
         Gauge(STARTED, "UTC epoch seconds", registry=self).set(started)
 
     def register(self, collector: Collector) -> None:
-        """Leave out what nobody reads."""
+        """Register a metric with the unfiltered registry, and with this one only if it is scraped."""
         self.whole.register(collector)
         if any(metric.name in READ for metric in getattr(collector, "describe", list)()):
             super().register(collector)
 
 
 class _Certificates:
-    """See :class:`fivenines.simulation.store.sockets.Certificates`: chosen by name and faults, as ``cluster.api.certificates`` does."""
+    """Chooses a simulated certificate by server name and active faults, as ``cluster.api.certificates`` does."""
 
     def __init__(self, topology: Topology, faults: FaultSet) -> None:
         self._by_host = {host: endpoint for endpoint, host in topology.endpoint_hosts.items()}
         self._first, self._faults = next(iter(topology.endpoint_hosts)), faults
 
     def shown(self, server_name: str) -> tuple[str, str | None]:
-        """The endpoint, and what is wrong with its certificate."""
+        """Return the endpoint for this server name, and its certificate's problem, if any."""
         endpoint = self._by_host.get(server_name.lower(), self._first)
         return endpoint, self._faults.tls_problem(endpoint)
 
 
 class Region(World):
-    """The store, and everything that listens."""
+    """A simulated store region whose routers, DNS server and metrics endpoints listen on simulated sockets."""
 
     def __init__(self, seed: int, stage: Stage, config: ClusterConfig, between: Network | None = None) -> None:
         super().__init__(seed, Size(archived=True), stage, config, between)
@@ -80,11 +83,11 @@ class Region(World):
         self._certificates = cast("ssl.SSLContext", _Certificates(self.topology, self.faults))
 
     def ports(self) -> Ports:
-        """Those of :class:`World`, with listeners."""
+        """Return the ports of :class:`World`, plus listeners for the routers and the nodes' metrics."""
         return dataclasses.replace(super().ports(), front=lambda _config, _topology: self._serve, metrics=self._metrics)
 
     async def _serve(self, router: Router, back: RouterBack, faults: FaultSet) -> None:
-        """What customers meet."""
+        """Serve a router's customer-facing API."""
         registry = WhatIsRead(self.wall_clock())
         self._registries[router.name] = registry.whole
         await serve_router(
@@ -101,7 +104,7 @@ class Region(World):
         )
 
     def _metrics(self, node: StorageNode, faults: FaultSet, address: Address) -> AbstractAsyncContextManager[None]:
-        """A node's metrics page."""
+        """Return a context manager that serves a node's metrics endpoint."""
         registry = node.metrics.registry.restricted_registry(READ)
         started = f"{STARTED} {self.wall_clock()}\n".encode()
 
@@ -117,19 +120,23 @@ class Region(World):
     # --- whole zones ----------------------------------------------------------------------------------------------------
 
     def hosts_of(self, zone: str) -> tuple[str, ...]:
-        """The addresses of all that a zone's process serves."""
-        found = next(each for each in self.topology.zones if each.name == zone)
-        return tuple(dict.fromkeys([*(r.https.host for r in found.routers), *(n.metrics.host for n in found.nodes)]))
+        """Return the host addresses of a zone's routers and nodes."""
+        zone_topology = next(candidate for candidate in self.topology.zones if candidate.name == zone)
+        return tuple(
+            dict.fromkeys(
+                [*(r.https.host for r in zone_topology.routers), *(n.metrics.host for n in zone_topology.nodes)]
+            )
+        )
 
     async def zones_off(self, *names: str) -> None:
-        """See :class:`World`; their connections end with them."""
+        """Power zones off as :class:`World` does, and close their connections."""
         for name in names:
             for host in self.hosts_of(name):
                 self.sockets.kill(host)
         await super().zones_off(*names)
 
     def freeze(self, zone: str) -> None:
-        """All processes of a zone stand still."""
+        """Pause all processes of a zone."""
         if (running := self.zones.get(zone)) is not None:
             for component in running.zone.components:
                 running.components.pause(component)
@@ -137,7 +144,7 @@ class Region(World):
             self.sockets.freeze(host)
 
     def thaw(self, zone: str) -> None:
-        """They go on."""
+        """Resume the processes of a frozen zone."""
         if (running := self.zones.get(zone)) is not None:
             for component in running.zone.components:
                 running.components.resume(component)
@@ -145,7 +152,7 @@ class Region(World):
             self.sockets.thaw(host)
 
     async def restart_zone(self, name: str) -> None:
-        """Stop a zone in good order, leaders first, and start it again."""
+        """Stop a zone gracefully, handing over its leaderships first, and start it again."""
         running = self.zones.get(name)
         if running is None:
             return
@@ -159,58 +166,62 @@ class Region(World):
 
     # --- faults of single components ----------------------------------------------------------------------------------------
 
-    async def strike(self, zone: str, identity: str, fault: Fault) -> None:
-        """Carry out what a zone's process is told. All zones know the same faults: one that is there already is known."""
+    async def strike(self, zone: str, fault_id: str, fault: Fault) -> None:
+        """Apply a fault as the zone's process would. All zones share one fault set, so a duplicate is ignored."""
         if fault.node is not None and fault.kind in _DOWN:
             await self.take_down(fault.node, crash=fault.kind is not FaultKind.RESTART)
             if fault.kind is FaultKind.RESTART:
                 await self.let_up(fault.node)
-        elif identity not in self.faults.installed():
+        elif fault_id not in self.faults.installed():
             if fault.kind is FaultKind.CORRUPT:
                 self.damaging(str(fault.node))
             running = self.zones.get(zone)
             if running is None:
-                self.faults.add(identity, fault)
+                self.faults.add(fault_id, fault)
             else:
-                await running.process.actions.add(identity, fault)
+                await running.process.actions.add(fault_id, fault)
 
-    async def relieve(self, zone: str, identity: str, fault: Fault) -> None:
-        """Take it back."""
+    async def relieve(self, zone: str, fault_id: str, fault: Fault) -> None:
+        """Undo a fault that was applied to a zone."""
         if fault.node is not None and fault.kind in _DOWN:
             await self.let_up(fault.node)
-        elif identity in self.faults.installed():
+        elif fault_id in self.faults.installed():
             running = self.zones.get(zone)
             if running is None:
-                self.faults.remove(identity)
+                self.faults.remove(fault_id)
             else:
-                await running.process.actions.remove(identity)
+                await running.process.actions.remove(fault_id)
 
-    # --- what zones say of themselves ---------------------------------------------------------------------------------------
+    # --- zone state and metrics -------------------------------------------------------------------------------------
 
     def states(self) -> list[dict[str, Any] | None]:
-        """Of each zone what its ``GET /state`` says; None of one that does not answer."""
+        """Return each zone's response to ``GET /state``, or None for a zone that is down."""
         return [self._state(zone.name) for zone in self.topology.zones]
 
     def metrics(self) -> dict[str, list[Metric]]:
-        """All metrics of the routers, storage nodes and zones that run."""
-        found: dict[str, CollectorRegistry] = {}
+        """Return all metrics of the running routers, storage nodes and zones, except muted ones."""
+        registries: dict[str, CollectorRegistry] = {}
         for zone, running in self.zones.items():
-            found[zone] = running.process.admin.registry
-            found |= {name: self._registries[name] for name in running.process.stores}
-            found |= {name: node.metrics.registry for name, node in running.components.nodes().items()}
-        return {name: list(each.collect()) for name, each in found.items() if not self.faults.metrics_muted(name)}
+            registries[zone] = running.process.admin.registry
+            registries |= {name: self._registries[name] for name in running.process.stores}
+            registries |= {name: node.metrics.registry for name, node in running.components.nodes().items()}
+        return {
+            name: list(registry.collect())
+            for name, registry in registries.items()
+            if not self.faults.metrics_muted(name)
+        }
 
     def serves(self, router: Router) -> bool:
-        """Whether a router's zone can serve everything."""
+        """Return whether the router's zone is running and ready."""
         running = self.zones.get(router.zone)
         return running is not None and running.process.admin.unready() is None
 
     async def scrub(self) -> dict[str, Any]:
-        """A scrub of every group, now; by group what it found."""
-        found: dict[str, Any] = {}
+        """Scrub every replication group now, and return the results by group."""
+        results: dict[str, Any] = {}
         for running in list(self.zones.values()):
-            found |= await running.process.admin.scrub()
-        return found
+            results |= await running.process.admin.scrub()
+        return results
 
     def _state(self, name: str) -> dict[str, Any] | None:
         running = self.zones.get(name)

@@ -1,4 +1,4 @@
-"""A simulated stack for each region, and the network between them (shell)."""
+"""Configure and start one simulated stack per region, connected by a simulated network (shell)."""
 
 import random
 from collections.abc import AsyncIterator
@@ -20,7 +20,7 @@ from fivenines.simulation.store.world import network_between
 
 
 def with_two_regions(config: Config) -> Config:
-    """The configuration if it has several regions; else two small ones."""
+    """Return the configuration unchanged if it has several regions, or else a copy with two small regions."""
     if len(config.cluster.regions) > 1:
         return config
     small = {"routers_per_zone": 1, "nodes_per_zone": 1, "endpoints": config.cluster.endpoints[:1]}
@@ -29,28 +29,28 @@ def with_two_regions(config: Config) -> Config:
 
 
 def prepared_regions(config: Config, folder: Path) -> list[tuple[Config, Topology]]:
-    """As :func:`prepared`, for every region."""
+    """Call :func:`prepared` for every region, with the secrets shared between them."""
     first, *others = regions(config.model_copy(update={"state_dir": folder})).values()
     for other in others:
         secrets.share(folder, other.state_dir)
-    return [prepared(its, its.state_dir) for its in (first, *others)]
+    return [prepared(region, region.state_dir) for region in (first, *others)]
 
 
 @asynccontextmanager
 async def running_regions(configs: list[tuple[Config, Topology]], seed: int, stage: Stage) -> AsyncIterator[Ground]:
-    """All regions run inside the block, which gets the first."""
+    """Run all regions for the duration of the block, and yield the drill environment of the first."""
     between = network_between(configs[0][0].cluster, random.Random(f"{seed} between"), stage.trace)
     between.weather = Weather(usual=FAR)
-    grounds = []
+    environments = []
     async with AsyncExitStack() as running:
-        for its_seed, (config, topology) in enumerate(configs, seed * len(configs)):
+        for region_seed, (config, topology) in enumerate(configs, seed * len(configs)):
             if is_witness(config):
-                witness = Region(its_seed, stage, config.cluster, between)
+                witness = Region(region_seed, stage, config.cluster, between)
                 await witness.start()
                 running.callback(witness.close)
             else:
-                stack = SimulatedStack(config, topology, its_seed, stage, between)
+                stack = SimulatedStack(config, topology, region_seed, stage, between)
                 await stack.start()
                 running.push_async_callback(stack.stop)
-                grounds.append(stack.ground())
-        yield replace(grounds[0], others=tuple(grounds[1:]))
+                environments.append(stack.ground())
+        yield replace(environments[0], others=tuple(environments[1:]))

@@ -1,4 +1,4 @@
-"""Many simulated drills side by side, each in a process that has nothing else to do (shell)."""
+"""Run several simulated drills in parallel, in a pool of worker processes (shell)."""
 
 import gc
 import multiprocessing
@@ -14,26 +14,26 @@ from fivenines.simulation.stack.drill import Lived, live
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """One drill of a series."""
+    """A scenario and the seed to run it with."""
 
     scenario: Scenario
     seed: int
 
 
 def run(wanted: Sequence[Wanted], config: Config, *, processes: int | None = None) -> Iterator[tuple[Wanted, Lived]]:
-    """The drills in their order, as soon as each is through; several run at a time. ``processes`` None: one a core."""
-    most = min(processes or os.cpu_count() or 1, len(wanted))
-    pool = ProcessPoolExecutor(most, multiprocessing.get_context("spawn"), _begin)
+    """Run the drills in parallel and yield the results in order. By default, there is one process per core."""
+    workers = min(processes or os.cpu_count() or 1, len(wanted))
+    pool = ProcessPoolExecutor(workers, multiprocessing.get_context("spawn"), _begin)
     try:
-        futures = [pool.submit(_live, one, config) for one in wanted]
-        for one, future in zip(wanted, futures, strict=True):
-            yield one, future.result()
+        futures = [pool.submit(_live, job, config) for job in wanted]
+        for job, future in zip(wanted, futures, strict=True):
+            yield job, future.result()
     finally:
         pool.shutdown(wait=True, cancel_futures=True)
 
 
 def _begin() -> None:
-    """Modules live as long as the process: the collection after each drill need not look at them."""
+    """Freeze the objects that live as long as the process, so that the collection after each drill skips them."""
     gc.collect()
     gc.freeze()
 

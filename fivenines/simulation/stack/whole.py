@@ -1,4 +1,7 @@
-"""The whole embedded stack in virtual time: its processes, their lives, and what a drill needs of it (shell)."""
+"""Assemble one region's simulated stack: the store, canaries, collector, alarm engine and customers (shell).
+
+The stack starts, kills and restarts these components, and provides the environment in which a drill runs.
+"""
 
 import asyncio
 import json
@@ -41,13 +44,14 @@ from fivenines.simulation.store.network import Network
 from fivenines.simulation.store.stage import Stage
 
 LOOK_SECONDS = 2.0
-"""Drills look less often than at the real stack: a look costs a tenth of a second's work, and the times that count are the judgement's."""
+"""Longer than on a real stack: a poll costs 0.1 s of CPU, and verdicts use the alarm engine's own timestamps."""
 
 
 def prepared(config: Config, folder: Path) -> tuple[Config, Topology]:
-    """The configuration with everything filled in, as :func:`fivenines.embedded.stack.prepare` does it, in a folder of its own.
+    """Return the resolved configuration and the topology, as :func:`fivenines.embedded.stack.prepare` does.
 
-    Nothing of the user's is asked: only the bundled store is there.
+    State goes into ``folder``. The user's own endpoints and checks are removed, so that only the bundled store is
+    probed.
     """
     canary = config.canary.model_copy(update={"endpoints": (), "checks": ()})
     config = config.model_copy(update={"canary": canary})
@@ -59,7 +63,10 @@ def prepared(config: Config, folder: Path) -> tuple[Config, Topology]:
 
 
 class SimulatedStack:
-    """Every process of the embedded stack. Make it inside a networked virtual loop; ``folder``: as :func:`prepared` left it."""
+    """All processes of the embedded stack in one region.
+
+    Create it inside a networked virtual loop, with the configuration and topology from :func:`prepared`.
+    """
 
     def __init__(
         self, config: Config, topology: Topology, seed: int, stage: Stage, between: Network | None = None
@@ -82,7 +89,7 @@ class SimulatedStack:
         self._killers: dict[str, int] = {}
 
     async def start(self) -> None:
-        """Switch everything on: the store and the judges first, then those who ask."""
+        """Start the collector, the alarm engine and the store, and then the canaries and customers."""
         await self.collector.start()
         self.judgement = await SimulatedJudgement.start(self.config.cfa, self.collector, self._call_hook)
         await self.region.start()
@@ -91,7 +98,7 @@ class SimulatedStack:
         self._running["traffic"] = asyncio.create_task(self.customers.run())
 
     async def stop(self) -> None:
-        """Switch everything off."""
+        """Stop all components."""
         for task in self._running.values():
             task.cancel()
         await asyncio.gather(*self._running.values(), return_exceptions=True)
@@ -102,7 +109,7 @@ class SimulatedStack:
     # --- processes (:class:`fivenines.simulation.stack.control.Processes`) ----------------------------------------------------
 
     async def kill(self, name: str) -> None:
-        """See the port."""
+        """Kill a zone, the collector or a canary, and keep it down until every kill has been released."""
         kind, _, zone = name.partition("-")
         if kind == "zone":
             await self.region.zones_off(zone)
@@ -118,7 +125,7 @@ class SimulatedStack:
             await asyncio.wait([running])
 
     async def release(self, name: str) -> None:
-        """See the port."""
+        """Release one kill, and restart the process if that was the last."""
         kind, _, zone = name.partition("-")
         if kind == "zone":
             await self.region.zone_on(zone)
@@ -145,7 +152,7 @@ class SimulatedStack:
         return Way(Spool(host.name, host.zone, boot, [stream.name]), [stream], None)
 
     async def _call_hook(self, hook: Hook, verb: Verb, body: dict[str, Any]) -> bool:
-        """What the hooks of the embedded stack do."""
+        """Carry out a mitigation as the embedded stack's hooks do."""
         try:
             return await self._mitigations.carry_out(Order.model_validate_json(json.dumps({"verb": verb, **body})))
         except MitigationRefused as refused:
@@ -154,7 +161,7 @@ class SimulatedStack:
     # --- for drills -----------------------------------------------------------------------------------------------------------
 
     def ground(self) -> Ground:
-        """This world, for a drill."""
+        """Return the environment through which a drill uses this stack."""
         return Ground(
             control=self.control,
             judgement=self.judgement,
@@ -174,18 +181,18 @@ class SimulatedStack:
 
 
 async def _serve_echo(_admin: Admin, host: str, port: int, listening: Callable[[], None]) -> None:
-    """Of a canary's pages the one that other canaries ask. aiohttp would remember every server that there ever was."""
+    """Serve only a canary's echo endpoint, which other canaries probe. aiohttp would leak every server it starts."""
 
-    async def answer(_path: str) -> tuple[int, bytes]:
+    async def respond(_path: str) -> tuple[int, bytes]:
         return 200, json.dumps({"at": time.time()}).encode()
 
-    async with served(answer, Address(host, port)):
+    async with served(respond, Address(host, port)):
         listening()
         await asyncio.Event().wait()
 
 
 class _Mitigations(Mitigations):
-    """What the embedded stack does for a mitigation, where nothing has to be asked over HTTP."""
+    """The embedded stack's mitigations, applied to the simulated region directly instead of over HTTP."""
 
     def __init__(self, topology: Topology, faults: SimulatedControl, region: Region) -> None:
         super().__init__(topology, cast("FaultControl", faults), {})
@@ -201,25 +208,25 @@ class _Mitigations(Mitigations):
 
 
 class _Zones:
-    """See :class:`fivenines.drills.ground.Zones`."""
+    """The simulated :class:`fivenines.drills.ground.Zones`."""
 
     def __init__(self, region: Region) -> None:
         self._region = region
         self.count = len(region.topology.zones)
 
     async def states(self) -> list[dict[str, Any] | None]:
-        """See the port."""
+        """Return the state of every zone, or None for a zone that is down."""
         return self._region.states()
 
     async def metrics(self, names: tuple[str, ...]) -> Pages:  # noqa: ARG002 (there is no text to parse)
-        """See the port."""
+        """Return all metrics of every running server."""
         return self._region.metrics()
 
     async def scrub(self) -> str:
-        """See the port."""
+        """Compare all replicas now, and return ``clean`` or the problem."""
         return scrub_verdict(await self._region.scrub())
 
     async def scrub_regions(self) -> list[dict[str, Any]]:
-        """See the port."""
+        """Compare all global tables with the other regions now, and return the results."""
         zones = list(self._region.zones.values())
-        return [one for zone in zones for one in await zone.process.admin.region_scrubs(now=True)]
+        return [comparison for zone in zones for comparison in await zone.process.admin.region_scrubs(now=True)]

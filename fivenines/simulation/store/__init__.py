@@ -1,1 +1,1 @@
-"""The bundled store alone in virtual time: loop, network, disks, faults from a seed."""
+"""Simulation of the bundled store: a virtual-time loop, simulated network and disks, workloads and seeded faults."""

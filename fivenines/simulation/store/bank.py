@@ -1,4 +1,4 @@
-"""A workload of transactions: transfers between accounts in two tables, beside plain writes and strong reads (shell)."""
+"""A transaction workload: transfers between accounts in two tables, plus plain writes and strong reads (shell)."""
 
 import asyncio
 import contextlib
@@ -21,7 +21,7 @@ _FAILURES = (StoreError, ConnectionError, TimeoutError)
 
 
 class Bank:
-    """Satisfies :class:`fivenines.simulation.store.workloads.Workload`."""
+    """Transfers money between accounts, and checks every read against the model in ``checkers.bank``."""
 
     def __init__(self, world: World) -> None:
         self._world, self._draw, self._books = world, world.draw("bank"), Books()
@@ -32,16 +32,16 @@ class Bank:
         await asyncio.gather(*(self._create(name, until) for name in TABLES))
 
     async def run(self, until: float) -> None:
-        """Open the bank and serve its customers."""
+        """Create the tables and run the customers until ``until``."""
         await self.open(until)
         await asyncio.gather(*(self._customer(until) for _ in range(CUSTOMERS)))
 
     async def judge(self) -> None:
-        """No intent remains, and the books are right."""
+        """Check that no transaction intent is left behind, and that a final read of all accounts is consistent."""
         for node in self._world.nodes().values():
             for name, group in node.groups.items():
-                if group.leads() and (left := node.items.system_places(name, intents.KIND)):
-                    self._world.verdict.breaks("no_intent_remains", self._now(), f"{name} holds {left}")
+                if group.leads() and (leftover := node.items.system_places(name, intents.KIND)):
+                    self._world.verdict.breaks("no_intent_remains", self._now(), f"{name} holds {leftover}")
         try:
             await self._through(self._audit)
         except (*_FAILURES, TransactionCancelled) as error:
@@ -80,14 +80,16 @@ class Bank:
         return name
 
     async def _transfer(self, until: float) -> None:
-        """Retry with the token after a failure, and sometimes after a success whose answer got lost."""
+        """Make one transfer. Retry with its token after a failure, and sometimes as if a response had been lost."""
         (source, target), amount = self._draw.sample(ACCOUNTS, 2), self._draw.randint(1, OVERDRAFT)
         entry = self._entry(source, target)
 
         async def send(router: RouterBack) -> None:
             actions = [await booking(router, source, -amount, entry), await booking(router, target, amount, entry)]
-            dies = self._now() < until - 15.0 and self._draw.random() < 0.15
-            async with asyncio.timeout(self._draw.uniform(0.0, self._draw.choice([0.03, 0.3])) if dies else None):
+            is_interrupted = self._now() < until - 15.0 and self._draw.random() < 0.15
+            async with asyncio.timeout(
+                self._draw.uniform(0.0, self._draw.choice([0.03, 0.3])) if is_interrupted else None
+            ):
                 await router.transact_write(actions, entry, b"")
 
         for _ in range(self._draw.randint(1, 6)):
@@ -106,7 +108,7 @@ class Bank:
                 return
 
     async def _annotate(self, router: RouterBack) -> None:
-        """A plain write, which no transaction may overwrite."""
+        """Make a write outside any transaction, which no transaction may overwrite."""
         number = self._draw.choice(ACCOUNTS)
         entry = self._entry(number)
         action = await booking(router, number, 0, entry)
@@ -115,8 +117,8 @@ class Bank:
 
     async def _audit(self, router: RouterBack) -> None:
         before = set(self._books.happened)
-        found = await router.transact_read([await account(router, number) for number in ACCOUNTS])
-        self._saw({number: answer.item for number, answer in enumerate(found)}, before)
+        responses = await router.transact_read([await account(router, number) for number in ACCOUNTS])
+        self._saw({number: response.item for number, response in enumerate(responses)}, before)
 
     async def _look(self, router: RouterBack) -> None:
         for number in self._draw.sample(ACCOUNTS, len(ACCOUNTS)):
@@ -124,14 +126,14 @@ class Bank:
             self._saw({number: (await router.read(*await account(router, number), strong=True)).item}, before)
 
     def _saw(self, items: dict[int, Item | None], before: set[str]) -> None:
-        seen = {number: account_in(item) for number, item in items.items()}
-        for promise, text in self._books.problems(seen, before, whole=len(seen) == len(ACCOUNTS)):
+        accounts = {number: account_in(item) for number, item in items.items()}
+        for promise, text in self._books.problems(accounts, before, whole=len(accounts) == len(ACCOUNTS)):
             self._world.verdict.breaks(promise, self._now(), text)
-        self._books.happened.update(entry for one in seen.values() for entry in one.entries)
+        self._books.happened.update(entry for state in accounts.values() for entry in state.entries)
 
 
 async def account(router: RouterBack, number: int) -> tuple[Table, ItemKey]:
-    """Where an account is."""
+    """Return the table and the key of an account."""
     table = await router.table(TABLES[number % len(TABLES)])
     if table is None:
         raise StoreError(ErrorKind.NO_SUCH_TABLE)
@@ -139,7 +141,7 @@ async def account(router: RouterBack, number: int) -> tuple[Table, ItemKey]:
 
 
 async def booking(router: RouterBack, number: int, amount: int, entry: str) -> Action:
-    """The update that adds ``amount`` to an account, within its overdraft."""
+    """Build the update that adds ``amount`` to an account, on condition that it stays within its overdraft."""
     parameters = {
         "Key": {"pk": {"S": str(number)}},
         "UpdateExpression": "ADD balance :amount SET entries = list_append(if_not_exists(entries, :none), :entry)",
@@ -156,7 +158,7 @@ async def booking(router: RouterBack, number: int, amount: int, entry: str) -> A
 
 
 def account_in(item: Item | None) -> Account:
-    """An account as its item has it."""
+    """Convert an item to an account; a missing item is an empty account."""
     if item is None:
         return Account(0, ())
     return Account(int(item["balance"]["N"]), tuple(entry["S"] for entry in item["entries"]["L"]))

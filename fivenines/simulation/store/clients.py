@@ -1,4 +1,4 @@
-"""Customers: each asks one thing after another through some router, and writes down what it was told (shell)."""
+"""Simulated clients that send one operation at a time to a router, and record each in the history (shell)."""
 
 import asyncio
 import random
@@ -24,24 +24,24 @@ from fivenines.simulation.store.trace import Trace
 SLOTS = ("a", "b")
 """The sort keys of every partition key."""
 CERTAINLY_NOT = frozenset({ErrorKind.NO_LEADER, ErrorKind.THROTTLED, ErrorKind.DISK_FULL, ErrorKind.NO_SUCH_TABLE})
-"""Refusals that promise that a write was not made; of any other failed write the outcome is unknown."""
+"""Errors which guarantee that a write was not applied. After any other error, its outcome is unknown."""
 
 
 class Region(Protocol):
-    """What customers see of the store."""
+    """The part of a simulated region that clients use."""
 
     def router(self, zone: str) -> RouterBack | None:
-        """A router of the zone, unless the zone is down."""
+        """Return a router of the zone, or None if the zone is down."""
         ...
 
     async def through(self, zone: str, work: Coroutine[Any, Any, Any]) -> Any:
-        """What ``work`` on the zone's router returns; raises ConnectionError when the zone falls meanwhile."""
+        """Await ``work`` as part of the zone's process; raise ConnectionError if the zone goes down meanwhile."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Habits:
-    """What customers like to do. ``weights`` by kind; ``gap_seconds``: mean pause between two operations of a client."""
+    """The clients' traffic mix. ``weights`` are by operation kind; ``gap_seconds`` is a client's mean pause."""
 
     clients: int
     keys: int
@@ -50,7 +50,7 @@ class Habits:
 
 
 class Client:
-    """One customer, who does one thing at a time. ``zones``: where it may ask, its own first."""
+    """A client that sends one operation at a time. ``zones`` are the zones that it may use, its own first."""
 
     def __init__(
         self,
@@ -73,7 +73,7 @@ class Client:
         self._keys = [f"k{number}" for number in range(habits.keys)]
 
     async def run(self, until: float) -> None:
-        """Ask now and then until virtual time ``until``."""
+        """Send random operations at random intervals until the virtual time ``until``."""
         loop = asyncio.get_running_loop()
         while True:
             pause = self._draw.expovariate(1.0 / self._habits.gap_seconds)
@@ -87,7 +87,7 @@ class Client:
         return self._zones[0] if self._draw.random() < 0.7 else self._draw.choice(self._zones)
 
     async def ask(self, kind: Kind, pk: str, sk: str, zone: str) -> Operation:
-        """One operation from call to return."""
+        """Perform one operation through a router of ``zone``, record it in the history, and return it."""
         loop = asyncio.get_running_loop()
         operation = self._history.call(self.name, kind, pk=pk, sk=sk, at=loop.time())
         if kind in (Kind.PUT, Kind.PUT_IF):
@@ -123,7 +123,7 @@ class Client:
             operation.reason = f"{error} "
 
 
-# --- what is said to a router -------------------------------------------------------------------------------------------
+# --- requests to a router -----------------------------------------------------------------------------------------
 
 
 async def _table_of(router: RouterBack, name: str) -> Table:
@@ -137,23 +137,23 @@ Heard = Callable[[Any], None]
 
 
 async def _shortly(begin: Callable[[Heard], None]) -> Any:
-    """What a router answers without a task, as its front asks it; None: the long way has to be gone."""
+    """Call a router's callback-based fast path, as its HTTP front does. None means that the slow path is needed."""
     future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
-    begin(lambda came: None if future.done() else future.set_result(came))
-    came = await future
-    if isinstance(came, StoreError):
-        raise came
-    return came
+    begin(lambda value: None if future.done() else future.set_result(value))
+    result = await future
+    if isinstance(result, StoreError):
+        raise result
+    return result
 
 
 async def _put(router: RouterBack, name: str, operation: Operation) -> None:
-    """Every other one wants to know what was there before, and so goes the long way."""
+    """Put an item. Every second put takes the slow path, which also returns the previous value."""
     table = await _table_of(router, name)
     item = {"pk": {"S": operation.pk}, "sk": {"S": operation.sk}, "v": {"S": operation.value}}
-    shortly = operation.number % 2 == 0 and await _shortly(
+    done = operation.number % 2 == 0 and await _shortly(
         lambda then: router.begin_put(table, _place(operation), item, then=then)
     )
-    if not shortly:
+    if not done:
         await _write(router, name, operation)
 
 
@@ -168,8 +168,8 @@ async def _write(router: RouterBack, name: str, operation: Operation) -> None:
         if operation.kind is Kind.PUT_IF:
             parameters |= _condition(operation.expected)
         request = WriteRequest(operation="PutItem", parameters=parameters)
-    answer = await router.write(table, _place(operation), request)
-    operation.seen[operation.sk] = _value(answer.result.old)
+    response = await router.write(table, _place(operation), request)
+    operation.seen[operation.sk] = _value(response.result.old)
 
 
 def _condition(expected: str | None) -> dict[str, Any]:
@@ -181,19 +181,19 @@ def _condition(expected: str | None) -> dict[str, Any]:
 async def _read(router: RouterBack, name: str, operation: Operation) -> None:
     table = await _table_of(router, name)
     strong, key = operation.kind is Kind.READ, _place(operation)
-    answer = await _shortly(lambda then: router.begin_read(table, key, strong=strong, then=then))
-    if answer is None:
-        answer = await router.read(table, key, strong=strong)
-    operation.seen[operation.sk] = _value(answer.item)
+    response = await _shortly(lambda then: router.begin_read(table, key, strong=strong, then=then))
+    if response is None:
+        response = await router.read(table, key, strong=strong)
+    operation.seen[operation.sk] = _value(response.item)
 
 
 async def _range(router: RouterBack, name: str, operation: Operation) -> None:
     table = await _table_of(router, name)
-    answer = await router.range(
+    response = await router.range(
         table, operation.pk.encode(), Bounds(), strong=True, forward=True, limit=None, after=None
     )
-    found = {item["sk"]["S"]: _value(item) for item in answer.items}
-    operation.seen.update({slot: found.get(slot) for slot in SLOTS})
+    values = {item["sk"]["S"]: _value(item) for item in response.items}
+    operation.seen.update({slot: values.get(slot) for slot in SLOTS})
 
 
 def _place(operation: Operation) -> ItemKey:

@@ -1,20 +1,20 @@
-"""The monotonic clock of a simulated machine: it began somewhere, and runs a little too fast or too slow (pure)."""
+"""A simulated machine's monotonic clock, which has an arbitrary origin and runs slightly fast or slow (pure)."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
 
 RATE_BOUND = 0.03
-"""Clocks run at 1 ± this.
+"""The maximum drift: clocks run at a rate of 1 ± this.
 
-A leader trusts its lease for ``lease - bound`` of its own seconds, a follower is bound for ``lease + bound`` of its own; both
-configurations of the simulation keep ``(1 + RATE_BOUND) / (1 - RATE_BOUND)`` below the quotient of the two. Faster drift is
-outside of what the store promises to survive (``drift_bound_seconds``).
+A leader trusts its lease for ``lease - bound`` seconds of its own clock, and a follower honours it for ``lease +
+bound`` of its own. Both timing configurations of the simulation keep ``(1 + RATE_BOUND) / (1 - RATE_BOUND)`` below the
+ratio of the two. Faster drift exceeds what the store promises to survive (``drift_bound_seconds``).
 """
 
 
 @dataclass(slots=True)
 class DriftingClock:
-    """``reading`` at the true time ``since``; from then on it runs at ``rate``. Called, it tells the time."""
+    """A callable clock that showed ``reading`` at the true time ``since``, and has run at ``rate`` from then on."""
 
     true: Callable[[], float]
     reading: float
@@ -22,7 +22,7 @@ class DriftingClock:
     rate: float = 1.0
 
     def __call__(self) -> float:
-        """The machine's own monotonic seconds now."""
+        """Return the machine's current monotonic time in seconds."""
         return self.reading + self.rate * (self.true() - self.since)
 
     def run_at(self, rate: float) -> None:

@@ -1,9 +1,8 @@
-"""The clocks of a process, exchanged for virtual ones while a simulation runs in it (shell).
+"""Replace the process's clock functions with virtual ones while a simulation runs (shell).
 
-Programs ask their clocks by name (``time.time()``, or ``from time import monotonic`` where a call must cost nothing). Handing a
-clock to each of them would make every probe dearer for the simulation's sake, so it is the names that change their meaning:
-those of the module ``time``, and what the modules of our rooms have taken from there. Nothing real gets in, and when the run is
-over everything is as before.
+Production code calls clocks directly: ``time.time()``, or ``from time import monotonic`` on hot paths. Passing a clock
+to all of it would slow every probe for the simulation's sake. Instead, this module patches the functions of ``time``,
+and the copies that the project's modules have imported. No real time leaks in, and everything is restored afterwards.
 """
 
 import sys
@@ -18,7 +17,7 @@ _REAL = {name: getattr(time, name) for name in ("time", "monotonic", "perf_count
 
 @contextmanager
 def exchanged(monotonic: Callable[[], float], wall: Callable[[], float]) -> Iterator[None]:
-    """Inside the block the process' clocks are these; both in seconds. Modules must be imported before."""
+    """Use these clocks, both in seconds, for the duration of the block. Modules must already be imported."""
     virtual: dict[str, Callable[[], float]] = {
         "time": wall,
         "monotonic": monotonic,
@@ -26,20 +25,20 @@ def exchanged(monotonic: Callable[[], float], wall: Callable[[], float]) -> Iter
         "time_ns": lambda: int(wall() * 1e9),
         "monotonic_ns": lambda: int(monotonic() * 1e9),
     }
-    places = [(time, name, _REAL[name], virtual[name]) for name in _REAL]
-    places += [
-        (module, name, value, virtual[known])
+    patches = [(time, name, _REAL[name], virtual[name]) for name in _REAL]
+    patches += [
+        (module, name, value, virtual[clock_name])
         for module in _ours()
         for name, value in vars(module).items()
-        for known, real in _REAL.items()
+        for clock_name, real in _REAL.items()
         if value is real
     ]
-    for module, name, _, exchange in places:
-        setattr(module, name, exchange)
+    for module, name, _, replacement in patches:
+        setattr(module, name, replacement)
     try:
         yield
     finally:
-        for module, name, real, _ in places:
+        for module, name, real, _ in patches:
             setattr(module, name, real)
 
 

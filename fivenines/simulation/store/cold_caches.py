@@ -1,4 +1,4 @@
-"""A workload that flushes the routers' caches throughout, and checks that MemDS does constant work (shell)."""
+"""A workload that keeps flushing the routers' caches, and checks that the metadata store's load is constant (shell)."""
 
 import asyncio
 
@@ -10,17 +10,17 @@ _FAULT = "cold caches"
 
 
 class ColdCaches:
-    """Satisfies :class:`fivenines.simulation.store.workloads.Workload`."""
+    """Checks that each request causes one lookup at MemDS, the metadata store, whether or not it hits the cache."""
 
     def __init__(self, world: World) -> None:
         self._world, self._draw = world, world.draw("cold caches")
 
     async def run(self, until: float) -> None:  # noqa: ARG002 (the fault stays until the check)
-        """The world's other customers meet the cold caches."""
+        """Install the cold-cache fault. The region's other clients provide the traffic."""
         self._world.faults.add(_FAULT, Fault(kind=FaultKind.COLD_CACHE, ms=self._draw.choice([0.0, 100.0, 1000.0])))
 
     async def judge(self) -> None:
-        """Each request is one lookup, within 5 %, whether the cache is cold or warm."""
+        """Check that each request makes one lookup, within 5 %, with a cold cache and then with a warm one."""
         await self._count("cold")
         self._world.faults.remove(_FAULT)
         await self._count("warm")

@@ -1,4 +1,4 @@
-"""After the faults everything comes back by itself: leaders, answers, equal replicas (shell)."""
+"""Check that after the last fault the store elects leaders, serves requests and has identical replicas (shell)."""
 
 import asyncio
 
@@ -13,13 +13,13 @@ from fivenines.simulation.store.clients import SLOTS, Client
 from fivenines.simulation.store.world import Inline, World
 
 GRACE_SECONDS = 10.0
-"""After the last fault: a power-off of everything, a whole lease waited out, an election, a search for the leader."""
+"""Time allowed after the last fault, enough for a full restart, a lease expiry, an election and a leader search."""
 PATIENCE_SECONDS = 30.0
-"""For the last replica to be rebuilt, and the last scrub to have mended what is rotten, once customers are served."""
+"""Time allowed, once requests are served again, to rebuild the last replica and for scrubs to repair corruption."""
 
 
 async def judge(world: World, history: History, client: Client, *, keys: int, calm_at: float) -> None:
-    """Judge the calm that began at ``calm_at``; ``client`` reads everything once more."""
+    """Check the fault-free period that began at ``calm_at``, and have ``client`` read every key once more."""
     loop = asyncio.get_running_loop()
     for operation in history.operations:
         if operation.called_at >= calm_at + GRACE_SECONDS and operation.outcome not in _ANSWERED:
@@ -38,7 +38,7 @@ async def judge(world: World, history: History, client: Client, *, keys: int, ca
 
 
 async def _compare_with_archive(world: World) -> None:
-    """What is archived makes the same items as the replicas hold; writes have ended, so all of it gets there."""
+    """Check that the archive rebuilds the items that the replicas hold. Writes have ended, so it must catch up."""
     loop = asyncio.get_running_loop()
     until = loop.time() + PATIENCE_SECONDS
     while (problem := await _unarchived(world)) is not None and loop.time() < until:
@@ -73,7 +73,7 @@ def _must_be_answered(world: World, operation: Operation) -> None:
 
 
 def _unlike(world: World) -> str | None:
-    """Why the region is not whole yet; None when every group has a leader and three members that hold the same items."""
+    """Return why the region has not recovered, or None if every group has a leader and three identical replicas."""
     nodes = world.nodes()
     if len(nodes) < len(world.zone_of):
         return f"nodes are down: {sorted(set(world.zone_of) - set(nodes))}"
@@ -86,7 +86,7 @@ def _unlike(world: World) -> str | None:
 
 
 def _members(replicas: list[HostedGroup]) -> list[HostedGroup]:
-    """Those that the leader says belong to the group and hold items."""
+    """Return the replicas that the leader lists as storage members of the group."""
     leader = next(group for group in replicas if group.leads())
     named = storage(leader.replica.members)
     return [group for group in replicas if group.node in named]
@@ -99,8 +99,8 @@ def _unwell(world: World, name: str, replicas: list[HostedGroup]) -> str | None:
     members = leader.replica.members
     if not len(storage(members)) == len(members) == len(world.config.zones):
         return f"{name} is not whole: {members}"
-    unwell = [g.node for g in _members(replicas) if not g.replica.votes or g.kept is not Kept.ITEMS]
-    return f"{name} has no vote or no items on {unwell}" if unwell else None
+    unhealthy = [g.node for g in _members(replicas) if not g.replica.votes or g.kept is not Kept.ITEMS]
+    return f"{name} has no vote or no items on {unhealthy}" if unhealthy else None
 
 
 def _unequal(world: World, name: str, replicas: list[HostedGroup]) -> str | None:

@@ -1,6 +1,7 @@
-"""A rolling deployment in a calm world: each zone is drained, stopped and started anew, and no request may fail (shell).
+"""Simulate a rolling deployment after the faults: drain and restart each zone while no request may fail (shell).
 
-Where the files allow it, the zones first go back to a version that reads only the oldest format, and then forward again.
+If the files on disk allow it, the zones first go back to a version that reads only the oldest format, and then forward
+again.
 """
 
 import asyncio
@@ -13,7 +14,7 @@ from fivenines.simulation.store.clients import SLOTS, Client
 from fivenines.simulation.store.world import World
 
 SHARE = 0.1
-"""Of the worlds that end with a deployment."""
+"""The fraction of runs that end with a deployment."""
 GAP_SECONDS = 0.04
 DRAIN_SECONDS = 0.5
 READY_SECONDS = 30.0
@@ -21,7 +22,7 @@ BAKE_SECONDS = 1.0
 
 
 async def roll(world: World, client: Client) -> None:
-    """Put a version on trial, then deploy under open-loop traffic, if the seed says so."""
+    """Test the deployment gate and then deploy under open-loop traffic, if the seed selects a deployment."""
     if world.verdict.broken or world.draw("has deployment").random() >= SHARE:
         return
     await gating.trial(world, client)
@@ -43,6 +44,7 @@ async def roll(world: World, client: Client) -> None:
 
 
 async def _unready(world: World, zone: str) -> str | None:
+    """Wait for the zone to be ready; return None once it is, or the reason why it is not on timeout."""
     for _ in range(round(READY_SECONDS / GAP_SECONDS)):
         connected = len(world.network.links_of(zone)) == len(world.zones) - 1
         reason = world.zones[zone].process.admin.unready() if connected else "not connected"
@@ -53,15 +55,15 @@ async def _unready(world: World, zone: str) -> str | None:
 
 
 async def _traffic(world: World, client: Client, serving: list[str], tasks: asyncio.TaskGroup) -> None:
-    draw = world.draw("deployment")
+    rng = world.draw("deployment")
 
-    async def ask() -> None:
-        kind, key = draw.choice((Kind.PUT, Kind.READ)), f"deployed {draw.randrange(8)}"
-        zone = draw.choice(serving)
+    async def send_one() -> None:
+        kind, key = rng.choice((Kind.PUT, Kind.READ)), f"deployed {rng.randrange(8)}"
+        zone = rng.choice(serving)
         operation = await client.ask(kind, key, SLOTS[0], zone)
         if operation.outcome is not Outcome.OK:
             world.verdict.breaks("deployment_serves", operation.returned_at, f"a planned stop failed {operation}")
 
     while True:
-        tasks.create_task(ask())
-        await asyncio.sleep(draw.expovariate(1 / GAP_SECONDS))
+        tasks.create_task(send_one())
+        await asyncio.sleep(rng.expovariate(1 / GAP_SECONDS))

@@ -1,4 +1,4 @@
-"""The simulation's disk and worker: in memory, in virtual time, and as forgetful, slow, full and rotten as real ones (shell)."""
+"""A simulated in-memory disk and its I/O worker, with power loss, slow fsyncs, full disks and bit rot (shell)."""
 
 import asyncio
 import contextlib
@@ -18,14 +18,14 @@ from fivenines.simulation.store.memory_files import Directory, MemoryFile
 T = TypeVar("T")
 
 FSYNC_SECONDS = 0.0015
-"""The mean of an exponential draw; about what this project's machines show (docs/reference/performance.md)."""
+"""The mean of the exponentially distributed fsync time, close to that in docs/reference/performance.md."""
 SLOWEST_FSYNC_SECONDS = 0.05
 
 
 class SimulatedDisk:
-    """A disk of one node; it outlives the node. See ``cluster.storage.disk.Disk`` for what a node does with it.
+    """One node's disk, which survives the node's restarts. Implements ``cluster.storage.disk.Disk``.
 
-    ``draw`` is the only source of chance: the same draws and the same calls give the same bytes.
+    ``rng`` is the only source of randomness: the same seed and the same calls give the same bytes.
     """
 
     def __init__(self, component: str, faults: DiskFaults | None = None, draw: random.Random | None = None) -> None:
@@ -35,43 +35,43 @@ class SimulatedDisk:
         self._databases: dict[str, MemoryDatabase] = {}
         self._steps: int | None = None
         self.off = False
-        """Whether the power is off: until the node that lost it is closed."""
+        """True from a power-off until the node that was using the disk is closed."""
         self.at_work: Callable[[], object] | None = None
-        """What the node's worker is doing just now."""
+        """The job that the node's worker is running now, if any."""
 
     @property
     def in_use(self) -> bool:
-        """Whether a node has it open (its item table, that is)."""
+        """True while a node has its item table open on this disk."""
         return bool(self._databases)
 
-    # --- what happens to disks ------------------------------------------------------------------------------------------
+    # --- fault injection --------------------------------------------------------------------------------------------
 
     def power_off(self) -> None:
-        """What was not synced may be gone, and what was being done may be half done. A node that uses it has to be closed."""
+        """Cut the power: unsynced data may be lost and the current job half done. The node must then be closed."""
         if self.off:
             return
         if self.at_work is not None and self._draw.random() < 0.5:
             self.fail_after(self._draw.randrange(6))
             with contextlib.suppress(OSError, apsw.Error):
                 self.at_work()
-        # A disk that nobody uses has its power back at once.
+        # A disk that is not in use gets its power back at once.
         self.off, self.at_work, self._steps = bool(self._databases), None, None
         self._directory = self._directory.after_power_off(self._draw)
 
     def fail_after(self, steps: int | None) -> None:
-        """Let so many further changes of files succeed, and none after them; None: all again."""
+        """Let ``steps`` more file changes succeed and fail all later ones; None removes the limit."""
         self._steps = steps
 
     def wipe(self) -> None:
-        """Another, empty disk is in its place."""
+        """Replace the disk with an empty one."""
         self._directory = Directory()
 
     def corrupt(self, name: str, offset: int, mask: int = 0xFF) -> None:
-        """Change a byte of a file, as rotting bits do."""
+        """Flip the bits of ``mask`` in one byte of a file."""
         self._directory.files[name].data[offset] ^= mask
 
     def rot(self) -> tuple[str, int] | None:
-        """Change some byte of some file that is in use; which one (None: there are no bytes)."""
+        """Flip a random bit in a file that is in use; return the file and offset, or None if there is no data."""
         names = sorted(n for n, file in self._directory.files.items() if file.data and ".damaged" not in n)
         if not names:
             return None
@@ -81,28 +81,28 @@ class SimulatedDisk:
         return name, offset
 
     def fsync_seconds(self) -> float:
-        """How long the next fsync takes."""
+        """Draw the duration of the next fsync."""
         seconds = min(self._draw.expovariate(1.0 / FSYNC_SECONDS), SLOWEST_FSYNC_SECONDS)
         return seconds * (self._faults.fsync_factor(self._component) if self._faults else 1.0)
 
     # --- files ----------------------------------------------------------------------------------------------------------
 
     def names(self, folder: str) -> list[str]:
-        """See ``cluster.storage.disk.Disk``."""
+        """Return the sorted names of the files directly in ``folder``."""
         self._powered()
         prefix = f"{folder}/" if folder else ""
         names = (name for name in self._directory.files if name.startswith(prefix))
         return sorted(name for name in names if "/" not in name[len(prefix) :])
 
     def read(self, name: str) -> bytes:
-        """See ``cluster.storage.disk.Disk``."""
+        """Return a file's contents."""
         self._powered()
         if name not in self._directory.files:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), name)
         return bytes(self._directory.files[name].data)
 
     def append(self, name: str, data: bytes) -> None:
-        """See ``cluster.storage.disk.Disk``; a full disk takes a part."""
+        """Append to a file. A full disk writes only part of the data before it raises."""
         file = self._file(name)
         try:
             self._step(grows=True)
@@ -113,19 +113,19 @@ class SimulatedDisk:
         file.write(data, len(file.data))
 
     def sync(self, name: str) -> float:
-        """See ``cluster.storage.disk.Disk``. The time passes in the worker."""
+        """Make a file and all file names durable. Return 0 seconds, because the worker simulates the delay."""
         self._step()
         self._file(name).sync()
         self._directory.sync()
         return 0.0
 
     def truncate(self, name: str, size: int) -> None:
-        """See ``cluster.storage.disk.Disk``."""
+        """Truncate a file to ``size`` bytes."""
         self._step()
         self._file(name).truncate(size)
 
     def replace(self, name: str, data: bytes) -> None:
-        """See ``cluster.storage.disk.Disk``."""
+        """Replace a file's contents atomically and durably."""
         draft = f"{name}.draft"
         self._directory.files.pop(draft, None)
         try:
@@ -138,14 +138,14 @@ class SimulatedDisk:
         self.rename(draft, name)
 
     def rename(self, old: str, new: str) -> None:
-        """See ``cluster.storage.disk.Disk``."""
+        """Rename a file durably."""
         self._step()
         self._directory.files[new] = self._directory.files.pop(old)
         self._step()
         self._directory.sync()
 
     def remove(self, name: str) -> None:
-        """See ``cluster.storage.disk.Disk``."""
+        """Remove a file durably, if it exists."""
         self._powered()
         if name in self._directory.files:
             self._step()
@@ -161,7 +161,7 @@ class SimulatedDisk:
             raise OSError(errno.EIO, "the power is off")
 
     def _step(self, *, grows: bool = False) -> None:
-        """A file or a name is about to be changed."""
+        """Raise OSError if the power is off, the step limit is reached, or a growing file meets a full disk."""
         self._powered()
         if self._steps is not None:
             if self._steps == 0:
@@ -173,7 +173,7 @@ class SimulatedDisk:
     # --- databases ------------------------------------------------------------------------------------------------------
 
     def database(self, name: str, blank: bytes) -> apsw.Connection:
-        """See ``cluster.storage.disk.Disk``."""
+        """Open a SQLite database for writing, creating it from ``blank`` if it does not exist."""
         if name not in self.names(""):
             self.remove(f"{name}-wal")
             self.remove(f"{name}-mark")
@@ -184,18 +184,18 @@ class SimulatedDisk:
         return self._databases[name].connect(apsw.SQLITE_OPEN_READWRITE)
 
     def reader(self, name: str) -> apsw.Connection:
-        """See ``cluster.storage.disk.Disk``."""
+        """Open a read-only connection to a database that is already open."""
         return self._databases[name].connect(apsw.SQLITE_OPEN_READONLY)
 
     def sync_database(self, name: str) -> float:
-        """See ``cluster.storage.disk.Disk``. The time passes in the worker."""
+        """Make a database's WAL durable. Return 0 seconds, because the worker simulates the delay."""
         self._powered()
         if f"{name}-wal" in self._directory.files:
             self._databases[name].sync("-wal")
         return 0.0
 
     def checkpoint(self, name: str) -> None:
-        """See ``cluster.storage.disk.Disk``."""
+        """Run a passive checkpoint of a database's WAL."""
         connection = self._databases[name].connect(apsw.SQLITE_OPEN_READWRITE)
         try:
             connection.config(apsw.SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1)
@@ -204,11 +204,11 @@ class SimulatedDisk:
             connection.close()
 
     def damaged_pages(self, name: str, first: int, count: int) -> tuple[set[int], bool]:
-        """See ``cluster.storage.disk.Disk``."""
+        """Return the damaged pages among ``count`` pages from ``first``, and whether more pages follow."""
         return self._databases[name].damaged_pages(first, count)
 
     def set_aside(self, name: str) -> str:
-        """See ``cluster.storage.disk.Disk``."""
+        """Rename a damaged database's files out of the way, and return the new name."""
         taken = set(self.names(""))
         aside = next(aside for n in itertools.count(1) if (aside := f"{name}.damaged-{n}") not in taken)
         for suffix in ("-wal", "", "-mark"):
@@ -217,7 +217,7 @@ class SimulatedDisk:
         return aside
 
     def close(self) -> None:
-        """See ``cluster.storage.disk.Disk``; the power is back, for the next node."""
+        """Close all databases, and restore the power for the next node that uses the disk."""
         for database in self._databases.values():
             database.close()
         self._databases.clear()
@@ -225,16 +225,16 @@ class SimulatedDisk:
 
 
 class SimulatedWorker:
-    """Runs a node's blocking work in turn, each piece after the time that its fsync takes, then all at once.
+    """Runs a node's blocking jobs one at a time: each waits for a simulated fsync, then runs in no virtual time.
 
-    When the power goes meanwhile, the work is never finished: nobody is told that it was.
+    If the power fails during the wait, the job never completes and its caller gets no result.
     """
 
     def __init__(self, disk: SimulatedDisk) -> None:
         self._disk, self._turn = disk, asyncio.Lock()
 
     async def run(self, work: Callable[[], T]) -> T:
-        """See ``cluster.storage.worker.Worker``."""
+        """Run a job after the earlier ones, and return its result."""
         async with self._turn:
             self._disk.at_work = work
             try:
@@ -246,6 +246,6 @@ class SimulatedWorker:
                 self._disk.at_work = None
 
     async def close(self) -> None:
-        """See ``cluster.storage.worker.Worker``."""
+        """Wait for the queued jobs to finish."""
         async with self._turn:
             pass

@@ -1,4 +1,4 @@
-"""Carrying out the plan of a run's faults, and taking each back (shell)."""
+"""Apply the faults that ``nemesis`` planned to a simulated region, and undo each when its time is up (shell)."""
 
 import asyncio
 import itertools
@@ -19,19 +19,19 @@ async def _nothing() -> None:
 
 
 class Striker:
-    """Strikes a world; :meth:`over` when every fault has been taken back."""
+    """Applies planned faults to one region at their scheduled times."""
 
     def __init__(self, world: World) -> None:
         self._world = world
         self._numbers = itertools.count(1)
         self._tasks: list[asyncio.Task[None]] = []
         self._beginnings: dict[Trouble, Callable[[Strike], Awaitable[End]]] = {
-            Trouble.CRASH: lambda strike: self._down(strike, crash=True),
+            Trouble.CRASH: lambda fault: self._down(fault, crash=True),
             Trouble.CRASH_IN_FSYNC: self._crash_in_fsync,
             Trouble.WIPE: self._damage,
             Trouble.ROT: self._damage,
             Trouble.ROT_ROWS: self._rot_rows,
-            Trouble.STOP: lambda strike: self._down(strike, crash=False),
+            Trouble.STOP: lambda fault: self._down(fault, crash=False),
             Trouble.ZONE_OFF: self._zones_off,
             Trouble.REGION_OFF: self._zones_off,
             Trouble.PAUSE: self._pause,
@@ -40,68 +40,70 @@ class Striker:
             Trouble.TABLE: self._table,
         }
 
-    def schedule(self, strikes: tuple[Strike, ...], began_at: float) -> None:
-        """Let every strike come at its time."""
+    def schedule(self, faults: tuple[Strike, ...], began_at: float) -> None:
+        """Schedule each fault at its offset from ``began_at``."""
         loop = asyncio.get_running_loop()
-        for strike in strikes:
-            loop.call_at(began_at + strike.at, self._strike, strike)
+        for fault in faults:
+            loop.call_at(began_at + fault.at, self._strike, fault)
 
-    def _strike(self, strike: Strike) -> None:
-        self._tasks.append(asyncio.create_task(self._live(strike)))
+    def _strike(self, fault: Strike) -> None:
+        self._tasks.append(asyncio.create_task(self._live(fault)))
 
     async def over(self) -> None:
-        """Wait until all is taken back."""
+        """Wait until every fault that has started is undone."""
         await asyncio.gather(*self._tasks)
 
-    async def begin(self, strike: Strike) -> End:
-        """Let the fault begin now; what takes it back."""
-        return await self._beginnings.get(strike.trouble, self._install)(strike)
+    async def begin(self, fault: Strike) -> End:
+        """Apply the fault now, and return the function that undoes it."""
+        return await self._beginnings.get(fault.trouble, self._install)(fault)
 
-    async def _live(self, strike: Strike) -> None:
-        self._world.note("strike", str(strike))
-        end = await self.begin(strike)
-        await asyncio.sleep(strike.seconds)
-        self._world.note("relief", str(strike))
-        await end()
+    async def _live(self, fault: Strike) -> None:
+        self._world.note("strike", str(fault))
+        undo = await self.begin(fault)
+        await asyncio.sleep(fault.seconds)
+        self._world.note("relief", str(fault))
+        await undo()
 
-    # --- faults that have a word in ``cluster.faults.fault`` ---------------------------------------------------------------------
+    # --- faults that ``cluster.faults.fault`` implements ------------------------------------------------------------
 
-    async def _install(self, strike: Strike) -> End:
+    async def _install(self, fault: Strike) -> End:
         fault_id = f"fault-{next(self._numbers)}"
-        self._world.faults.add(fault_id, fault_of(strike))
+        self._world.faults.add(fault_id, fault_of(fault))
 
         async def remove() -> None:
             self._world.faults.remove(fault_id)
 
         return remove
 
-    # --- faults of machines -----------------------------------------------------------------------------------------------
+    # --- machine faults ---------------------------------------------------------------------------------------------
 
-    async def _down(self, strike: Strike, *, crash: bool) -> End:
-        (node,) = strike.places
+    async def _down(self, fault: Strike, *, crash: bool) -> End:
+        (node,) = fault.places
         await self._world.take_down(node, crash=crash)
         return lambda: self._world.let_up(node)
 
-    async def _crash_in_fsync(self, strike: Strike) -> End:
-        """Bytes gather for a while, written and not yet durable, before the power goes."""
-        slow = await self._install(Strike(strike.at, Trouble.SLOW_DISK, strike.places, strike.seconds, strike.amount))
-        await asyncio.sleep(strike.seconds / 2)
-        end = await self._down(strike, crash=True)
-        await slow()
-        return end
+    async def _crash_in_fsync(self, fault: Strike) -> End:
+        """Slow the disk down so that unsynced writes accumulate, then cut the power."""
+        undo_slow_disk = await self._install(
+            Strike(fault.at, Trouble.SLOW_DISK, fault.places, fault.seconds, fault.amount)
+        )
+        await asyncio.sleep(fault.seconds / 2)
+        undo = await self._down(fault, crash=True)
+        await undo_slow_disk()
+        return undo
 
-    async def _damage(self, strike: Strike) -> End:
-        (node,) = strike.places
-        end = await self._down(strike, crash=True)
+    async def _damage(self, fault: Strike) -> End:
+        (node,) = fault.places
+        undo = await self._down(fault, crash=True)
         self._world.damaging(node)
-        if strike.trouble is Trouble.WIPE:
+        if fault.trouble is Trouble.WIPE:
             self._world.disks[node].wipe()
-        for _ in range(int(strike.amount)):
+        for _ in range(int(fault.amount)):
             self._world.note("rot", f"{node}: {self._world.disks[node].rot()}")
-        return end
+        return undo
 
-    async def _rot_rows(self, strike: Strike) -> End:
-        (name,) = strike.places
+    async def _rot_rows(self, fault: Strike) -> End:
+        (name,) = fault.places
         node = self._world.node(name)
         if node is not None and node.items.damaged is None:
             self._world.damaging(name)
@@ -111,17 +113,17 @@ class Striker:
                 node.condemn(str(error))
         return _nothing
 
-    async def _zones_off(self, strike: Strike) -> End:
-        names = self._world.config.zones if strike.trouble is Trouble.REGION_OFF else strike.places
+    async def _zones_off(self, fault: Strike) -> End:
+        names = self._world.config.zones if fault.trouble is Trouble.REGION_OFF else fault.places
         await self._world.zones_off(*names)
 
-        async def on() -> None:
+        async def power_on() -> None:
             await asyncio.gather(*(self._world.zone_on(name) for name in names))
 
-        return on
+        return power_on
 
-    async def _pause(self, strike: Strike) -> End:
-        (node,) = strike.places
+    async def _pause(self, fault: Strike) -> End:
+        (node,) = fault.places
         zone = self._world.zones.get(self._world.zone_of[node])
         if zone is None or not zone.components.up(node):
             return _nothing
@@ -132,21 +134,21 @@ class Striker:
 
         return resume
 
-    async def _break_link(self, strike: Strike) -> End:
-        mend = self._world.network.break_link(*strike.places)
+    async def _break_link(self, fault: Strike) -> End:
+        repair = self._world.network.break_link(*fault.places)
 
-        async def mended() -> None:
-            mend()
+        async def undo() -> None:
+            repair()
 
-        return mended
+        return undo
 
-    async def _clock(self, strike: Strike) -> End:
-        (node,) = strike.places
-        self._world.clocks[node].run_at(1.0 + RATE_BOUND * strike.amount)
+    async def _clock(self, fault: Strike) -> End:
+        (node,) = fault.places
+        self._world.clocks[node].run_at(1.0 + RATE_BOUND * fault.amount)
         return _nothing
 
-    async def _table(self, _strike: Strike) -> End:
-        """Through whatever zone is up; a table may fail to come, or stay: both are answers."""
+    async def _table(self, _fault: Strike) -> End:
+        """Create a table through any zone that is up, and delete it on undo. Either request is allowed to fail."""
         number = next(self._numbers)
         name = f"extra-{number}"
         table = Table(
@@ -175,25 +177,27 @@ class Striker:
             self._world.note("refused", f"{type(error).__name__} {error}")
 
 
-def fault_of(strike: Strike) -> Fault:
-    """The strike in the words of the live faults."""
-    path = strike.trouble in (Trouble.CUT, Trouble.CUT_ONE_WAY, Trouble.DROP, Trouble.DELAY)
-    place: dict[str, object] = (
-        dict(zip(("from", "to"), map(_end, strike.places), strict=True)) if path else {"node": strike.places[0]}
+def fault_of(fault: Strike) -> Fault:
+    """Convert a planned fault to the fault model of the real store."""
+    is_network_fault = fault.trouble in (Trouble.CUT, Trouble.CUT_ONE_WAY, Trouble.DROP, Trouble.DELAY)
+    target: dict[str, object] = (
+        dict(zip(("from", "to"), map(_end, fault.places), strict=True))
+        if is_network_fault
+        else {"node": fault.places[0]}
     )
     extra: dict[Trouble, dict[str, object]] = {
         Trouble.CUT: {"kind": "partition"},
         Trouble.CUT_ONE_WAY: {"kind": "partition", "one_way": True},
-        Trouble.DROP: {"kind": "drop", "probability": strike.amount},
-        Trouble.DELAY: {"kind": "delay", "ms": strike.amount * 1000.0},
-        Trouble.SLOW_DISK: {"kind": "slow_disk", "factor": max(1.0, strike.amount)},
+        Trouble.DROP: {"kind": "drop", "probability": fault.amount},
+        Trouble.DELAY: {"kind": "delay", "ms": fault.amount * 1000.0},
+        Trouble.SLOW_DISK: {"kind": "slow_disk", "factor": max(1.0, fault.amount)},
         Trouble.FULL_DISK: {"kind": "disk_full"},
         Trouble.STALL_ARCHIVE: {"kind": "archive_stall"},
-        Trouble.SKEW: {"kind": "skew", "seconds": strike.amount},
+        Trouble.SKEW: {"kind": "skew", "seconds": fault.amount},
     }
-    return Fault.model_validate({**place, **extra[strike.trouble]})
+    return Fault.model_validate({**target, **extra[fault.trouble]})
 
 
 def _end(place: str) -> object:
-    """A zone means all its components."""
+    """Return one end of a network path: a component's name, or for a zone a selector of all its components."""
     return place if "-" in place else {"zone": place}

@@ -1,4 +1,7 @@
-"""A version on trial in one zone: probes feed the deployment gate, whose answer must fit what the seed has broken (shell)."""
+"""Test the deployment gate in simulation: run a new version in one zone, and check the gate's decision (shell).
+
+The seed chooses whether the version is good, failing or slow, or whether all versions suffer an outage.
+"""
 
 import asyncio
 from bisect import bisect_left
@@ -29,24 +32,24 @@ TRIALS: dict[str, tuple[dict[str, Any] | None, Decision]] = {
         "hold",
     ),
 }
-"""By name: the fault that begins with the version, and the right answer."""
+"""For each trial: the fault that starts with the new version, and the correct decision."""
 
 
 async def trial(world: World, client: Client) -> None:
-    """Run the trial that the seed chooses. Its fault ends with the gate's answer."""
+    """Run the trial that the seed chooses. Its fault is removed once the gate has decided."""
     name = world.draw("trial").choice(list(TRIALS))
     fault, expected = TRIALS[name]
     if fault is not None:
         world.faults.add(_FAULT, Fault.model_validate(fault))
-    answer = await _answer(world, client)
+    result = await _answer(world, client)
     world.faults.remove(_FAULT)
-    world.note("gate", said := f"{name}: {answer.decision}, {answer.reason}")
-    if answer.decision != expected:
-        world.verdict.breaks("gate_is_right", asyncio.get_running_loop().time(), said)
+    world.note("gate", summary := f"{name}: {result.decision}, {result.reason}")
+    if result.decision != expected:
+        world.verdict.breaks("gate_is_right", asyncio.get_running_loop().time(), summary)
 
 
 async def _answer(world: World, client: Client) -> Answer:
-    """Probe, and ask as a pipeline does, until the answer is not hold or patience ends."""
+    """Send probes and poll the gate as a pipeline would, until it decides something other than hold or time is up."""
     history, zones = VersionHistory(), world.config.zones
     async with asyncio.TaskGroup() as probes:
         for _ in range(PATIENCE_SECONDS // SLOT_SECONDS):
@@ -55,9 +58,9 @@ async def _answer(world: World, client: Client) -> Answer:
                 await asyncio.sleep(GAP_SECONDS)
             at = world.wall_clock()
             situation = Situation(at=at, sources=history.counts(None, at), allowed=ALLOWED)
-            if (answer := decide(Question(version="new", bake=15), situation)).decision != "hold":
+            if (result := decide(Question(version="new", bake=15), situation)).decision != "hold":
                 break
-    return answer
+    return result
 
 
 async def _probe(world: World, client: Client, zone: str, history: VersionHistory) -> None:
@@ -70,6 +73,6 @@ async def _probe(world: World, client: Client, zone: str, history: VersionHistor
         software_version="new" if zone == ZONE else "old",
     )  # fmt: skip
     counts = {observation.Outcome.SUCCESS if good else observation.Outcome.SERVER_FAULT: 1}
-    latency = tuple(int(good and each == bucket) for each in range(BUCKETS))
+    latency = tuple(int(good and index == bucket) for index in range(BUCKETS))
     reading = Reading(series=series, at=int(began), counts=counts, latency=latency)
     history.take(FeedEntry(cursor=0, received_at=at, host=zone, zone=zone, vantage=vantage, readings=(reading,)), at)

@@ -1,4 +1,7 @@
-"""A seed with several regions: one of them goes dark, then faults strike all, then calm, then the judgement (shell)."""
+"""Run a multi-region simulation with a global table (shell).
+
+First one region loses power, then faults hit all regions, then the faults stop and the regions must converge.
+"""
 
 import asyncio
 import itertools
@@ -18,25 +21,25 @@ from fivenines.simulation.store.tally import Report
 from fivenines.simulation.store.world import TABLE
 
 MODES: dict[int, Mode] = {19: "eventual", 39: "strong"}
-"""By the remainder of the seed. Such a world costs several plain ones."""
+"""The table's consistency mode by ``seed % MODULUS``. These runs are rare, as each costs several ordinary ones."""
 MODULUS = 40
 SETTLE_SECONDS, DARK_SECONDS, FAULTY_SECONDS, CALM_SECONDS = 4.0, 8.0, 30.0, 18.0
 
 
 def mode_of(seed: int) -> Mode | None:
-    """The mode of the seed's global table; None: the seed has one region."""
+    """Return the consistency mode of the seed's global table, or None if the seed has a single region."""
     return MODES.get(seed % MODULUS)
 
 
 class GlobalRun:
-    """Made inside a virtual loop."""
+    """One multi-region run with its regions, clients and planned faults. Create it inside a virtual loop."""
 
     def __init__(self, seed: int, mode: Mode, stage: Stage) -> None:
         self._stage, self._strong, self._history = stage, mode == "strong", History()
-        draw = self._draw = random.Random(f"{seed} regions")
-        count = 3 if self._strong else draw.choice([2, 2, 3])
-        self.regions = Regions(seed, stage, mode, count=count, witness=self._strong and draw.random() < 0.5)
-        # Strong tables need contention. Eventual ones need many items, because only an item's last writes are judged.
+        rng = self._draw = random.Random(f"{seed} regions")
+        count = 3 if self._strong else rng.choice([2, 2, 3])
+        self.regions = Regions(seed, stage, mode, count=count, witness=self._strong and rng.random() < 0.5)
+        # Strong tables need contention. Eventual ones need many items, because only an item's last writes are checked.
         weights = ((Kind.PUT, 2.0), (Kind.PUT_IF, 1.0), (Kind.DELETE, 1.0), (Kind.READ, 2.0 if self._strong else 0.5))
         self._habits = Habits(clients=2, keys=2 if self._strong else 12, gap_seconds=0.6, weights=weights)
         self._region_of = {f"{name}-c{n}": name for name in self.regions.serving for n in range(self._habits.clients)}
@@ -50,18 +53,18 @@ class GlobalRun:
         self._strikes = {name: self._plan() for name in self.regions.worlds}
 
     def _plan(self) -> tuple[Strike, ...]:
-        """A region's faults. Damaged disks are left to the plain worlds: they would excuse the scrub's errors in the log."""
+        """Plan one region's faults, without disk damage, which would excuse the scrub's errors in the log."""
         nodes: dict[str, tuple[str, ...]] = {zone: (f"{zone}-node-1",) for zone in self.regions.zones}
-        strikes = plan(self._draw, Ground(nodes), begins_at=0.0, ends_at=FAULTY_SECONDS)
+        faults = plan(self._draw, Ground(nodes), begins_at=0.0, ends_at=FAULTY_SECONDS)
         skew = self._draw.choice([0.2, 2.0, 3600.0]) * self._draw.uniform(-1.0, 1.0)
         skewed = [Strike(0.0, Trouble.SKEW, node, FAULTY_SECONDS, skew) for node in nodes.values()]
         return (
             *skewed,
-            *(strike for strike in strikes if strike.trouble not in (*DAMAGE, Trouble.SKEW, Trouble.TABLE)),
+            *(fault for fault in faults if fault.trouble not in (*DAMAGE, Trouble.SKEW, Trouble.TABLE)),
         )
 
     async def live(self, report: Report) -> History:
-        """Live through it; what the customers saw."""
+        """Run all phases and the final checks, and return the clients' history."""
         await self.regions.start()
         await asyncio.sleep(SETTLE_SECONDS)
         await self._one_region_dark()
@@ -72,7 +75,7 @@ class GlobalRun:
         await splitting.judge()
         await self._judge()
         report.elections = sum(world.watch.agreement.elections for world in self.regions.worlds.values())
-        report.strikes.update(strike.trouble.value for strikes in self._strikes.values() for strike in strikes)
+        report.strikes.update(fault.trouble.value for faults in self._strikes.values() for fault in faults)
         return self._history
 
     def _breaks(self, promise: str, text: str) -> None:
@@ -94,21 +97,21 @@ class GlobalRun:
                 self._breaks("other_regions_serve", f"only {name} is dark, and yet: {op}")
 
     async def _faults(self) -> None:
-        regions, draw = self.regions, self._draw
+        regions, rng = self.regions, self._draw
         regions.network.weather = Weather(
-            usual=(FAR[0], draw.choice([0.02, 0.1])), hiccup=(0.03, draw.choice([0.3, 3.0]))
+            usual=(FAR[0], rng.choice([0.02, 0.1])), hiccup=(0.03, rng.choice([0.3, 3.0]))
         )
-        strikers = {name: Striker(world) for name, world in regions.worlds.items()}
-        for name, striker in strikers.items():
-            striker.schedule(self._strikes[name], self._stage.now())
+        executors = {name: Striker(world) for name, world in regions.worlds.items()}
+        for name, executor in executors.items():
+            executor.schedule(self._strikes[name], self._stage.now())
         traffic = asyncio.create_task(self._traffic(FAULTY_SECONDS))
         # The traffic ends during a cut, so that the last writes of many items are concurrent.
-        for seconds in (draw.uniform(0.5, 6.0), FAULTY_SECONDS):
-            await asyncio.sleep(draw.uniform(6.0, 10.0))
-            with regions.cut(*draw.sample(list(regions.worlds), 2)):
+        for seconds in (rng.uniform(0.5, 6.0), FAULTY_SECONDS):
+            await asyncio.sleep(rng.uniform(6.0, 10.0))
+            with regions.cut(*rng.sample(list(regions.worlds), 2)):
                 await asyncio.wait([traffic], timeout=seconds)
         async with asyncio.timeout(convergence.PATIENCE_SECONDS):
-            await asyncio.gather(traffic, *(striker.over() for striker in strikers.values()))
+            await asyncio.gather(traffic, *(executor.over() for executor in executors.values()))
         regions.network.weather = Weather(usual=FAR)
 
     async def _judge(self) -> None:
@@ -120,14 +123,14 @@ class GlobalRun:
             await self._judge_item(f"k{number}", sk)
         if self._strong:
             answers.judge(self._history, SLOTS, self._stage.verdict, self._stage.now())
-        for found in await self.regions.scrub():
-            if not found["clean"] or found["in_flight"]:
-                self._breaks("regions_equal", f"the scrub finds {found}")
+        for comparison in await self.regions.scrub():
+            if not comparison["clean"] or comparison["in_flight"]:
+                self._breaks("regions_equal", f"the scrub finds {comparison}")
 
     async def _judge_item(self, pk: str, sk: str) -> None:
         zone, reads = self.regions.zones[0], []
         readers = self._clients[:: self._habits.clients]
-        if self._strong:  # These may finish a write whose proposer fell.
+        if self._strong:  # These reads may complete a write whose proposer crashed.
             reads += [await client.ask(Kind.READ, pk, sk, zone) for client in readers]
             await asyncio.sleep(0.5)
         final = [await client.ask(Kind.EVENTUAL_READ, pk, sk, zone) for client in readers] + reads[-1:]

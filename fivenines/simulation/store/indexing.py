@@ -1,4 +1,4 @@
-"""A workload: a table with secondary indexes, one of which is created, deleted and created again under traffic and faults (shell)."""
+"""A secondary-index workload: one index is created, deleted and recreated under traffic and faults (shell)."""
 
 import asyncio
 import contextlib
@@ -54,14 +54,14 @@ _EVERYTHING = IndexRange(lower=b"", upper=b"\xff")
 
 
 class Indexing:
-    """See :class:`fivenines.simulation.store.workloads.Workload`."""
+    """Writes to an indexed table, changes its indexes, and checks that each index matches the table's items."""
 
     def __init__(self, world: World) -> None:
         self._world, self._draw, self._loop = world, world.draw("indexes"), asyncio.get_running_loop()
 
     async def run(self, until: float) -> None:
-        """Write, change the indexes, and check every replica all the while."""
-        # A backfill of a dozen items must last seconds, so that writes and faults meet it.
+        """Write items and change the indexes, checking every replica continuously."""
+        # Slow the backfill of a dozen items down to seconds, so that it overlaps with writes and faults.
         with patch.object(index_rows, "SLICE_ROWS", 2), patch.object(upkeep, "PAUSE_SECONDS", 0.5):
             await self._use(until)
 
@@ -77,7 +77,7 @@ class Indexing:
             self._check_replicas()
 
     async def judge(self) -> None:
-        """Every replica completes every index, and a router's pages of each equal the table."""
+        """Check that every replica completes every index, and that a paged read through a router matches the table."""
         until = self._loop.time() + PATIENCE_SECONDS
         while not (self._check_replicas() and await self._attempt(self._check_pages)):
             if self._loop.time() > until:
@@ -105,7 +105,7 @@ class Indexing:
         return True
 
     async def _create(self, router: RouterBack) -> bool:
-        """With partitions like those of the world's own table, so that some worlds merge two."""
+        """Create the table, partitioned like the world's own so that some runs merge results from two partitions."""
         model = catalogue.missing(self._world.config, (), at=self._world.wall_clock(), nonce=NAME)[0]
         await router.create_table(replace(model, name=NAME, hash_key=_PK, range_key=_SK, indexes=_FIRST))
         return True
@@ -115,14 +115,14 @@ class Indexing:
         return True
 
     def _check_replicas(self) -> bool:
-        """Whenever a replica answers from an index, the answer equals its items. True when all replicas answer."""
-        answered = [
+        """Check each index that a replica serves against its items; return True if all serve all their indexes."""
+        served = [
             self._check_replica(node, name, group.table)
             for node in self._world.nodes().values()
             for name, group in node.groups.items()
             if group.table.name == NAME and group.kept is Kept.ITEMS
         ]
-        return all(answered)
+        return all(served)
 
     def _check_replica(self, node: StorageNode, group: str, table: Table) -> bool:
         if node.metrics.registry.get_sample_value("store_scrub_index_repaired_total"):
@@ -130,11 +130,11 @@ class Indexing:
         try:
             items = [msgspec.msgpack.decode(row.body) for row in node.items.rows(group, None)[0] if row.partition_key]
             for index in table.indexes:
-                answer, _ = read_index(node.items, ReadIndex(group, index.id, _EVERYTHING, PAGE_BYTES))
-                if not isinstance(answer, IndexRowsAre):
+                response, _ = read_index(node.items, ReadIndex(group, index.id, _EVERYTHING, PAGE_BYTES))
+                if not isinstance(response, IndexRowsAre):
                     return False
                 self._differs(
-                    node.name, difference(index, items, [msgspec.msgpack.decode(r.body) for r in answer.rows])
+                    node.name, difference(index, items, [msgspec.msgpack.decode(r.body) for r in response.rows])
                 )
         except (CorruptItem, TableDamaged):
             return False
@@ -146,10 +146,10 @@ class Indexing:
             return False
         items = (await router.scan(table, strong=True, limit=None, after=None)).items
         for index in table.indexes:
-            wanted, scanned = replace(_EVERYTHING, limit=3, strong=True), list[Item]()
-            while (page := await router.read_index(table, index, wanted)).more:
+            index_range, scanned = replace(_EVERYTHING, limit=3, strong=True), list[Item]()
+            while (page := await router.read_index(table, index, index_range)).more:
                 scanned += page.items
-                wanted = wanted.after(index_key(table, index, scanned[-1]))
+                index_range = index_range.after(index_key(table, index, scanned[-1]))
             self._differs(router.name, difference(index, items, [*scanned, *page.items]))
         return True
 

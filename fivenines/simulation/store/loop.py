@@ -1,11 +1,12 @@
-"""Virtual time: an asyncio event loop that never waits (shell).
+"""An asyncio event loop that runs in virtual time and never sleeps (shell).
 
-When nothing is ready, the clock jumps to the next timer: an hour of sleeping costs nothing, and the same program runs the same
-way every time, timers that are due together in the order in which they were asked for. Nothing real may get in: threads and
-sockets are refused, and a loop in which nothing can ever happen again says so instead of hanging.
+When nothing is ready, the clock jumps to the next timer, so an hour of sleeping costs nothing. Runs are deterministic:
+timers that are due together fire in the order in which they were set. Threads and real sockets are rejected, and a
+deadlock raises an exception instead of hanging.
 
-Of asyncio's loop the core is replaced (``call_soon``, ``call_at``, one turn), because half of a run's time is spent in it: a heap
-of plain tuples instead of handles that are compared in Python, no selector, no debugging.
+The core of asyncio's loop (``call_soon``, ``call_at`` and one iteration) is replaced, because half of a run's time is
+spent there. This one uses a heap of plain tuples instead of handles compared in Python, and has no selector and no
+debug mode.
 """
 
 import asyncio
@@ -19,15 +20,15 @@ from typing import Any, Never
 import msgspec
 
 STARTS_AT = 1000.0
-"""Virtual seconds at which a loop begins: zero is what careless code takes for "never"."""
+"""The virtual time at which a loop starts. It is not zero, which careless code treats as "never"."""
 
 
 class NothingWillHappen(Exception):
-    """Every task waits for something that nobody can bring about."""
+    """Every task is waiting, and no timer is pending that could wake one."""
 
 
 class _Handle(msgspec.Struct, eq=False):
-    """What asyncio's handles do, at a fraction of their cost."""
+    """A much cheaper replacement for asyncio's callback handles."""
 
     callback: Callable[..., object] | None
     args: tuple[Any, ...]
@@ -41,7 +42,7 @@ class _Handle(msgspec.Struct, eq=False):
 
 
 class VirtualLoop(asyncio.BaseEventLoop):
-    """An event loop on a counter; ``loop.time()`` is virtual seconds."""
+    """An event loop whose ``time()`` is a counter of virtual seconds."""
 
     _ready: deque[_Handle]
     _stopping: bool
@@ -53,13 +54,13 @@ class VirtualLoop(asyncio.BaseEventLoop):
         self._order = itertools.count()
 
     def time(self) -> float:
-        """Virtual seconds since an arbitrary beginning."""
+        """Return the virtual seconds since an arbitrary origin."""
         return self._now
 
     def call_soon(  # type: ignore[override]  # its arguments are not checked here
         self, callback: Callable[..., object], *args: Any, context: contextvars.Context | None = None
     ) -> _Handle:
-        """See asyncio."""
+        """Schedule the callback for the next iteration."""
         handle = _Handle(callback, args, contextvars.copy_context() if context is None else context)
         self._ready.append(handle)
         return handle
@@ -67,7 +68,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
     def call_at(  # type: ignore[override]
         self, when: float, callback: Callable[..., object], *args: Any, context: contextvars.Context | None = None
     ) -> _Handle:
-        """See asyncio."""
+        """Schedule the callback at the virtual time ``when``."""
         timer = _Handle(callback, args, contextvars.copy_context() if context is None else context)
         heappush(self._timers, (when, next(self._order), timer))
         return timer
@@ -75,11 +76,11 @@ class VirtualLoop(asyncio.BaseEventLoop):
     def call_later(  # type: ignore[override]
         self, delay: float, callback: Callable[..., object], *args: Any, context: contextvars.Context | None = None
     ) -> _Handle:
-        """See asyncio."""
+        """Schedule the callback after ``delay`` virtual seconds."""
         return self.call_at(self._now + delay, callback, *args, context=context)
 
     def _run_once(self) -> None:
-        """One turn: what is ready; or else what is due next, whenever that is."""
+        """Run the callbacks that are ready, first advancing the clock to the next timer if there are none."""
         ready, timers = self._ready, self._timers
         if not ready and not self._stopping:
             self._jump()
@@ -105,15 +106,15 @@ class VirtualLoop(asyncio.BaseEventLoop):
         self._now = max(self._now, timers[0][0])
 
     def call_soon_threadsafe(self, callback: Callable[..., object], *args: Any) -> _Handle:  # type: ignore[override]
-        """Only an interrupt from the keyboard asks for this, and nobody sleeps who would have to be woken."""
+        """Schedule the callback like ``call_soon``. Only Ctrl-C calls this, and the loop never needs waking."""
         return self.call_soon(callback, *args)
 
     def run_in_executor(self, executor: Any, func: Callable[..., Any], *args: Any) -> Never:  # type: ignore[override]  # noqa: ARG002
-        """Refused: a thread would bring real time in."""
+        """Raise RuntimeError, because a thread would let real time into the simulation."""
         raise RuntimeError(f"{func!r} wants a thread; a simulation has none (give the node a simulated Worker)")
 
 
 def run_virtually(main: Callable[[], Any]) -> Any:
-    """Run the coroutine that ``main`` makes to its end on a loop of its own; its result."""
+    """Run the coroutine that ``main`` returns on a new virtual loop, and return its result."""
     with asyncio.Runner(loop_factory=VirtualLoop) as runner:
         return runner.run(main())

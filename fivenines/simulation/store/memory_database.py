@@ -1,6 +1,6 @@
-"""SQLite on files in memory, below the same checksum layers as on a real disk (shell).
+"""Run SQLite on in-memory files, under the same checksum layers as on a real disk (shell).
 
-SQLite's locks and the index of its log need a file of the operating system: an empty one, which nothing is ever written to.
+SQLite's locks and its WAL index need a real file, so each database has an empty one that is never written to.
 """
 
 import atexit
@@ -41,9 +41,10 @@ def _lock_folder() -> Path:
 
 
 class MemoryDatabase:
-    """The files of one open database. ``grow`` is asked before something is written, ``step`` before each other change of a file.
+    """The in-memory files of one open database.
 
-    Both may raise OSError.
+    ``grow`` is called before each write, and ``step`` before any other change to a file. Both may raise OSError to
+    simulate a disk fault.
     """
 
     def __init__(
@@ -65,7 +66,7 @@ class MemoryDatabase:
         self.vfs = _Vfs(f"memory-{next(_numbers)}", self)
 
     def _make_sound(self, torn: bool) -> None:
-        """See ``cluster.storage.database_files``."""
+        """Cut off the WAL's invalid tail and rewrite a torn mark file, as ``cluster.storage.database_files`` does."""
         if len(self._bytes("-wal") or b"") > self.progress.end:
             self.step()
             self.file("-wal").truncate(self.progress.end)
@@ -80,45 +81,47 @@ class MemoryDatabase:
         return None if file is None else bytes(file.data)
 
     def connect(self, flags: int) -> apsw.Connection:
-        """A connection to it."""
+        """Open a connection to the database."""
         return apsw.Connection(self.name, flags=flags, vfs=self.vfs.name)
 
     def admit(self) -> None:
-        """SQLite is about to write; raises apsw.FullError or apsw.IOError."""
+        """Raise apsw.FullError or apsw.IOError if SQLite's next write must fail."""
         try:
             self._grow()
         except OSError as error:
             raise (apsw.FullError if error.errno == errno.ENOSPC else apsw.IOError)(str(error)) from error
 
     def file(self, suffix: str) -> MemoryFile:
-        """The main file, or one beside it, made if need be."""
+        """Return the database's file with this suffix, creating it if necessary."""
         return self.directory.files.setdefault(f"{self.name}{suffix}", MemoryFile())
 
     def sync(self, suffix: str) -> None:
-        """Make a file durable, and its name."""
+        """Make a file and its name durable."""
         self.step()
         self.file(suffix).sync()
         self.directory.sync()
 
     def keep_mark(self, mark: bytes | None = None) -> None:
-        """See ``cluster.storage.database_files``."""
+        """Durably write the mark file, which records how much of the WAL is durable."""
         self.step()
         self.file("-mark").write(mark or self.progress.mark(), 0)
         self.sync("-mark")
 
     def damaged_pages(self, first: int, count: int) -> tuple[set[int], bool]:
-        """See ``cluster.storage.disk.Disk``."""
+        """Return the damaged pages among ``count`` pages from ``first``, and whether more pages follow."""
         log = bytes(self.file("-wal").data)
         start, end = (first - 1) * PAGE_BYTES, (first - 1 + count) * PAGE_BYTES
-        found = damaged_pages(self.main.read(end - start, start), first, log, self.progress)
-        return (found | damaged_frames(log, self.progress) if first == 1 else found), len(self.main.data) > end
+        damaged = damaged_pages(self.main.read(end - start, start), first, log, self.progress)
+        return (damaged | damaged_frames(log, self.progress) if first == 1 else damaged), len(self.main.data) > end
 
     def close(self) -> None:
-        """Nobody will connect any more."""
+        """Delete the lock file; no further connections may be opened."""
         self.lock_file.unlink(missing_ok=True)
 
 
 class _Vfs(apsw.VFS):
+    """A SQLite virtual file system that opens the files of one in-memory database."""
+
     def __init__(self, name: str, database: MemoryDatabase) -> None:
         super().__init__(name, BASE)
         self.name, self._database = name, database
@@ -143,6 +146,8 @@ class _Vfs(apsw.VFS):
 
 
 class _PageFile(PageLayer, apsw.VFSFile):
+    """The main database file, under the page checksum layer."""
+
     def __init__(self, database: MemoryDatabase) -> None:
         apsw.VFSFile.__init__(self, BASE, str(database.lock_file), [_LOCK_FLAGS, 0])
         self._database, self._file, self.header = database, database.main, database.header
@@ -168,11 +173,13 @@ class _PageFile(PageLayer, apsw.VFSFile):
 
     def xFileControl(self, op: int, ptr: int) -> bool:  # noqa: N802 (SQLite's name)
         self.about_to_copy(op)
-        # The lock file is not to be grown for the sake of the database.
+        # Ignore size hints, which would grow the real lock file.
         return op in (apsw.SQLITE_FCNTL_SIZE_HINT, apsw.SQLITE_FCNTL_CHUNK_SIZE) or super().xFileControl(op, ptr)
 
 
 class _LogFile(LogLayer):
+    """The database's WAL file, under the log checksum layer."""
+
     def __init__(self, database: MemoryDatabase) -> None:
         super().__init__()
         self._database, self.progress, self._file = database, database.progress, database.file("-wal")
@@ -207,10 +214,10 @@ class _LogFile(LogLayer):
         return False
 
     def xClose(self) -> None:  # noqa: N802 (SQLite's name)
-        """Nothing is held open."""
+        """Do nothing: no real file is open."""
 
     def xLock(self, level: int) -> None:  # noqa: N802 (SQLite's name)
-        """SQLite locks the main file only."""
+        """Do nothing: SQLite locks only the main file."""
 
     xUnlock = xLock  # noqa: N815 (SQLite's name)
 

@@ -1,8 +1,8 @@
-"""Files in memory that forget what was not synced when the power goes, as real ones do (shell).
+"""In-memory files that, like real ones, may lose unsynced changes when the power fails (shell).
 
-What a power-off may do to bytes that were written and not synced: they may be there, or not; a write may be torn at any byte, with
-garbage in the rest of its sector; a later write may be there while an earlier one is not. A name that was given, changed or removed
-without a sync of its directory may be there, or not. What was synced is there.
+After a power-off, an unsynced write may be present, absent, or torn at any byte with garbage in the rest of its sector.
+A later write may survive while an earlier one does not. Creating, renaming or removing a file may be lost unless the
+directory was synced. Everything that was synced survives.
 """
 
 import random
@@ -14,7 +14,7 @@ SECTOR_BYTES = 512
 
 @dataclass(slots=True)
 class _Write:
-    """Bytes that were written at ``offset``; ``before`` is what was there, ``size`` how long the file was."""
+    """A write at ``offset``, or a truncation if ``data`` is empty, with the old bytes (``before``) and ``size``."""
 
     offset: int
     data: bytes
@@ -24,17 +24,17 @@ class _Write:
 
 @dataclass(slots=True)
 class MemoryFile:
-    """A file as the operating system shows it, and what has happened to it since it was synced last."""
+    """A file's current contents, and the changes made since its last sync."""
 
     data: bytearray = field(default_factory=bytearray)
     _unsynced: list[_Write] = field(default_factory=list)
 
     def read(self, amount: int, offset: int) -> bytes:
-        """Up to ``amount`` bytes."""
+        """Return up to ``amount`` bytes from ``offset``."""
         return bytes(memoryview(self.data)[offset : offset + amount])
 
     def write(self, data: bytes, offset: int) -> None:
-        """Write, not durably."""
+        """Write at ``offset``; the change is not durable until the next sync."""
         size = len(self.data)
         if offset > size:
             self.data.extend(bytes(offset - size))
@@ -42,16 +42,16 @@ class MemoryFile:
         self.data[offset : offset + len(data)] = data
 
     def truncate(self, size: int) -> None:
-        """Cut off, not durably."""
+        """Truncate to ``size`` bytes; the change is not durable until the next sync."""
         self._unsynced.append(_Write(size, b"", bytes(self.data[size:]), len(self.data)))
         del self.data[size:]
 
     def sync(self) -> None:
-        """All that was done to it is durable."""
+        """Make all changes durable."""
         self._unsynced.clear()
 
     def after_power_off(self, draw: random.Random) -> "MemoryFile":
-        """What is there when the power is back."""
+        """Return the file as it is found after a power-off, with a random subset of its unsynced changes."""
         if not self._unsynced:
             return MemoryFile(bytearray(self.data))
         data = bytearray(self.data)
@@ -67,19 +67,19 @@ class MemoryFile:
         return MemoryFile(data)
 
     def _survivors(self, draw: random.Random) -> Iterator[_Write]:
-        """Some of the writes: mostly those up to a moment, the last one of them torn; sometimes any."""
+        """Yield the writes that survive: usually a prefix whose last write is torn, sometimes an arbitrary subset."""
         in_order = draw.random() < 0.7
         last = draw.randint(0, len(self._unsynced))
         for number, write in enumerate(self._unsynced):
-            whole = number < last if in_order else draw.random() < 0.5
-            if whole:
+            intact = number < last if in_order else draw.random() < 0.5
+            if intact:
                 yield write
             elif write.data and (number == last or not in_order) and (torn := _torn(write, draw)).data:
                 yield torn
 
 
 def _torn(write: _Write, draw: random.Random) -> _Write:
-    """A piece from the front of a write (perhaps nothing), and perhaps garbage to the end of its sector."""
+    """Return a possibly empty prefix of the write, sometimes followed by garbage up to the end of its sector."""
     length = draw.randint(0, len(write.data))
     data = write.data[:length]
     if data and draw.random() < 0.3:
@@ -89,23 +89,23 @@ def _torn(write: _Write, draw: random.Random) -> _Write:
 
 
 class Directory:
-    """Names of files, and the names that are durable. Names in folders are told apart by ``/``; one sync is for all."""
+    """The current and the durable mapping of names to files. Names may contain ``/``; one sync covers all folders."""
 
     def __init__(self) -> None:
         self.files: dict[str, MemoryFile] = {}
         self._durable: dict[str, MemoryFile] = {}
 
     def sync(self) -> None:
-        """All names are durable."""
+        """Make all current names durable."""
         self._durable = dict(self.files)
 
     def after_power_off(self, draw: random.Random) -> "Directory":
-        """What is there when the power is back."""
+        """Return the directory as it is found after a power-off; each unsynced name change may or may not survive."""
         directory = Directory()
         for name in sorted({*self.files, *self._durable}):
             now, before = self.files.get(name), self._durable.get(name)
-            found = now if now is before else draw.choice((now, before))
-            if found is not None:
-                directory.files[name] = found.after_power_off(draw)
+            survivor = now if now is before else draw.choice((now, before))
+            if survivor is not None:
+                directory.files[name] = survivor.after_power_off(draw)
         directory.sync()
         return directory

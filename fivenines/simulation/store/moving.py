@@ -1,4 +1,4 @@
-"""A workload that moves replicas by snapshot: all through the faults, then once in the calm, where no request may fail (shell)."""
+"""A workload that moves replicas by snapshot: during the faults, then once more when no request may fail (shell)."""
 
 import asyncio
 from collections.abc import Iterator
@@ -20,12 +20,12 @@ KEYS = 12
 GAP_SECONDS = 0.1
 NEXT_MOVE_SECONDS = 8.0
 QUIET_SECONDS = 20.0
-"""So long before the end, no new move begins."""
+"""No new move begins within this time of the end of the run."""
 PATIENCE_SECONDS = 40.0
 
 
 class Moving:
-    """Satisfies :class:`fivenines.simulation.store.workloads.Workload`."""
+    """Moves replicas between the nodes of a zone while a client reads and writes."""
 
     def __init__(self, world: World) -> None:
         self._world, self._draw, self._now = world, world.draw("moves"), asyncio.get_running_loop().time
@@ -38,7 +38,7 @@ class Moving:
 
     @contextmanager
     def _in_charge(self) -> Iterator[None]:
-        """Autoadmin orders our moves. Logs are cut short and snapshots take many slices, as those of a large partition do."""
+        """Make autoadmin run these moves, with short logs and many-slice snapshots as in a large partition."""
         with (
             patch.object(autoadmin, "next_moves", lambda *_args: self._moves),
             patch.object(housekeeping.Housekeeping, "_worth_compacting", lambda *_args: True),
@@ -48,7 +48,7 @@ class Moving:
             yield
 
     async def run(self, until: float) -> None:
-        """Write, and order another move every few seconds."""
+        """Keep writing, and order another move every few seconds."""
         with self._in_charge():
             while (began := self._now()) < until - QUIET_SECONDS:
                 self._order()
@@ -57,7 +57,7 @@ class Moving:
                     await asyncio.sleep(3 * GAP_SECONDS)
 
     async def judge(self) -> None:
-        """The move ends, and customers notice nothing. They leave most keys alone, so that a wrong copy stays wrong."""
+        """Check that one more move ends and fails no request. Most keys are left alone, so a bad copy stays visible."""
         verdict, until = self._world.verdict, self._now() + PATIENCE_SECONDS
         with self._in_charge():
             self._order()
@@ -74,15 +74,15 @@ class Moving:
         return (await self._client.ask(self._draw.choice(kinds), key, SLOTS[0], zone)).outcome
 
     def _whole(self) -> list[HostedGroup]:
-        """The leaders of the table's groups that have three storage replicas and no other member."""
+        """Return the leaders of the table's groups that have three storage replicas and no other member."""
         hosted = (group for node in self._world.nodes().values() for group in node.groups.values())
         led = (group for group in hosted if group.table.name == TABLE and group.serves())
         return [group for group in led if len(storage(group.replica.members)) == len(group.replica.members) == COPIES]
 
     def _order(self) -> None:
         self._moves = []
-        if whole := self._whole():
-            group = self._draw.choice(whole)
+        if groups := self._whole():
+            group = self._draw.choice(groups)
             source = self._draw.choice(group.replica.members)
             target = next(n for n, zone in self._world.zone_of.items() if zone == source.zone and n != source.node)
             self._moves = [Move(group.name, source.node, target)]

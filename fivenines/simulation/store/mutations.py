@@ -1,6 +1,6 @@
-"""Bugs planted on purpose: a simulation that does not find them proves nothing (shell).
+"""Deliberate bugs for mutation testing, which prove that the simulation's checkers can find real ones (shell).
 
-Each replaces one decision of the store's code for as long as it is planted. ``tests/simulation`` sees to it that each is found.
+Each mutation temporarily patches one decision in the store's code. ``tests/simulation`` checks that each is detected.
 """
 
 import contextlib
@@ -22,16 +22,16 @@ from cluster.storage.table import ItemTable
 from cluster.storage.wal import Wal
 
 Place = tuple[Any, str, Any]
-"""An object, the name of its attribute, and what to put there."""
+"""An object, the name of one of its attributes, and the replacement value."""
 
 
 def _one_fsync() -> list[Place]:
-    """A write is acknowledged as soon as one replica has it on its disk."""
+    """Acknowledge a write as soon as one replica has it on disk."""
     return [(leading, "COPIES", 1), (leading, "chosen", lambda stored, _members, _zone_of: max(stored.values()))]
 
 
 def _lease_ignored() -> list[Place]:
-    """A leader that once had a lease reads and leads on for ever."""
+    """Let a leader that once had a lease keep leading and serving reads forever."""
     return [
         (Lease, "valid", lambda self, _at: self.until > NEVER),
         (leading, "keep_office", lambda _s, _at: None),
@@ -39,73 +39,73 @@ def _lease_ignored() -> list[Place]:
 
 
 def _torn_tail() -> list[Place]:
-    """A torn tail stays in the WAL, and what is written after it is never read again."""
+    """Leave a torn tail in the WAL, so that nothing written after it can be read back."""
     return [(Wal, "_make_sound", lambda *_args, **_kwargs: True)]
 
 
 def _no_hand_over() -> list[Place]:
-    """A leader keeps its office until its process ends."""
+    """Let a leader keep its leadership until its process ends, instead of handing it over."""
     return [(leading, "hand_over", lambda *_args: None)]
 
 
 def _stale_index() -> list[Place]:
-    """An item stays in an index when it is deleted or loses its key."""
+    """Leave an item in an index when it is deleted or loses its index key."""
     real = vars(IndexRows)["_set"]
     return [(IndexRows, "_set", lambda self, build, place, entry: entry and real(self, build, place, entry))]
 
 
 def _early_index() -> list[Place]:
-    """A replica answers from an index that it is still backfilling."""
+    """Let a replica serve an index that it is still backfilling."""
     return [(ItemTable, "complete_indexes", lambda self, group: [b for b in self.indexes.builds() if b.group == group])]
 
 
 def _intent_dropped() -> list[Place]:
-    """A leader drops an overdue intent without asking whether its transaction has committed."""
+    """Drop an overdue intent without checking whether its transaction has committed."""
     return [(Coordinator, "recover", lambda self, attempt, held: self.finish(attempt, held, ()))]
 
 
 def _split_skips_log() -> list[Place]:
-    """A split copies the parent's rows, but not what is written meanwhile."""
+    """Copy the parent's rows in a split, but not the writes made in the meantime."""
     return [(copying, "tail", lambda parent, _lsn: ({}, parent.replica.applied_lsn))]
 
 
 def _silent_hits() -> list[Place]:
-    """A hit in a router's cache does not ask MemDS."""
+    """Skip the MemDS lookup on a hit in a router's cache."""
     return [(TableCache, "hit", lambda *_args: None)]
 
 
 def _use_not_charged() -> list[Place]:
-    """Admission control ignores what routers have used."""
+    """Make admission control ignore the capacity that routers have used."""
     return [(Budget, "charge", lambda *_args: None)]
 
 
 def _fails_closed() -> list[Place]:
-    """A router without a valid grant admits nothing."""
+    """Make a router without a valid grant reject every request."""
     return [(Allowance, "_expire", lambda self, _at: setattr(self, "_tokens", -math.inf))]
 
 
 def _last_arrival_wins() -> list[Place]:
-    """A region keeps whatever another sends, even if it has something newer."""
+    """Let a region accept any replicated write, even if it has a newer one."""
     return [(state, "supersedes", lambda _new, _old: True)]
 
 
 def _one_region_decides() -> list[Place]:
-    """The first region that answers decides a strong read or write."""
+    """Let the first region that responds decide a strong read or write."""
     return [(proposer, "MAJORITY", 1)]
 
 
 def _move_loses_rows() -> list[Place]:
-    """A new replica keeps only the last slice of its snapshot."""
+    """Keep only the last slice of a new replica's snapshot."""
     return [(ItemTable, "preload", lambda *_args: None)]
 
 
 def _gate_ignores_failures() -> list[Place]:
-    """The deployment gate counts only good answers."""
+    """Make the deployment gate count only successful responses."""
     return [(history, "BAD", ())]
 
 
 def _gate_without_baseline() -> list[Place]:
-    """The deployment gate blames a version for an outage of all."""
+    """Make the deployment gate blame one version for an outage of all versions."""
     return [(comparison, "WORSE", -math.inf), (comparison, "TIMES_WORSE", 0)]
 
 
@@ -131,13 +131,13 @@ MUTATIONS: dict[str, Callable[[], list[Place]]] = {
 
 @contextlib.contextmanager
 def planted(mutation: str | None) -> Iterator[None]:
-    """The bug is there until the end of the block; None: no bug."""
-    places = MUTATIONS[mutation]() if mutation else []
-    before = [(owner, name, getattr(owner, name)) for owner, name, _ in places]
-    for owner, name, value in places:
+    """Apply the named mutation for the duration of the block; None applies nothing."""
+    patches = MUTATIONS[mutation]() if mutation else []
+    originals = [(owner, name, getattr(owner, name)) for owner, name, _ in patches]
+    for owner, name, value in patches:
         setattr(owner, name, value)
     try:
         yield
     finally:
-        for owner, name, value in before:
+        for owner, name, value in originals:
             setattr(owner, name, value)

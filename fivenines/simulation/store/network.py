@@ -1,9 +1,9 @@
-"""The network between zones, simulated: a carrier for each zone's hub, and what may happen on the way (shell).
+"""The simulated network between zones, which carries the frames of each zone's hub (shell).
 
-Frames are handed over as values; every ``SAMPLE``-th one goes through bytes and back, so that what cannot travel is found.
-A connection that is broken swallows what is sent until both ends notice the silence, as TCP does; a machine without power
-is noticed at once. Loss, partitions and delays of single messages are the installed faults' business (``cluster.faults.fault``);
-the network itself reorders, is slow now and then, and doubles tells.
+Frames are passed as objects, but every ``SAMPLE``-th is encoded and decoded, to detect any that cannot be serialized. A
+broken connection swallows frames until both ends notice the silence, as with TCP; a machine that loses power is noticed
+at once. The network itself reorders frames, sometimes delays them, and duplicates one-way messages. Loss, partitions
+and delays of single messages come from the installed faults (``cluster.faults.fault``).
 """
 
 import asyncio
@@ -20,12 +20,16 @@ from fivenines.simulation.store.trace import Trace
 SAMPLE = 64
 REDIAL_SECONDS = (0.1, 0.9)
 _KINDS = ("tell", "ask", "answer", "gone", "lost", "format", "leaving")
-"""By :class:`FrameKind`."""
+"""The trace's name for each :class:`FrameKind`, indexed by its value."""
 
 
 @dataclass(slots=True)
 class Weather:
-    """How the network behaves. ``usual``: bounds of the delay in seconds; ``hiccup``: how often, and how long at most, it is late."""
+    """The network's delay and duplication.
+
+    ``usual`` is the range of the delay in seconds. ``hiccup`` is the probability and the maximum length of an extra
+    delay. ``doubled`` is the probability that a one-way message is duplicated.
+    """
 
     usual: tuple[float, float] = (0.0003, 0.0015)
     hiccup: tuple[float, float] = (0.0, 0.0)
@@ -33,7 +37,7 @@ class Weather:
 
 
 class Network:
-    """All connections of a region. ``draw``: its own source of chance."""
+    """All connections between the zones of a region, with their own random generator."""
 
     def __init__(self, zones: tuple[str, ...], draw: random.Random, trace: Trace) -> None:
         self.weather = Weather()
@@ -46,20 +50,20 @@ class Network:
         self._sent = 0
 
     def carrier(self, zone: str) -> "_Carrier":
-        """The zone's carrier, for its hub."""
+        """Return the carrier through which a zone's hub sends and receives frames."""
         return self._carriers[zone]
 
     # --- links ----------------------------------------------------------------------------------------------------------
 
     def up(self, zone: str) -> None:
-        """The zone's process runs: it connects with the others."""
+        """Mark a zone's process as running, and connect it to the other zones."""
         self._carriers[zone].running = True
         for other in self._carriers:
             if other != zone:
                 self._dial(frozenset((zone, other)))
 
     def down(self, zone: str) -> None:
-        """The zone's process is gone: the others notice at once."""
+        """Mark a zone's process as stopped, which the other zones notice at once."""
         self._carriers[zone].running = False
         for link in [link for link in self._links if zone in link]:
             self._cut(link, "lost")
@@ -89,32 +93,32 @@ class Network:
                 self._carriers[here].lost(there, reason)
 
     def break_link(self, one: str, other: str) -> Callable[[], None]:
-        """From now on nothing passes between two zones; both notice after a while. The returned function mends it."""
+        """Drop all traffic between two zones, which notice after a while; return a function that repairs it."""
         link = frozenset((one, other))
         self._broken[link] = self._broken.get(link, 0) + 1
         self._loop.call_later(SILENCE_SECONDS, self._notice_silence, link, self._links.get(link))
 
-        def mend() -> None:
+        def repair() -> None:
             self._broken[link] -= 1
 
-        return mend
+        return repair
 
-    def _notice_silence(self, link: frozenset[str], life: int | None) -> None:
-        if life is not None and self._broken.get(link) and self._links.get(link) == life:
+    def _notice_silence(self, link: frozenset[str], connection_id: int | None) -> None:
+        if connection_id is not None and self._broken.get(link) and self._links.get(link) == connection_id:
             self._cut(link, "silent")
             self._dial(link)
 
     # --- frames ---------------------------------------------------------------------------------------------------------
 
     def links_of(self, zone: str) -> frozenset[str]:
-        """The zones that ``zone`` is connected with."""
+        """Return the zones to which ``zone`` is connected."""
         return frozenset(other for link in self._links if zone in link for other in link if other != zone)
 
     def send(self, zone: str, to: str, frame: Frame) -> str | None:
-        """Take a frame on its way; or say why not."""
+        """Send a frame; return None, or the reason why it cannot be sent."""
         link = frozenset((zone, to))
-        life = self._links.get(link)
-        if life is None:
+        connection_id = self._links.get(link)
+        if connection_id is None:
             return "unreachable"
         if frame.kind == FrameKind.FORMAT:  # As on TCP, nothing overtakes it.
             self._carriers[to].arrive(frame)
@@ -122,23 +126,23 @@ class Network:
         self._sent += 1
         if self._sent % SAMPLE == 0:
             frame = _through_bytes(frame)
-        again = (
+        duplicate = (
             self.weather.doubled > 0.0 and frame.kind == FrameKind.TELL and self._draw.random() < self.weather.doubled
         )
-        for _ in range(2 if again else 1):
-            self._loop.call_later(self._delay(), self._deliver, link, life, to, frame)
+        for _ in range(2 if duplicate else 1):
+            self._loop.call_later(self._delay(), self._deliver, link, connection_id, to, frame)
         return None
 
     def _delay(self) -> float:
-        often, longest = self.weather.hiccup
+        probability, longest = self.weather.hiccup
         low, high = self.weather.usual
         delay = low + (high - low) * self._draw.random()
-        if often and self._draw.random() < often:
+        if probability and self._draw.random() < probability:
             delay += longest * self._draw.random()
         return delay
 
-    def _deliver(self, link: frozenset[str], life: int, to: str, frame: Frame) -> None:
-        if self._links.get(link) != life or self._broken.get(link):
+    def _deliver(self, link: frozenset[str], connection_id: int, to: str, frame: Frame) -> None:
+        if self._links.get(link) != connection_id or self._broken.get(link):
             return
         self._trace.note(
             self._loop.time(), _KINDS[frame.kind], f"{frame.sender} > {frame.receiver} {type(frame.body).__name__}"
@@ -157,19 +161,19 @@ class _Carrier:
         self.formats = Formats(())
 
     def bind(self, arrive: Callable[[Frame], None], lost: Callable[[str | None, str], None], formats: Formats) -> None:
-        """A zone's process has started anew: its hub is the one to talk to."""
+        """Attach the callbacks of the zone's hub, after its process has started or restarted."""
         self.arrive, self.lost, self.formats = arrive, lost, formats
 
     def connected(self) -> frozenset[str]:
-        """The other zones that can be reached now."""
+        """Return the other zones that are reachable now."""
         return self._network.links_of(self._zone)
 
     def send(self, zone: str, frame: Frame) -> str | None:
-        """Let the network have it."""
+        """Send a frame to a zone; return None, or the reason why it cannot be sent."""
         return self._network.send(self._zone, zone, frame)
 
     async def run(self, listening: asyncio.Event | None = None) -> None:
-        """Be connected until cancelled."""
+        """Keep the zone connected until cancelled."""
         self._network.up(self._zone)
         if listening:
             listening.set()
@@ -180,9 +184,9 @@ class _Carrier:
 
 
 def _through_bytes(frame: Frame) -> Frame:
-    """What the receiver of its bytes would see."""
+    """Encode and decode a frame, and assert that it survives unchanged."""
     sent = join([encode_frame(frame)])
     (payload,) = split(bytearray(sent))
-    (seen,) = decode_frames(payload)
-    assert join([encode_frame(seen)]) == sent, f"{frame} arrives as {seen}"
-    return seen
+    (decoded,) = decode_frames(payload)
+    assert join([encode_frame(decoded)]) == sent, f"{frame} arrives as {decoded}"
+    return decoded

@@ -1,4 +1,4 @@
-"""Virtual time with sockets: programs that use the standard event loop's network run on it as they are (shell)."""
+"""A virtual-time event loop with simulated sockets, on which ordinary asyncio network code runs unchanged (shell)."""
 
 import asyncio
 import random
@@ -10,24 +10,24 @@ from fivenines.simulation.store.sockets import End, Listener, ProtocolFactory, S
 
 
 class _Datagrams(asyncio.DatagramTransport):
-    """A socket that asks one address."""
+    """A simulated UDP client socket with a default remote address."""
 
     def __init__(self, sockets: Sockets, place: tuple[str, int], protocol: asyncio.DatagramProtocol) -> None:
         super().__init__()
         self._sockets, self._place, self._protocol = sockets, place, protocol
 
     def sendto(self, data: Any, addr: Any = None) -> None:
-        """Ask."""
+        """Send a datagram; any reply goes to the protocol."""
         self._sockets.ask(addr or self._place, bytes(data), self._protocol)
 
     def close(self) -> None:
-        """Nothing is held."""
+        """Do nothing: there are no resources to release."""
 
 
 class NetworkedLoop(VirtualLoop):
     """A virtual loop whose connections go through :class:`~fivenines.simulation.store.sockets.Sockets`.
 
-    Work for a thread is done at once, on the spot: in virtual time it takes none.
+    Work submitted to an executor runs immediately, and takes no virtual time.
     """
 
     def __init__(self) -> None:
@@ -37,25 +37,25 @@ class NetworkedLoop(VirtualLoop):
     async def create_connection(  # type: ignore[override]
         self, protocol_factory: ProtocolFactory, host: str, port: int, **_options: object
     ) -> tuple[End, asyncio.BaseProtocol]:
-        """See asyncio."""
+        """Open a simulated TCP connection."""
         return await self.sockets.connect(protocol_factory, host, port)
 
     async def create_server(  # type: ignore[override]
         self, protocol_factory: ProtocolFactory, host: str, port: int, *, ssl: Any = None, **_options: object
     ) -> Listener:
-        """See asyncio; ``ssl`` is a :class:`~fivenines.simulation.store.sockets.Certificates`."""
+        """Listen on a simulated port; ``ssl`` is a :class:`~fivenines.simulation.store.sockets.Certificates`."""
         return self.sockets.listen(protocol_factory, host, port, ssl)
 
     async def start_tls(  # type: ignore[override]
         self, transport: End, _protocol: object, _context: object, *, server_hostname: str = "", **_options: object
     ) -> End:
-        """See asyncio."""
+        """Perform a simulated TLS handshake on an open connection."""
         return await self.sockets.secure(transport, server_hostname)
 
     async def create_datagram_endpoint(  # type: ignore[override]
         self, protocol_factory: ProtocolFactory, *, remote_addr: tuple[str, int], **_options: object
     ) -> tuple[asyncio.DatagramTransport, asyncio.DatagramProtocol]:
-        """See asyncio; only for those who ask."""
+        """Create a simulated UDP socket; only client sockets are supported."""
         protocol = cast("asyncio.DatagramProtocol", protocol_factory())
         transport = _Datagrams(self.sockets, remote_addr, protocol)
         protocol.connection_made(transport)
@@ -64,10 +64,10 @@ class NetworkedLoop(VirtualLoop):
     def run_in_executor(  # type: ignore[override]
         self, _executor: object, func: Callable[..., Any], *args: Any
     ) -> asyncio.Future[Any]:
-        """Do it now."""
+        """Run the function immediately, and return a completed future."""
         future = self.create_future()
         try:
             future.set_result(func(*args))
-        except Exception as error:  # noqa: BLE001  # it is whoever waits for the work that hears of it
+        except Exception as error:  # noqa: BLE001 -- the future passes it on to the caller
             future.set_exception(error)
         return future

@@ -1,4 +1,4 @@
-"""Several regions in virtual time, with one global table, and the network between them (shell)."""
+"""Several simulated store regions that share one global table, and the network between them (shell)."""
 
 import asyncio
 import itertools
@@ -14,12 +14,15 @@ from fivenines.simulation.store.world import TABLE, Size, World, configuration, 
 
 NAMES = ("east", "west", "north")
 FAR = (0.005, 0.02)
-"""Seconds from region to region."""
+"""The range of the one-way delay between regions, in seconds."""
 Mode = Literal["eventual", "strong"]
 
 
 class Regions:
-    """Made inside a virtual loop. The first region has two partitions and the others one: they must not rely on each other's."""
+    """The regions of a multi-region run. Create it inside a virtual loop.
+
+    The table has two partitions in the first region and one in the others, so no region can rely on another's layout.
+    """
 
     def __init__(self, seed: int, stage: Stage, mode: Mode, *, count: int = 3, witness: bool = False) -> None:
         size, names = Size(nodes_per_zone=1), NAMES[:count]
@@ -30,13 +33,13 @@ class Regions:
         self.worlds: dict[str, World] = {}
         for number, name in enumerate(names):
             table = TableConfig.model_validate({"name": TABLE, "partitions": 1 if number else 2, "global": mode})
-            its = config.model_copy(update={"tables": (table,)}).in_region(name)
-            self.worlds[name] = World(len(NAMES) * seed + number, size, stage, its, self.network)
+            region_config = config.model_copy(update={"tables": (table,)}).in_region(name)
+            self.worlds[name] = World(len(NAMES) * seed + number, size, stage, region_config, self.network)
         self.zones = config.zones
         self.serving = [name for name in names if name != config.witness]
 
     async def start(self) -> None:
-        """Switch everything on, and wait until every zone is ready."""
+        """Start all regions, and wait until every zone is ready."""
         await asyncio.gather(*(world.start() for world in self.worlds.values()))
         async with asyncio.timeout(30):
             for zone in [zone for world in self.worlds.values() for zone in world.zones.values()]:
@@ -44,13 +47,13 @@ class Regions:
                     await asyncio.sleep(0.25)
 
     def close(self) -> None:
-        """See :meth:`World.close`."""
+        """Close the databases of all regions."""
         for world in self.worlds.values():
             world.close()
 
     @asynccontextmanager
     async def dark(self, name: str) -> AsyncIterator[None]:
-        """The region has no power inside the block."""
+        """Cut a region's power for the duration of the block."""
         world = self.worlds[name]
         world.note("strike", f"{name} loses its power")
         await world.zones_off(*self.zones)
@@ -59,7 +62,7 @@ class Regions:
         await asyncio.gather(*map(world.zone_on, self.zones))
 
     def cut(self, one: str, other: str) -> ExitStack:
-        """Nothing passes between two regions until the result is closed."""
+        """Drop all traffic between two regions until the returned context is closed."""
         stack, note = ExitStack(), self.worlds[one].note
         note("strike", f"{one} is cut off from {other}")
         stack.callback(note, "relief", f"{one} reaches {other}")
@@ -68,11 +71,13 @@ class Regions:
         return stack
 
     def metric(self, region: str, name: str) -> list[float]:
-        """Every sample of a metric on the region's storage nodes."""
-        pages = [node.metrics.registry.restricted_registry([name]) for node in self.worlds[region].nodes().values()]
-        return [sample.value for page in pages for family in page.collect() for sample in family.samples]
+        """Return every sample of a metric on the region's storage nodes."""
+        registries = [
+            node.metrics.registry.restricted_registry([name]) for node in self.worlds[region].nodes().values()
+        ]
+        return [sample.value for registry in registries for family in registry.collect() for sample in family.samples]
 
     async def scrub(self) -> list[dict[str, Any]]:
-        """What the scrub over regions finds now, in every zone."""
+        """Run the cross-region scrub in every zone now, and return its comparisons."""
         zones = [zone for world in self.worlds.values() for zone in world.zones.values()]
-        return [found for zone in zones for found in await zone.process.admin.region_scrubs(now=True)]
+        return [comparison for zone in zones for comparison in await zone.process.admin.region_scrubs(now=True)]

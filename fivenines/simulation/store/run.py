@@ -1,4 +1,4 @@
-"""One seed, one run: a world, its customers, its troubles, then calm, then the judgement (shell)."""
+"""Run the store simulation for one seed: start a region, apply traffic and faults, recover, and check (shell)."""
 
 import asyncio
 import functools
@@ -28,13 +28,13 @@ WARM_UP_SECONDS = 4.0
 FAULTY_SECONDS = 42.0
 CALM_SECONDS = 18.0
 LONGEST_RELIEF_SECONDS = 60.0
-"""Taking the last fault back takes moments; if it takes longer, something hangs."""
+"""Undoing the last fault takes moments; if it takes longer than this, something hangs."""
 RUN_SECONDS = WARM_UP_SECONDS + FAULTY_SECONDS + CALM_SECONDS
 
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """What a seed decides before anything happens."""
+    """The parameters drawn from a seed before its run: region, network conditions, client traffic and faults."""
 
     size: Size
     weather: Weather
@@ -44,31 +44,29 @@ class Options:
 
 def options(seed: int) -> Options:
     """Draw the options of a run."""
-    draw = random.Random(f"{seed} options")
+    rng = random.Random(f"{seed} options")
     size = Size(
-        partitions=draw.choice([1, 1, 2]),
-        quick=draw.random() < 0.5,
-        archived=draw.random() < 0.35,
-        scrub_seconds=draw.choice([6.0, 20.0]),
+        partitions=rng.choice([1, 1, 2]),
+        quick=rng.random() < 0.5,
+        archived=rng.random() < 0.35,
+        scrub_seconds=rng.choice([6.0, 20.0]),
     )
-    weather = Weather(
-        usual=(0.0003, draw.choice([0.001, 0.01, 0.05])),
-        hiccup=(draw.choice([0.0, 0.0, 0.01]), draw.choice([0.3, 3.0])),
-        doubled=draw.choice([0.0, 0.0, 0.1]),
+    conditions = Weather(
+        usual=(0.0003, rng.choice([0.001, 0.01, 0.05])),
+        hiccup=(rng.choice([0.0, 0.0, 0.01]), rng.choice([0.3, 3.0])),
+        doubled=rng.choice([0.0, 0.0, 0.1]),
     )
-    kinds = [kind for kind in Kind if draw.random() < 0.7] or [Kind.PUT]
-    weights = {kind: draw.choice([1.0, 3.0]) for kind in dict.fromkeys([Kind.PUT, Kind.READ, *kinds])}
-    habits = Habits(
-        clients=draw.randint(2, 5), keys=draw.randint(1, 4), gap_seconds=1.0, weights=tuple(weights.items())
-    )
+    kinds = [kind for kind in Kind if rng.random() < 0.7] or [Kind.PUT]
+    weights = {kind: rng.choice([1.0, 3.0]) for kind in dict.fromkeys([Kind.PUT, Kind.READ, *kinds])}
+    profile = Habits(clients=rng.randint(2, 5), keys=rng.randint(1, 4), gap_seconds=1.0, weights=tuple(weights.items()))
     nodes: dict[str, tuple[str, ...]] = {f"az{zone}": (f"az{zone}-node-1", f"az{zone}-node-2") for zone in (1, 2, 3)}
     ends_at = WARM_UP_SECONDS + FAULTY_SECONDS
-    strikes = plan(draw, Ground(nodes), begins_at=WARM_UP_SECONDS, ends_at=ends_at)
-    return Options(size, weather, habits, strikes)
+    faults = plan(rng, Ground(nodes), begins_at=WARM_UP_SECONDS, ends_at=ends_at)
+    return Options(size, conditions, profile, faults)
 
 
 def run(seed: int, *, keeps_trace: bool = False) -> Report:
-    """Live through one seed. Nothing that is real time, or chance from elsewhere, has a part in it but ``cpu_seconds``."""
+    """Simulate one seed and return its report. Everything in it but ``cpu_seconds`` is deterministic."""
     _set_aside_what_stays()
     began = time.process_time()
     report = Report(seed)
@@ -79,7 +77,7 @@ def run(seed: int, *, keeps_trace: bool = False) -> Report:
             stage,
             lambda: _live_globally(seed, mode, stage, report) if mode else _live(seed, options(seed), stage, report),
         )
-    except Exception:  # noqa: BLE001 (one seed that fails in an unforeseen way must not end the swarm)
+    except Exception:  # noqa: BLE001 -- one seed that crashes must not stop the others
         stage.verdict.breaks("runs_to_its_end", stage.now(), traceback.format_exc())
         report.broken, report.digest, report.lines = stage.verdict.broken, stage.trace.digest, stage.trace.lines
     gc.collect()
@@ -89,7 +87,7 @@ def run(seed: int, *, keeps_trace: bool = False) -> Report:
 
 @functools.cache
 def _set_aside_what_stays() -> None:
-    """Modules and their like live as long as the process: the collection after each run need not look at them."""
+    """Freeze the objects that live as long as the process, so that the collection after each run skips them."""
     gc.collect()
     gc.freeze()
 
@@ -102,21 +100,21 @@ async def _live(seed: int, chosen: Options, stage: Stage, report: Report) -> Non
     world.network.weather = chosen.weather
     await world.start()
     workloads = workloads_of(world)
-    lives = [asyncio.create_task(workload.run(ends_at)) for workload in workloads]
+    tasks = [asyncio.create_task(workload.run(ends_at)) for workload in workloads]
     history = History()
     clients = _clients(world, chosen.habits, history)
     await asyncio.sleep(began + WARM_UP_SECONDS - loop.time())
-    lives += [asyncio.create_task(client.run(ends_at)) for client in clients]
-    striker = Striker(world)
-    striker.schedule(chosen.strikes, began)
+    tasks += [asyncio.create_task(client.run(ends_at)) for client in clients]
+    executor = Striker(world)
+    executor.schedule(chosen.strikes, began)
     while loop.time() < calm_at and not stage.verdict.broken:
         await asyncio.sleep(min(1.0, calm_at - loop.time()))
     if not stage.verdict.broken:
         async with asyncio.timeout(LONGEST_RELIEF_SECONDS):
-            await striker.over()
+            await executor.over()
         world.network.weather = Weather()
         world.note("calm", "no more faults")
-        await asyncio.gather(*lives)
+        await asyncio.gather(*tasks)
         for workload in workloads:
             await workload.judge()
         await convergence.judge(world, history, clients[0], keys=chosen.habits.keys, calm_at=calm_at)
@@ -129,9 +127,9 @@ async def _live(seed: int, chosen: Options, stage: Stage, report: Report) -> Non
 
 
 async def _live_globally(seed: int, mode: Mode, stage: Stage, report: Report) -> None:
-    began, story = stage.now(), GlobalRun(seed, mode, stage)
-    _conclude(report, stage, await story.live(report), began)
-    story.regions.close()
+    began, global_run = stage.now(), GlobalRun(seed, mode, stage)
+    _conclude(report, stage, await global_run.live(report), began)
+    global_run.regions.close()
 
 
 def _conclude(report: Report, stage: Stage, history: History, began: float) -> None:
@@ -139,7 +137,7 @@ def _conclude(report: Report, stage: Stage, history: History, began: float) -> N
     report.seconds = stage.now() - began
     report.operations.update(_outcome(operation) for operation in history.operations)
     report.events = stage.trace.counts
-    # What follows is the loop's own end, which cancels tasks in no order.
+    # Take the digest now: the loop's shutdown cancels tasks in a nondeterministic order.
     report.digest, report.lines = stage.trace.digest, list(stage.trace.lines)
 
 

@@ -1,4 +1,4 @@
-"""A workload that splits partitions of every table in its world, and moves their replicas and leaders, under all faults (shell)."""
+"""A workload that splits partitions of every table, and rebalances their replicas and leaders, under faults (shell)."""
 
 import asyncio
 import contextlib
@@ -13,18 +13,19 @@ from fivenines.simulation.store.world import World
 
 PATIENCE_SECONDS = 30.0
 QUIET_SECONDS = 20.0
-"""So long before the end, nothing new begins."""
+"""No new split begins within this time of the end of the run."""
 
 
 class Splitting:
-    """See :class:`fivenines.simulation.store.workloads.Workload`. The other workloads and the world's customers bring the traffic."""
+    """Splits random partitions. The traffic comes from the region's clients and the other workloads."""
 
     def __init__(self, world: World) -> None:
         self._world, self._draw, self._now = world, world.draw("splits"), asyncio.get_running_loop().time
 
     async def run(self, until: float) -> None:
         """Plan a split every few seconds."""
-        # A copy of a few rows must take seconds, so that writes and faults meet it; and the smallest imbalance moves something.
+        # Slow the copy of a few rows down to seconds, so that it overlaps with writes and faults, and rebalance at the
+        # smallest imbalance.
         with (
             patch.object(copying, "SLICE_ROWS", 2),
             patch.object(copying, "TAIL_ENTRIES", self._draw.choice([2, 100])),
@@ -49,7 +50,7 @@ class Splitting:
                 )
 
     def _tables(self) -> list[Table]:
-        """Every node's routes, checked."""
+        """Check that every node's routing tables cover the ring, and return those tables."""
         tables = [table for node in self._world.nodes().values() for table in node.split_planner.tables]
         for table in tables:
             if not tiles(table.partitions) or not tiles(lineage.leaves(table)):
@@ -57,10 +58,12 @@ class Splitting:
         return tables
 
     async def judge(self) -> None:
-        """Every split that began ends, and its parent is dropped."""
+        """Check that every split that began completes, and that its parent is dropped."""
         until = self._now() + PATIENCE_SECONDS
-        while left := [catalogue.group_of(table, each) for table in self._tables() for each in table.unrouted]:
+        while unrouted := [
+            catalogue.group_of(table, partition) for table in self._tables() for partition in table.unrouted
+        ]:
             if self._now() > until:
-                self._world.verdict.breaks("split_ends", self._now(), f"still unrouted: {sorted(set(left))}")
+                self._world.verdict.breaks("split_ends", self._now(), f"still unrouted: {sorted(set(unrouted))}")
                 return
             await asyncio.sleep(0.5)

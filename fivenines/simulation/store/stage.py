@@ -1,4 +1,4 @@
-"""The stage that a run is lived on: a virtual loop, the store's own log in the trace, and no garbage collector (shell)."""
+"""Run a simulation's main coroutine on a virtual loop, with logs traced and garbage collection off (shell)."""
 
 import asyncio
 import gc
@@ -13,17 +13,17 @@ from fivenines.simulation.store.trace import Trace
 
 
 class Stage(logging.Handler):
-    """What is logged goes into the trace; an error in the log is a broken promise."""
+    """Holds a run's trace and verdict. As a log handler, it traces every record and treats errors as violations."""
 
     def __init__(self, trace: Trace, verdict: Verdict) -> None:
         super().__init__()
         self.trace, self.verdict = trace, verdict
         self.now: Callable[[], float] = float
         self.expects_errors = False
-        """Whether a disk was damaged on purpose, which the store rightly calls an error; an exception never is right."""
+        """True once a disk was damaged on purpose, so that logged errors are expected. Exceptions never are."""
 
     def emit(self, record: logging.LogRecord) -> None:
-        """One line of the log."""
+        """Trace a log record, and record a violation if it is an unexpected error."""
         text = record.getMessage()
         self.trace.note(self.now(), record.levelname.lower(), text)
         if record.levelno >= logging.ERROR and (record.exc_info or not self.expects_errors):
@@ -31,7 +31,7 @@ class Stage(logging.Handler):
             self.verdict.breaks("no_errors_in_the_log", self.now(), f"{text}{cause}")
 
     def unhandled(self, _loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-        """A callback or a task has failed, and nobody was there to hear it."""
+        """Record an unhandled exception in a callback or a task as a violation."""
         problem = context.get("exception") or context.get("message")
         self.verdict.breaks("no_errors_in_the_log", self.now(), f"unhandled: {problem!r}")
 
@@ -40,13 +40,13 @@ def act(
     stage: Stage,
     story: Callable[[], Coroutine[Any, Any, Any]],
     loop_factory: Callable[[], VirtualLoop] = VirtualLoop,
-    rooms: tuple[str, ...] = ("cluster",),
+    loggers: tuple[str, ...] = ("cluster",),
 ) -> Any:
-    """Live through a story to its end, in virtual time; what it returns. ``rooms``: whose logs are part of the story."""
+    """Run ``main`` to completion in virtual time and return its result. The named ``loggers`` go into the trace."""
     with ExitStack() as stack:
         stack.enter_context(_without_collections())
-        for room in rooms:
-            stack.enter_context(_logging_to(stage, room))
+        for logger_name in loggers:
+            stack.enter_context(_logging_to(stage, logger_name))
         runner = stack.enter_context(asyncio.Runner(loop_factory=loop_factory))
         loop = runner.get_loop()
         stage.now = loop.time
@@ -56,7 +56,7 @@ def act(
 
 @contextmanager
 def _without_collections() -> Iterator[None]:
-    """A collection in the middle would end abandoned generators at a time of its own choosing."""
+    """Disable garbage collection, which would finalize abandoned generators at nondeterministic times."""
     gc.disable()
     try:
         yield
@@ -65,8 +65,8 @@ def _without_collections() -> Iterator[None]:
 
 
 @contextmanager
-def _logging_to(stage: Stage, room: str) -> Iterator[None]:
-    logger = logging.getLogger(room)
+def _logging_to(stage: Stage, logger_name: str) -> Iterator[None]:
+    logger = logging.getLogger(logger_name)
     before = logger.level, logger.propagate
     logger.addHandler(stage)
     logger.setLevel(logging.INFO)

@@ -1,4 +1,4 @@
-"""Many seeds side by side, every one run twice and in different processes (shell)."""
+"""Run many simulation seeds in parallel, each twice and in different processes, to check determinism (shell)."""
 
 import multiprocessing
 from collections.abc import Iterator
@@ -13,22 +13,22 @@ BATCH_SEEDS = 4
 
 
 def reports(seeds: range, *, mutation: str | None = None, processes: int = 2, repeats: bool = True) -> Iterator[Report]:
-    """The report of each seed, twice when it ``repeats``, as they come.
+    """Yield each seed's report as it finishes, twice per seed if ``repeats`` is set.
 
-    The two runs of a seed are made by different processes (when there are two at least): each has hashed its texts with a
-    salt of its own, so that whatever depends on the order of a set shows as two different histories.
+    With two or more processes, the two runs of a seed use different ones. Each process has its own string hash seed, so
+    any dependence on set order shows up as two different histories.
     """
     if processes <= 1:
         for seed in chain.from_iterable([seed, seed] if repeats else [seed] for seed in seeds):
             yield from _batch([seed], mutation)
         return
-    lanes = [_lane(seeds, lane, processes, repeats=repeats) for lane in range(processes)]
+    seeds_by_worker = [_lane(seeds, worker, processes, repeats=repeats) for worker in range(processes)]
     context = multiprocessing.get_context("spawn")
-    pools = [ProcessPoolExecutor(1, mp_context=context) for _ in lanes]
+    pools = [ProcessPoolExecutor(1, mp_context=context) for _ in seeds_by_worker]
     try:
         waiting = {
             pool.submit(_batch, batch, mutation)
-            for turn in zip_longest(*(_batches(lane) for lane in lanes))
+            for turn in zip_longest(*(_batches(worker_seeds) for worker_seeds in seeds_by_worker))
             for pool, batch in zip(pools, turn, strict=True)
             if batch
         }
@@ -41,10 +41,10 @@ def reports(seeds: range, *, mutation: str | None = None, processes: int = 2, re
             pool.shutdown(wait=False, cancel_futures=True)
 
 
-def _lane(seeds: range, lane: int, processes: int, *, repeats: bool) -> list[int]:
-    """What one process runs: its own share, then its neighbour's."""
-    own = list(seeds[lane::processes])
-    return [*own, *seeds[(lane + 1) % processes :: processes]] if repeats else own
+def _lane(seeds: range, worker: int, processes: int, *, repeats: bool) -> list[int]:
+    """Return the seeds that one process runs: its own, and then its neighbour's if runs are repeated."""
+    own = list(seeds[worker::processes])
+    return [*own, *seeds[(worker + 1) % processes :: processes]] if repeats else own
 
 
 def _batches(seeds: list[int]) -> list[list[int]]:

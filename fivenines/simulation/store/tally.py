@@ -1,4 +1,4 @@
-"""What many runs amount to, and how one that failed is replayed (pure)."""
+"""The report of one simulated run, the totals over many runs, and the command that replays a failure (pure)."""
 
 from collections import Counter
 from collections.abc import Sequence
@@ -10,7 +10,11 @@ from fivenines.simulation.checkers.verdict import Broken
 
 @dataclass(slots=True)
 class Report:
-    """What came of a run. ``digest``: of everything that happened in it; ``seconds``: virtual."""
+    """The result of one run.
+
+    ``digest`` is the hash of its trace, and ``lines`` the trace itself if it was kept. ``broken`` lists the violated
+    invariants, ``strikes`` counts the faults by kind, and ``seconds`` is virtual time.
+    """
 
     seed: int
     digest: str = ""
@@ -26,7 +30,7 @@ class Report:
 
 @dataclass(slots=True)
 class Tally:
-    """Runs added up. ``runs`` counts repetitions as well, ``worlds`` does not."""
+    """Totals over many runs. ``worlds`` counts distinct seeds, ``runs`` includes repeats, ``strikes`` are faults."""
 
     worlds: int = 0
     runs: int = 0
@@ -40,7 +44,7 @@ class Tally:
     _seen: set[int] = field(default_factory=set)
 
     def add(self, report: Report) -> bool:
-        """Take one run; whether its seed has just failed for the first time. The second of a seed must be as the first."""
+        """Add a run; return whether its seed has just failed for the first time. A repeat must match the first run."""
         self.runs += 1
         self.cpu_seconds += report.cpu_seconds
         broken = list(report.broken)
@@ -66,7 +70,7 @@ class Tally:
         self._seen.add(report.seed)
 
     def table(self) -> str:
-        """For people."""
+        """Format the totals as a table for the terminal."""
         rows = [
             ("worlds", f"{self.worlds} ({self.runs} runs)"),
             ("simulated", f"{self.seconds / 3600:.2f} hours"),
@@ -79,7 +83,7 @@ class Tally:
         return "\n".join(f"{name:<11} {value}" for name, value in rows)
 
     def summary(self) -> dict[str, Any]:
-        """For machines."""
+        """Return the totals as a JSON object."""
         return {
             "worlds": self.worlds,
             "runs": self.runs,
@@ -100,11 +104,11 @@ def _counts(counts: Counter[str]) -> str:
 
 
 def replay_command(seed: int, mutation: str | None = None) -> str:
-    """The one command that shows the failure again."""
+    """Return the command that reproduces a seed's failure."""
     extra = f" --mutation {mutation}" if mutation else ""
     return f".venv/bin/python -m fivenines.simulation --seed {seed}{extra}"
 
 
 def told(seed: int, broken: Sequence[Broken], mutation: str | None = None) -> str:
-    """A failure for people: what was broken first, and the command."""
+    """Format a seed's first violation and the command that replays it."""
     return f"seed {seed}: {broken[0]}\n  replay: {replay_command(seed, mutation)}"

@@ -1,4 +1,4 @@
-"""A workload on a table with limits: its reads exceed theirs, its writes do not, and admission control comes and goes (shell)."""
+"""A workload on a rate-limited table: reads exceed the limit, writes do not, and admission control goes down (shell)."""
 
 import asyncio
 import contextlib
@@ -12,7 +12,10 @@ from fivenines.simulation.store.world import World
 
 UNITS = 2
 JUDGED_SECONDS = 12.0
-"""The end of the calm. During faults, routers that cannot agree on a server may each admit the whole rate."""
+"""The length of the final part of the run, in which the limit is checked.
+
+During faults, routers that cannot agree on an admission server may each admit the whole rate.
+"""
 LIMITED = Table(
     name="limited",
     id="limited",
@@ -27,7 +30,7 @@ _PUT = WriteRequest(operation="PutItem", parameters={"Item": {"pk": {"S": "k"}}}
 
 
 class Throttling:
-    """Satisfies :class:`fivenines.simulation.store.workloads.Workload`."""
+    """Checks that a reader above the limit is held to it, and that a writer below the limit is never throttled."""
 
     def __init__(self, world: World) -> None:
         self._world, self._draw = world, world.draw("throttling")
@@ -43,10 +46,10 @@ class Throttling:
         )
 
     async def judge(self) -> None:
-        """The reader got no more than its rate and its burst."""
+        """Check that the reader got no more than its rate and its burst."""
         admitted = sum(at > self._until - JUDGED_SECONDS for at in self._reads)
-        most = UNITS * (JUDGED_SECONDS + ON_DEMAND_BURST_SECONDS) + len(self._world.topology.routers)
-        if admitted > most:
+        limit = UNITS * (JUDGED_SECONDS + ON_DEMAND_BURST_SECONDS) + len(self._world.topology.routers)
+        if admitted > limit:
             problem = f"{admitted} reads in {JUDGED_SECONDS:g} s at a limit of {UNITS} a second"
             self._world.verdict.breaks("limit_holds", self._now(), problem)
 

@@ -1,6 +1,6 @@
-"""What happened in a run: a running digest of everything, and the readable lines when they are wanted (pure).
+"""The event trace of a simulated run: a running hash of all events, and optionally their readable lines (pure).
 
-Two runs of one seed have the same digest, or something that is not of the seed got in.
+Two runs of one seed must have the same hash. If they do not, something nondeterministic has leaked in.
 """
 
 import hashlib
@@ -10,16 +10,16 @@ from dataclasses import dataclass, field
 
 @dataclass(slots=True)
 class Trace:
-    """``keeps``: remember the lines as well, for people."""
+    """Hashes and counts the events of a run. With ``keeps``, it also stores them as readable ``lines``."""
 
     keeps: bool = False
     lines: list[str] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
-    """Events by kind."""
+    """The number of events of each kind."""
     _digest: "hashlib.blake2b" = field(default_factory=lambda: hashlib.blake2b(digest_size=8))
 
     def note(self, at: float, kind: str, text: str) -> None:
-        """``kind``: one word for the tally; ``at`` in virtual seconds, exactly."""
+        """Record an event. ``kind`` is one word to count it under; ``at``, in virtual seconds, is hashed exactly."""
         self.counts[kind] += 1
         self._digest.update(f"{float(at).hex()} {kind} {text}\n".encode())
         if self.keeps:
@@ -27,5 +27,5 @@ class Trace:
 
     @property
     def digest(self) -> str:
-        """Of everything noted so far."""
+        """The hash of all events so far."""
         return self._digest.hexdigest()

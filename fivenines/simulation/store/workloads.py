@@ -1,4 +1,4 @@
-"""Extra workloads: a feature's own tables, customers and final check, in a share of the worlds (shell)."""
+"""The store simulation's optional workloads, each of which tests one feature in a fraction of the runs (shell)."""
 
 from collections.abc import Callable
 from typing import Protocol
@@ -13,14 +13,14 @@ from fivenines.simulation.store.world import World
 
 
 class Workload(Protocol):
-    """It reports what is wrong to its world's verdict."""
+    """A feature's own tables, traffic and final check. It records violations in its world's verdict."""
 
     async def run(self, until: float) -> None:
-        """Create tables and use them, from the world's start through all faults, until ``until`` on the loop's clock."""
+        """Create tables and use them from the start of the run, through all faults, until the loop time ``until``."""
         ...
 
     async def judge(self) -> None:
-        """Check the result, after calm and before the replicas are compared."""
+        """Check the result, after the fault-free period and before the replicas are compared."""
         ...
 
 
@@ -32,9 +32,13 @@ WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
     "throttling": (0.12, Throttling),
     "cold caches": (0.15, ColdCaches),
 }
-"""By name: the share of the worlds that have it, and what makes it."""
+"""For each workload: the fraction of runs that include it, and its constructor."""
 
 
 def workloads_of(world: World) -> list[Workload]:
-    """The workloads that the world's seed chooses."""
-    return [make(world) for name, (share, make) in WORKLOADS.items() if world.draw(f"has {name}").random() < share]
+    """Return the workloads that the world's seed selects."""
+    return [
+        make(world)
+        for name, (probability, make) in WORKLOADS.items()
+        if world.draw(f"has {name}").random() < probability
+    ]

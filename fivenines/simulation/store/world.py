@@ -1,4 +1,7 @@
-"""A region of three zones in virtual time: the store's own code on a simulated network, disks and clocks (shell)."""
+"""One simulated region of three zones: the store's production code on a simulated network, disks and clocks (shell).
+
+Workloads and fault injectors use :class:`World` to reach routers and nodes, and to power zones and nodes off and on.
+"""
 
 import asyncio
 import contextlib
@@ -33,7 +36,11 @@ USUAL = TimingConfig()
 
 @dataclass(frozen=True, slots=True)
 class Size:
-    """How large a region is. ``archived``: it has an archive; ``scrub_seconds``: how often each group is scrubbed."""
+    """The size and settings of a simulated region.
+
+    ``quick`` selects short heartbeats and leases, ``archived`` adds an archive, and ``scrub_seconds`` is the interval
+    between scrubs of each group.
+    """
 
     partitions: int = 1
     nodes_per_zone: int = 2
@@ -43,7 +50,7 @@ class Size:
 
 
 def configuration(size: Size) -> ClusterConfig:
-    """The configuration of a small region."""
+    """Return the cluster configuration of a small region."""
     return ClusterConfig(
         routers_per_zone=1,
         nodes_per_zone=size.nodes_per_zone,
@@ -60,25 +67,26 @@ def configuration(size: Size) -> ClusterConfig:
 
 
 def network_between(config: ClusterConfig, draw: random.Random, trace: Trace) -> Network:
-    """The network of all regions' gateways."""
+    """Create the network that connects the gateways of all regions."""
     return Network(tuple(zone.name for zone in gateways(config, single=False).zones), draw, trace)
 
 
 class Inline:
-    """A :class:`cluster.storage.worker.Worker` for work that only computes: at once."""
+    """A :class:`cluster.storage.worker.Worker` that runs CPU-only work immediately."""
 
     async def run(self, work: Callable[[], T]) -> T:
-        """Do it now."""
+        """Run the work and return its result."""
         return work()
 
     async def close(self) -> None:
-        """Nothing is kept."""
+        """Do nothing: there are no resources to release."""
 
 
 class World:
-    """Everything there is in a run. Made inside a virtual loop.
+    """A simulated region: its zones, network, disks, clocks, faults and checkers. Create it inside a virtual loop.
 
-    ``config``: of another region than ``size`` makes. ``between``: the network between regions; without it the others are dark.
+    ``config`` overrides the configuration derived from ``size``. ``between`` is the network between regions; without
+    it, other regions are unreachable.
     """
 
     def __init__(
@@ -92,8 +100,8 @@ class World:
         self.topology = build(self.config, single=False)
         self.zone_of = {node.name: node.zone for node in self.topology.nodes}
         self.watch = Watching(self.verdict, self._loop.time, self.zone_of)
-        everything = {component: zone.name for zone in self.topology.zones for component in zone.components}
-        self.faults = FaultSet(everything, clock=self.wall_clock, chance=self.draw("chance").random)
+        zone_of_component = {component: zone.name for zone in self.topology.zones for component in zone.components}
+        self.faults = FaultSet(zone_of_component, clock=self.wall_clock, chance=self.draw("chance").random)
         self.network = Network(self.config.zones, self.draw("network"), self.trace)
         self.between = between or network_between(self.config, self.draw("regions"), self.trace)
         clocks = self.draw("clocks")
@@ -106,17 +114,17 @@ class World:
         """The format that each zone's files are marked with."""
         self._nonces = self.draw("nonces")
         self._down: dict[str, int] = {}
-        """How many faults hold a zone or a node down."""
+        """The number of faults that hold each zone or node down."""
         self._stopping: dict[str, asyncio.Task[None]] = {}
         self._changing = {name: asyncio.Lock() for name in self.config.zones}
-        """Held while something of the zone starts or stops: a disk has one user at a time."""
+        """Locks held while anything in a zone starts or stops, because a disk may have only one user at a time."""
 
     def draw(self, purpose: str) -> random.Random:
-        """A source of chance of its own for each purpose, so that one more draw here changes nothing there."""
+        """Return a separate random generator for each purpose, so that extra draws for one do not affect the others."""
         return random.Random(f"{self._seed} {purpose}")
 
     def wall_clock(self) -> float:
-        """UTC as it truly is."""
+        """Return the true UTC time, without any node's skew."""
         return WALL_CLOCK_EPOCH + self._loop.time()
 
     def _new_clock(self, draw: random.Random) -> DriftingClock:
@@ -124,22 +132,22 @@ class World:
         return DriftingClock(self._loop.time, offset, self._loop.time(), 1.0 + RATE_BOUND * draw.uniform(-1.0, 1.0))
 
     def note(self, kind: str, text: str) -> None:
-        """Put it into the trace."""
+        """Append an event to the trace."""
         self.trace.note(self._loop.time(), kind, text)
 
     def close(self) -> None:
-        """Let go of the databases: SQLite's objects are out of the garbage collector's sight, and would stay with all they know."""
+        """Close the databases, which would otherwise leak: the garbage collector cannot see SQLite's objects."""
         for node in self.nodes().values():
             node.keeping.close(crash=True)
 
     # --- zones ----------------------------------------------------------------------------------------------------------
 
     async def start(self) -> None:
-        """Switch everything on."""
+        """Start all zones."""
         await asyncio.gather(*(self._start_zone(name) for name in self.config.zones))
 
     async def zones_off(self, *names: str) -> None:
-        """The power of whole zones goes, at the same instant, and stays away until :meth:`zone_on` for each."""
+        """Cut the power of these zones at the same instant. Each stays off until :meth:`zone_on` is called for it."""
         ending = []
         for name in names:
             self._down[name] = self._down.get(name, 0) + 1
@@ -154,7 +162,7 @@ class World:
             await zone.end(crash=True)
 
     async def restart(self, name: str) -> None:
-        """Stop a zone as planned, and start it again."""
+        """Stop a zone gracefully and start it again."""
         zone = self.zones[name]
         await zone.components.close()
         await self.zones.pop(name).end(crash=False)
@@ -163,13 +171,13 @@ class World:
         await self._start_zone(name)
 
     async def zone_on(self, name: str) -> None:
-        """Switch a zone on again, once nobody else holds it down."""
+        """Release one hold on a zone, and start it if no other fault holds it down."""
         self._down[name] -= 1
         if not self._down[name]:
             await self._start_zone(name)
 
     async def _start_zone(self, name: str) -> None:
-        """Its nodes come from their disks unless they are held down."""
+        """Start a zone, and recover those of its nodes that are not held down from their disks."""
         async with self._changing[name]:
             if self._down.get(name) or name in self.zones:
                 return
@@ -179,7 +187,7 @@ class World:
                 await self._start_node(zone, node.name)
 
     def ports(self) -> process.Ports:
-        """What zones touch instead of the real world. All zones have one set of faults, and no listeners."""
+        """Return the simulated I/O for a zone's process. All zones share one fault set, and none has listeners."""
         return process.Ports(
             topology=lambda _config: self.topology,
             carrier=lambda _config, _topology, zone: self.network.carrier(zone),
@@ -209,23 +217,23 @@ class World:
         self.verdict.breaks("components_live", self._loop.time(), f"a component has ended: {error!r}")
 
     def router(self, zone: str) -> RouterBack | None:
-        """A router of the zone, unless the zone is down."""
+        """Return a router of the zone, or None if the zone is down."""
         running = self.zones.get(zone)
         return next(iter(running.process.stores.values()), None) if running else None
 
     async def through(self, zone: str, work: Coroutine[Any, Any, Any]) -> Any:
-        """What ``work`` on the zone's router returns; raises ConnectionError when the zone falls meanwhile."""
+        """Await ``work`` as part of the zone's process; raise ConnectionError if the zone goes down meanwhile."""
         return await self.zones[zone].call(work)
 
     # --- nodes ----------------------------------------------------------------------------------------------------------
 
     def node(self, name: str) -> StorageNode | None:
-        """The node, unless it is down."""
+        """Return the node, or None if it is down."""
         zone = self.zones.get(self.zone_of[name])
         return zone.components.node(name) if zone else None
 
     def nodes(self) -> dict[str, StorageNode]:
-        """All nodes that are up."""
+        """Return all nodes that are up."""
         return {name: node for name in self.zone_of if (node := self.node(name)) is not None}
 
     async def take_down(self, name: str, *, crash: bool) -> None:
@@ -233,9 +241,7 @@ class World:
         self._down[name] = self._down.get(name, 0) + 1
         zone = self.zones.get(self.zone_of[name])
         if zone is not None and not zone.components.up(name):
-            await zone.components.stop(
-                name, crash=True
-            )  # its disk may have refused to open: that is not tried again now
+            await zone.components.stop(name, crash=True)  # its disk may have failed to open; cancel further attempts
         elif zone is not None:
             if crash:
                 self._lose_power(name)
@@ -244,7 +250,7 @@ class World:
             self.watch.closed(name)
 
     async def _stop(self, zone: SimulatedZone, name: str, *, crash: bool) -> None:
-        """A planned stop takes a while; when the power goes meanwhile, it is a crash after all."""
+        """Stop a node. A graceful stop takes time, and turns into a crash if the power fails meanwhile."""
         node = zone.components.node(name)
         if crash or node is None:
             await zone.components.stop(name, crash=crash)
@@ -260,7 +266,7 @@ class World:
             stopping.result()
 
     async def let_up(self, name: str) -> None:
-        """Start it again, once nobody else holds it down and its zone is on."""
+        """Release one hold on a node, and start it if no other fault holds it down and its zone is on."""
         self._down[name] -= 1
         async with self._changing[self.zone_of[name]]:
             if (zone := self.zones.get(self.zone_of[name])) is not None:
@@ -281,6 +287,6 @@ class World:
             disk.close()
 
     def damaging(self, name: str) -> None:
-        """The node's disk is about to lose, on purpose, what was durable."""
+        """Tell the checkers that the node's disk is about to lose durable data on purpose."""
         self.watch.durability.excuse(name, forget=self.node(name) is None)
         self._stage.expects_errors = True

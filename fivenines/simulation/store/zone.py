@@ -1,4 +1,4 @@
-"""The life of a zone's process in the simulation: what ``cluster.process`` builds, switched on and off (shell)."""
+"""Start and stop one zone's process, as built by ``cluster.process``, inside the simulation (shell)."""
 
 import asyncio
 from collections.abc import Callable, Coroutine
@@ -8,7 +8,7 @@ from cluster.process import ZoneProcess
 
 
 class SimulatedZone:
-    """A zone from its start to its end; another start makes another one."""
+    """One run of a zone's process, from start to stop. A restart creates a new instance."""
 
     def __init__(self, process: ZoneProcess) -> None:
         self.process, self.zone, self.components = process, process.zone, process.components
@@ -16,7 +16,7 @@ class SimulatedZone:
         self._calls: dict[asyncio.Task[Any], None] = {}
 
     async def start(self, failed: Callable[[BaseException], None]) -> None:
-        """Switch on all but the nodes; ``failed`` hears of a component that ends by itself, which must never happen."""
+        """Start everything but the storage nodes. ``on_failure`` is called if a component exits, which none may do."""
         process = self.process
         gateway = [process.gateway.run()] if process.gateway else []
         for work in (process.hub.run(), process.memds.run(), self.components.watch(), process.keep_tables(), *gateway):
@@ -27,7 +27,7 @@ class SimulatedZone:
             await self.components.start(router.name)
 
     async def end(self, *, crash: bool) -> None:
-        """Switch it off; a ``crash`` is what a power-off does to it."""
+        """Stop the zone, either gracefully or, with ``crash``, as a power-off would."""
         for task in [*self._calls, *self._tasks]:
             task.cancel()
         for name in self.zone.nodes_and_routers:
@@ -35,7 +35,7 @@ class SimulatedZone:
         await asyncio.gather(*self._calls, *self._tasks, return_exceptions=True)
 
     async def call(self, work: Coroutine[Any, Any, Any]) -> Any:
-        """Do something on a router; raises ConnectionError when the zone falls meanwhile."""
+        """Await ``work`` as a task of this zone; raise ConnectionError if the zone goes down meanwhile."""
         task = asyncio.create_task(work)
         self._calls[task] = None
         try:
