@@ -1,14 +1,14 @@
-"""The ``fivenines`` command, also as ``python -m fivenines`` (shell)."""
+"""Entry point of the ``fivenines`` command and of ``python -m fivenines`` (shell)."""
 
 import gc
 import os
 
 
 def main() -> None:
-    """Entry point of the ``fivenines`` command."""
-    # numpy starts a spinning thread for each core, here and in every part; nothing multiplies large matrices.
+    """Tune the interpreter for a fast start, then run the command line."""
+    # numpy starts a busy-waiting thread per core, here and in each child process; nothing here needs them.
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
-    gc.disable()  # what is imported stays to the end: searching it for garbage is wasted
+    gc.disable()  # imported objects live until exit, so garbage collection during imports is wasted work
     from fivenines.cli import app  # noqa: PLC0415
 
     gc.freeze()

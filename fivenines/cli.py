@@ -1,4 +1,8 @@
-"""The command line: ``fivenines …`` (shell). Exit status: 0 well, 1 a finding, 2 wrong use or nothing to talk to."""
+"""Build the ``fivenines`` command line from the commands in :mod:`fivenines.commands` (shell).
+
+Exit status: 0 for success, 1 if the command found a problem (such as an open incident), 2 for a usage error or an
+unreachable component.
+"""
 
 from importlib.metadata import version
 from typing import Annotated
@@ -34,7 +38,7 @@ from fivenines.commands.repeated import OnceGroup
 app = typer.Typer(
     cls=OnceGroup,
     name="fivenines",
-    help="Availability monitoring and canaries for replicated, multi-zone stores.\n\nExample: fivenines up",
+    help="fivenines is an availability monitor for any service. It probes your services, measures their availability and pages you when they fail.\n\nExample: fivenines up",
     no_args_is_help=True,
     rich_markup_mode=None,
     pretty_exceptions_enable=False,
@@ -51,10 +55,10 @@ def _print_version(wanted: bool) -> None:
 @app.callback()
 def _options(
     _version: Annotated[
-        bool, typer.Option("--version", callback=_print_version, is_eager=True, help="Print name and version.")
+        bool, typer.Option("--version", callback=_print_version, is_eager=True, help="Print the version and exit.")
     ] = False,
 ) -> None:
-    """What comes before the command."""
+    """Declare the options that come before the command name."""
 
 
 app.command("up")(up.up)
@@ -88,7 +92,7 @@ app.add_typer(parts.console, name="console")
 
 
 def main() -> None:
-    """Run the command line; scripts of earlier installations call this."""
+    """Run the command line; console scripts of earlier installations call this function."""
     app()
 
 

@@ -1,1 +1,1 @@
-"""Clients of the HTTP APIs of the running parts."""
+"""HTTP clients that the commands and drills use to reach a running alarm engine or collector."""

@@ -1,4 +1,8 @@
-"""A client of the alarm engine's API: what commands ask, and what operators do (shell)."""
+"""Blocking HTTP client for the alarm engine's API (shell).
+
+Commands and drills use it to read status and incidents, and for operator actions such as acknowledging an incident or
+adding a silence.
+"""
 
 import contextlib
 import http.client
@@ -16,15 +20,18 @@ MAX_ANSWER_BYTES = 64 * 1024 * 1024
 
 
 class Unreachable(Exception):
-    """The alarm engine does not answer; the text says where, and what to do."""
+    """The alarm engine cannot be reached or used; the message gives its address and a suggested fix."""
 
 
 class NotDone(Exception):
-    """The alarm engine refuses; the text is its reason."""
+    """The alarm engine rejected a request; the message is its reason."""
 
 
 class JudgementClient:
-    """``base_url`` is the alarm engine's, e.g. ``http://127.0.0.1:8082``; ``token`` is the operators'."""
+    """Client for the alarm engine at ``base_url``, e.g. ``http://127.0.0.1:8082``.
+
+    ``token`` is sent as a bearer token; operator actions need the operator token.
+    """
 
     def __init__(self, base_url: str, timeout_seconds: float = 3.0, token: str | None = None) -> None:
         self._base_url = (base_url if "://" in base_url else f"http://{base_url}").rstrip("/")
@@ -36,7 +43,7 @@ class JudgementClient:
     def of(
         cls, settings: CfaConfig, url: str | None = None, token: str | None = None, timeout_seconds: float = 3.0
     ) -> Self:
-        """A client of the configured alarm engine. Without ``token`` it shows the weakest one that this user can read."""
+        """Create a client for the configured engine; ``token`` defaults to the least privileged readable token."""
         for file in (settings.read_token_file, settings.operator_token_file):
             if token is None and file is not None:
                 with contextlib.suppress(OSError, ValueError):
@@ -44,7 +51,7 @@ class JudgementClient:
         return cls(url or f"http://{settings.host}:{settings.port}", timeout_seconds, token)
 
     def status(self) -> dict[str, Any]:
-        """``GET /v1/status``."""
+        """Return ``GET /v1/status``; raise :class:`Unreachable` if this engine is the standby of a pair."""
         status = self._get("/v1/status")
         if "at" not in status and (pair := status.get("delivery", {}).get("pair")):
             raise Unreachable(
@@ -54,82 +61,82 @@ class JudgementClient:
         return status
 
     def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
-        """``GET /v1/incidents``, newest first."""
+        """Return the incidents of ``GET /v1/incidents``, newest first."""
         query = {"state": state} | ({"since": f"{since:.3f}"} if since is not None else {})
-        found: list[dict[str, Any]] = self._get(f"/v1/incidents?{urllib.parse.urlencode(query)}")["incidents"]
-        return found
+        incidents: list[dict[str, Any]] = self._get(f"/v1/incidents?{urllib.parse.urlencode(query)}")["incidents"]
+        return incidents
 
     def search(self, query: dict[str, str | int]) -> dict[str, Any]:
-        """``GET /v1/incidents`` with filters: ``incidents`` and their ``total``."""
+        """Return the ``incidents`` that match the filters in ``query``, and their ``total``."""
         return self._get(f"/v1/incidents?{urllib.parse.urlencode(query)}")
 
     def services(self) -> dict[str, Any]:
-        """``GET /v1/services``: the worst of them."""
+        """Return ``GET /v1/services``: an overview that lists the services in the worst state."""
         return self._get("/v1/services")
 
     def service(self, name: str) -> dict[str, Any]:
-        """``GET /v1/services/NAME``; raises :class:`NotDone` when there is none."""
+        """Return ``GET /v1/services/NAME``; raise :class:`NotDone` if there is no such service."""
         return self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}")
 
     def gate(self, query: dict[str, Any]) -> dict[str, Any]:
-        """``GET /v1/gate``; raises :class:`NotDone` when the question is wrong."""
+        """Return the deployment decision of ``GET /v1/gate``; raise :class:`NotDone` if the query is invalid."""
         return self._get(f"/v1/gate?{urllib.parse.urlencode(query)}")
 
     def now(self) -> tuple[dict[str, Any], list[dict[str, Any]]]:
-        """The status, and the incidents that are open or closed within the minute that it speaks of."""
+        """Return the status, and the incidents that are open or closed in the minute before it."""
         status = self.status()
         return status, self.incidents("all", status["at"] - JUST_CLOSED_SECONDS)
 
     def pages(self, since: float) -> list[dict[str, Any]]:
-        """``GET /v1/pages``."""
-        found: list[dict[str, Any]] = self._get(f"/v1/pages?since={since:.3f}")["pages"]
-        return found
+        """Return the pages of ``GET /v1/pages`` since the given time."""
+        pages: list[dict[str, Any]] = self._get(f"/v1/pages?since={since:.3f}")["pages"]
+        return pages
 
     def mitigations(self) -> list[dict[str, Any]]:
-        """What was done about incidents by itself: the actions of ``GET /v1/mitigations``, newest first."""
-        found: list[dict[str, Any]] = self.mitigation()["actions"]
-        return found
+        """Return the automatic mitigation actions of ``GET /v1/mitigations``, newest first."""
+        actions: list[dict[str, Any]] = self.mitigation()["actions"]
+        return actions
 
     def mitigation(self) -> dict[str, Any]:
-        """``GET /v1/mitigations``."""
+        """Return all of ``GET /v1/mitigations``: mode, hooks, decisions and actions."""
         return self._get("/v1/mitigations")
 
     def fire_drills(self) -> dict[str, Any]:
-        """``GET /v1/fire-drills``."""
+        """Return the schedule and the results of test pages (``GET /v1/fire-drills``)."""
         return self._get("/v1/fire-drills")
 
     def begin_fire_drill(self, by: str) -> dict[str, Any]:
-        """A test page now; raises :class:`NotDone` while a real one is open."""
+        """Send a test page now; raise :class:`NotDone` while a real page is open."""
         return self._ask("POST", "/v1/fire-drills", {"by": by})
 
     def incident(self, name: str) -> dict[str, Any]:
-        """``GET /v1/incidents/ID``; raises :class:`NotDone` when there is none."""
+        """Return ``GET /v1/incidents/ID``; raise :class:`NotDone` if there is no such incident."""
         return self._get(f"/v1/incidents/{urllib.parse.quote(name, safe='')}")
 
     def tables(self, order: str, limit: int) -> dict[str, Any]:
-        """``GET /v1/tables``; raises :class:`NotDone` when no counters are judged."""
+        """Return ``GET /v1/tables``; raise :class:`NotDone` if the engine evaluates no per-table counters."""
         return self._get(f"/v1/tables?{urllib.parse.urlencode({'order': order, 'limit': limit})}")
 
     def table(self, name: str) -> dict[str, Any]:
-        """``GET /v1/tables/NAME``."""
+        """Return ``GET /v1/tables/NAME``."""
         return self._get(f"/v1/tables/{urllib.parse.quote(name, safe='')}")
 
     def about(self, name: str, kind: str, by: str, text: str) -> dict[str, Any]:
-        """Acknowledges, notes or resolves an incident; the incident as it is then."""
+        """Acknowledge, annotate or resolve an incident, depending on ``kind``, and return the updated incident."""
         path = f"/v1/incidents/{urllib.parse.quote(name, safe='')}/{kind}"
         return self._ask("POST", path, {"by": by, "text": text})
 
     def mutes(self, kind: str, *, everything: bool) -> list[dict[str, Any]]:
-        """``GET /v1/silences`` or ``/v1/maintenance``."""
-        found: list[dict[str, Any]] = self._get(f"/v1/{kind}?state={'all' if everything else 'active'}")[kind]
-        return found
+        """Return the silences or maintenance windows; ``kind`` is ``silences`` or ``maintenance``."""
+        mutes: list[dict[str, Any]] = self._get(f"/v1/{kind}?state={'all' if everything else 'active'}")[kind]
+        return mutes
 
     def mute(self, kind: str, wanted: dict[str, Any]) -> dict[str, Any]:
-        """A new silence or maintenance window."""
+        """Create a silence or maintenance window and return it."""
         return self._ask("POST", f"/v1/{kind}", wanted)
 
     def expire(self, kind: str, name: str, by: str) -> dict[str, Any]:
-        """Ends one now."""
+        """End a silence or maintenance window now and return it."""
         query = urllib.parse.urlencode({"by": by})
         return self._ask("DELETE", f"/v1/{kind}/{urllib.parse.quote(name, safe='')}?{query}")
 
@@ -139,16 +146,16 @@ class JudgementClient:
     def _ask(self, method: str, path: str, value: dict[str, Any] | None = None) -> dict[str, Any]:
         if "@" in self._base_url:
             raise Unreachable("The alarm engine takes no user or password in its URL. Set cfa.read_token_file instead.")
-        # urllib writes headers as Latin-1; every other part sends and compares a token as UTF-8.
+        # urllib encodes headers as Latin-1, but the other components send and compare tokens as UTF-8.
         headers = {name: text.encode().decode("latin-1") for name, text in self.headers.items()}
         if value is not None:
             headers["Content-Type"] = "application/json"
         body = None if value is None else json.dumps(value).encode()
         request = urllib.request.Request(self._base_url + path, body, headers, method=method)  # noqa: S310 -- the alarm engine's own address
         try:
-            with self._opener.open(request, timeout=self._timeout_seconds) as answer:
-                found: dict[str, Any] = json.loads(answer.read(MAX_ANSWER_BYTES))
-                return found
+            with self._opener.open(request, timeout=self._timeout_seconds) as response:
+                decoded: dict[str, Any] = json.loads(response.read(MAX_ANSWER_BYTES))
+                return decoded
         except urllib.error.HTTPError as error:
             if error.code == 401 and method == "GET":
                 raise Unreachable(
@@ -163,10 +170,10 @@ class JudgementClient:
 
 
 def _reason(error: urllib.error.HTTPError) -> str:
-    """The reason of a refusal, and what helps."""
+    """Return the reason in an error response, with a hint about the token for status 401."""
     try:
-        said = json.loads(error.read(MAX_ANSWER_BYTES))
-        reason = str(said.get("detail") or said.get("error"))
+        body = json.loads(error.read(MAX_ANSWER_BYTES))
+        reason = str(body.get("detail") or body.get("error"))
     except (ValueError, AttributeError, OSError):
         reason = f"HTTP {error.code}"
     if error.code == 401:

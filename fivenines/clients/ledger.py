@@ -1,4 +1,4 @@
-"""Talks to a collector about its ledger (shell)."""
+"""Async HTTP client for a collector's ledger, its database of request counts (shell)."""
 
 from pathlib import Path
 from typing import Any
@@ -12,26 +12,26 @@ SECONDS = 120.0
 
 
 class NoCollector(OSError):
-    """Nothing listens there."""
+    """No collector accepts connections at the address."""
 
 
 class LedgerRefused(OSError):
-    """The collector said no; the text is its reason."""
+    """The collector rejected a request, or the request failed in another way; the message says why."""
 
 
 class LedgerClient:
-    """One collector."""
+    """Client for one collector's ledger API."""
 
     def __init__(self, url: str, token_file: Path | None) -> None:
         self._url = url
         self._token_file = token_file
 
     async def get(self, path: str, parameters: dict[str, str]) -> Any:
-        """The JSON of an answer; raises :class:`NoCollector` or :class:`LedgerRefused`."""
+        """Send a GET and return the JSON response; raise :class:`NoCollector` or :class:`LedgerRefused`."""
         return await self._ask("GET", path, params=parameters)
 
     async def post(self, path: str, value: dict[str, Any]) -> Any:
-        """The same for something to be done."""
+        """POST ``value`` as JSON and return the JSON response; raise the same errors as :meth:`get`."""
         return await self._ask("POST", path, json=value)
 
     async def _ask(self, method: str, path: str, **what: Any) -> Any:
@@ -45,13 +45,13 @@ class LedgerClient:
         try:
             async with (
                 aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
-                session.request(method, self._url + path, **what) as answer,
+                session.request(method, self._url + path, **what) as response,
             ):
-                body = await answer.read()
+                body = await response.read()
         except (aiohttp.ClientConnectorError, ConnectionRefusedError) as error:
             raise NoCollector(f"Cannot reach the collector at {self._url}. Start `fivenines collector run`.") from error
         except (aiohttp.ClientError, TimeoutError) as error:
             raise LedgerRefused(f"{self._url}: {error or 'no answer'}") from error
-        if answer.status >= 300:
-            raise LedgerRefused(f"HTTP {answer.status}: {body[:300].decode(errors='replace')}")
+        if response.status >= 300:
+            raise LedgerRefused(f"HTTP {response.status}: {body[:300].decode(errors='replace')}")
         return msgspec.json.decode(body)

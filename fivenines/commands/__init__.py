@@ -1,1 +1,4 @@
-"""The commands, one file a family; each is a thin call into the room that does the work."""
+"""The subcommands of ``fivenines``, one module per command group, and their shared helpers.
+
+A command parses its options, calls the package that does the work, and prints the result.
+"""

@@ -1,4 +1,7 @@
-"""What a service said when it was asked once, for people and for scripts (pure)."""
+"""Format the result of running a check once, as text or JSON (pure).
+
+``fivenines watch`` and ``fivenines config check --ask`` print these results.
+"""
 
 from typing import Any
 
@@ -13,7 +16,7 @@ OK, FAILS = "ok", "FAILS"
 
 
 class Answer(msgspec.Struct, frozen=True):
-    """One attempt of one check. ``certificate_days``: how long its certificate is valid, if it has one."""
+    """The result of one attempt at a check. ``certificate_days``: days until its certificate expires, if it has one."""
 
     check: AnyCheck
     trace: Trace
@@ -22,12 +25,12 @@ class Answer(msgspec.Struct, frozen=True):
 
     @property
     def well(self) -> bool:
-        """Whether it is as the check expects."""
+        """True if the response met the check's expectations."""
         return not self.verdict.reason
 
     @property
     def problem(self) -> str:
-        """The reason with its detail, and the remedy; empty when all is well."""
+        """The failure reason, its detail and a suggested fix; empty if the check passed."""
         if self.well:
             return ""
         detail = f" ({self.verdict.detail})" if self.verdict.detail else ""
@@ -35,7 +38,7 @@ class Answer(msgspec.Struct, frozen=True):
 
 
 def place(check: AnyCheck) -> str:
-    """Whom the check asks."""
+    """Return the check's target: a URL, a DNS query, a Python function or ``host:port``."""
     match check:
         case HttpCheck():
             return check.url
@@ -48,27 +51,27 @@ def place(check: AnyCheck) -> str:
 
 
 def steps(answer: Answer) -> list[str]:
-    """The attempt, one step a line: how long it took and what it showed; the last line says what fails, and the remedy."""
+    """Return one line per step of the attempt, with its duration, then ``ok`` or the failure and a suggested fix."""
     trace, days = answer.trace, answer.certificate_days
-    shown = (
+    phases = (
         ("DNS", trace.dns_ms, ""),
         ("connect", trace.tcp_ms, trace.address or ""),
         ("TLS", trace.tls_ms, "" if days is None else f"certificate valid for {days:.0f} days"),
         ("answer", trace.http_ms, _content(trace)),
     )
-    lines = [f"  {name:<8}{ms:>7.1f} ms  {said}".rstrip() for name, ms, said in shown if ms is not None]
+    lines = [f"  {name:<8}{ms:>7.1f} ms  {detail}".rstrip() for name, ms, detail in phases if ms is not None]
     return [place(answer.check), *lines, f"  FAILS   {answer.problem}" if answer.problem else "  ok"]
 
 
 def row(answer: Answer) -> tuple[str, ...]:
-    """The attempt as a row of a table: whether it is well, its name, whom it asked, and what was said."""
-    took = sum(ms or 0.0 for ms in _times(answer.trace).values())
-    said = answer.problem or ", ".join(filter(None, (_content(answer.trace), f"{took:.0f} ms")))
-    return OK if answer.well else FAILS, answer.check.name, place(answer.check), said
+    """Return the result as a table row: status, check name, target and details."""
+    total_ms = sum(ms or 0.0 for ms in _times(answer.trace).values())
+    details = answer.problem or ", ".join(filter(None, (_content(answer.trace), f"{total_ms:.0f} ms")))
+    return OK if answer.well else FAILS, answer.check.name, place(answer.check), details
 
 
 def as_json(answer: Answer) -> dict[str, Any]:
-    """For scripts."""
+    """Return the result as a JSON object for ``--json``."""
     trace, verdict = answer.trace, answer.verdict
     return {
         "name": answer.check.name,

@@ -1,4 +1,8 @@
-"""``fivenines cluster archive list|verify`` and ``fivenines cluster restore`` (shell)."""
+"""The commands ``fivenines cluster archive list|verify`` and ``fivenines cluster restore`` (shell).
+
+The bundled store copies the committed log of each replication group to an object store, the archive. These commands
+inspect that archive and restore tables from it.
+"""
 
 import asyncio
 import os
@@ -25,18 +29,23 @@ from fivenines.config import Config
 from fivenines.embedded import secrets
 
 archive = typer.Typer(
-    help="The archive of the store's log.\n\nExample: fivenines cluster archive verify", no_args_is_help=True
+    help="List and verify the bundled store's log archive.\n\nExample: fivenines cluster archive verify",
+    no_args_is_help=True,
 )
 ArchiveOption = Annotated[
     str | None,
-    typer.Option("--archive", help="s3://BUCKET/PREFIX, file:///PATH or a path. Default: the configured one."),
+    typer.Option(
+        "--archive", help="The archive: s3://BUCKET/PREFIX, file:///PATH or a path. Default: from the configuration."
+    ),
 ]
-GroupOption = Annotated[str | None, typer.Option("--group", help="Only groups whose name begins with this.")]
+GroupOption = Annotated[
+    str | None, typer.Option("--group", help="Only replication groups whose name starts with this.")
+]
 
 
 @archive.callback()
 def _family() -> None:
-    """The archive of the store's log."""
+    """Group the archive commands."""
 
 
 @archive.command("list")
@@ -47,7 +56,9 @@ def list_(
     config: ConfigOption = None,
     _region: RegionOption = None,
 ) -> None:
-    """List what is archived of each group: segments, LSNs, times. Exit status 1 when a manifest is missing or wrong.
+    """List each replication group's archived segments, log positions (LSNs) and times.
+
+    Exit status 1 if a manifest is missing or invalid.
 
     Example: fivenines cluster archive list --json
     """
@@ -63,7 +74,9 @@ def verify_(
     config: ConfigOption = None,
     _region: RegionOption = None,
 ) -> None:
-    """Check every archived object. Exit status 1 on a finding, which names object and LSN.
+    """Check the integrity of every archived object.
+
+    Exit status 1 if a problem is found; each is listed with its object and log position (LSN).
 
     Example: fivenines cluster archive verify --archive s3://backups/fivenines
     """
@@ -72,18 +85,20 @@ def verify_(
 
 
 def restore(
-    table: Annotated[str, typer.Option("--table", help="The table to restore, by its name at that time.")],
+    table: Annotated[str, typer.Option("--table", help="The table to restore, by the name it had at that time.")],
     as_: Annotated[str, typer.Option("--as", help="The name of the new table.")],
-    at: Annotated[str, typer.Option("--at", help="A UTC time like 2026-11-24T12:00:00Z, or latest.")] = "latest",
+    at: Annotated[
+        str, typer.Option("--at", help="The time to restore to, like 2026-11-24T12:00:00Z, or latest.")
+    ] = "latest",
     address: ArchiveOption = None,
     endpoint: Annotated[
-        str | None, typer.Option("--endpoint", help="URL of the store to write to. Default: the running stack's.")
+        str | None, typer.Option("--endpoint", help="URL of the store to write to. Default: the store running here.")
     ] = None,
     as_json: JsonOption = False,
     config: ConfigOption = None,
     _region: RegionOption = None,
 ) -> None:
-    """Restore a table from the archive, as it was at a point in time, to a new table.
+    """Restore a table from the archive into a new table, as it was at a given time.
 
     Example: fivenines cluster restore --table orders --at 2026-11-24T12:00:00Z --as orders-before
     """
@@ -106,7 +121,7 @@ def restore(
 
 
 def _warn(settings: Config, moment: float | None) -> None:
-    """What is not archived yet cannot be restored: say so before anybody relies on it."""
+    """Reject a time in the future, and warn if it is so recent that writes may not be archived yet."""
     if moment is None:
         return
     age = time.time() - moment
@@ -148,7 +163,10 @@ async def _read(store: ObjectStore, table: str, moment: float | None) -> Restore
 
 
 def _ends_early(partition: str, at: float, *, asked: bool) -> str:
-    """Each partition has an archive of its own: that others go on says nothing of this one. ``asked``: for a time."""
+    """Return the message for a partition whose archive may be incomplete; a warning if a time was requested.
+
+    Each partition has its own archive, so later entries of other partitions prove nothing about this one.
+    """
     end = f"the archive of partition {partition} ends {f'at {_time(at)}' if at else 'before its first write'}"
     return f"{'warning: ' if asked else ''}{end}: if anything was written after that, it is missing"
 
@@ -160,11 +178,11 @@ async def _audits(store: ObjectStore, prefix: str | None, *, thorough: bool) -> 
         groups = [group for group in known if group.startswith(prefix or "")]
         if prefix and not groups:
             fail(f"fivenines cluster archive: no group begins with {prefix!r}. {there_are(prefix, known)}")
-        found = []
+        audits = []
         for number, group in enumerate(groups, start=1):
             _say(f"{group} ({number} of {len(groups)})")
-            found.append(await (verify(store, group, worker) if thorough else summarize(store, group)))
-        return found
+            audits.append(await (verify(store, group, worker) if thorough else summarize(store, group)))
+        return audits
     finally:
         await worker.close()
 
@@ -226,15 +244,15 @@ def _signer(settings: Config) -> Signer:
 
 def _progress(total: int) -> Any:
     step = max(1, total // 20)
-    told = 0
+    last_reported = 0
 
-    def tell(written: int) -> None:
-        nonlocal told
-        if written - told >= step or written == total:
-            told = written
+    def report_progress(written: int) -> None:
+        nonlocal last_reported
+        if written - last_reported >= step or written == total:
+            last_reported = written
             _say(f"{written} of {total} items")
 
-    return tell
+    return report_progress
 
 
 def _run(work: Any) -> Any:
@@ -252,4 +270,4 @@ def _refuse(error: Exception) -> NoReturn:
 
 
 def _say(text: str) -> None:
-    sys.stderr.write(f"{text}\n")  # goes above the spinner; typer.echo would write into its line
+    sys.stderr.write(f"{text}\n")  # appears above the spinner; typer.echo would write into the spinner's line

@@ -1,4 +1,8 @@
-"""``fivenines backtest``: the recorded feed once more, under another policy (shell)."""
+"""The command ``fivenines backtest``: replay recorded results through the alarm engine (shell).
+
+It evaluates the current alarm settings and, optionally, changed ones (a "policy"), and compares the pages that each
+would have sent with the incidents that were recorded.
+"""
 
 import asyncio
 import contextlib
@@ -32,22 +36,29 @@ PROGRESS_SECONDS = 2.0
 def backtest(
     policy: Annotated[
         Path | None,
-        typer.Option("--policy", help="YAML with changed keys of the section cfa. Default: only the present policy."),
+        typer.Option(
+            "--policy",
+            help="YAML file with changed alarm settings (keys of the cfa section) to compare with the current ones.",
+        ),
     ] = None,
     from_: Annotated[
-        str, typer.Option("--from", help="A UTC time like 2026-11-24T12:00:00Z, or how long ago, like 6h.")
+        str, typer.Option("--from", help="Start: a UTC time like 2026-11-24T12:00:00Z, or how long ago, like 6h.")
     ] = "6h",
-    to: Annotated[str, typer.Option("--to", help="The end, in the same form.")] = "0s",
+    to: Annotated[str, typer.Option("--to", help="End, in the same form as --from.")] = "0s",
     offline: Annotated[
-        bool, typer.Option("--offline", help="Read collector.data_dir and cfa.data_dir; no process need run.")
+        bool,
+        typer.Option(
+            "--offline", help="Read collector.data_dir and cfa.data_dir directly; fivenines need not be running."
+        ),
     ] = False,
     as_json: JsonOption = False,
     config: ConfigOption = None,
     _region: RegionOption = None,
 ) -> None:
-    """Replay the ledger through the alarm engine: the pages it would have sent, their delay, missed incidents, false pages.
+    """Replay recorded results to test alarm settings.
 
-    Exit status 1 when the policy misses a recorded page or has a page without a recorded incident.
+    Shows the pages that the alarm engine would have sent, their delay, missed incidents and false pages. Exit status 1
+    if the settings miss a recorded page, or page without a recorded incident.
 
     Example: fivenines backtest --policy new.yaml --from 2026-11-24T06:00:00Z --to 2026-11-24T12:00:00Z
     """
@@ -61,13 +72,13 @@ def backtest(
         trials.append(Trial("new", _new(settings.cfa, policy), since=since, until=until))
     try:
         recorded = _recorded(settings, since, until, offline=offline)
-        whole = asyncio.run(_replay(settings, trials, since, until, offline=offline))
+        original_ratio = asyncio.run(_replay(settings, trials, since, until, offline=offline))
     except (OSError, ValueError, aiohttp.ClientError, Unreachable, FeedUnavailable) as error:
         fail(f"fivenines backtest: {error}")
     findings = [trial.finding(recorded) for trial in trials]
     if not findings[0].entries:
         fail("fivenines backtest: the ledger has no data for that time")
-    _tell(findings, since, until, whole, as_json=as_json)
+    _tell(findings, since, until, original_ratio, as_json=as_json)
     if findings[-1].missed or findings[-1].false_pages:
         raise typer.Exit(FINDING)
 
@@ -94,27 +105,27 @@ def _recorded(settings: Config, since: float, until: float, *, offline: bool) ->
     if offline:
         return recorded_offline(settings.cfa.data_dir, since, until)
     client = JudgementClient.of(settings.cfa)
-    return [Incident.from_json(one) for one in client.incidents(since=since)]
+    return [Incident.from_json(incident) for incident in client.incidents(since=since)]
 
 
 async def _replay(settings: Config, trials: Sequence[Trial], since: float, until: float, *, offline: bool) -> float:
-    """Feed all trials; the share of the entries that were kept whole."""
+    """Feed every entry to all trials; return the fraction of entries that were originals and not rebuilt."""
     from fivenines.commands.backtest_sources import merged  # noqa: PLC0415
 
-    kept = seen = 0
-    said = time.monotonic()
+    originals = total = 0
+    last_progress_at = time.monotonic()
     numbered = Numbered()
     async with _sources(settings, offline=offline) as sources:
-        async for read, is_whole in merged(sources, since - WARM_SECONDS, until):
-            entry = numbered.next(read)
-            seen, kept = seen + 1, kept + is_whole
+        async for source_entry, is_original in merged(sources, since - WARM_SECONDS, until):
+            entry = numbered.next(source_entry)
+            total, originals = total + 1, originals + is_original
             for trial in trials:
                 trial.take(entry)
-            if time.monotonic() - said > PROGRESS_SECONDS:
-                said = time.monotonic()
+            if time.monotonic() - last_progress_at > PROGRESS_SECONDS:
+                last_progress_at = time.monotonic()
                 done = (entry.received_at - since + WARM_SECONDS) / (until - since + WARM_SECONDS)
-                typer.echo(f"  {done:.0%}, {seen:,} entries, {_shown(entry.received_at)}", err=True)
-    return kept / seen if seen else 0.0
+                typer.echo(f"  {done:.0%}, {total:,} entries, {_shown(entry.received_at)}", err=True)
+    return originals / total if total else 0.0
 
 
 @contextlib.asynccontextmanager
@@ -147,7 +158,9 @@ async def _sources(settings: Config, *, offline: bool) -> AsyncIterator[list[Any
 
 def _tell(findings: Sequence[Finding], since: float, until: float, whole: float, *, as_json: bool) -> None:
     if as_json:
-        policies = [{**msgspec.to_builtins(one), "missed": [m.incident for m in one.missed]} for one in findings]
+        policies = [
+            {**msgspec.to_builtins(finding), "missed": [m.incident for m in finding.missed]} for finding in findings
+        ]
         print_json({"from": since, "to": until, "share_of_entries_kept_whole": whole, "policies": policies})
         return
     out = sys.stdout.write
@@ -155,18 +168,20 @@ def _tell(findings: Sequence[Finding], since: float, until: float, whole: float,
     out("" if whole == 1.0 else ", the others rebuilt from five-minute intervals (docs/reference/backtest.md)")
     out("\n\n")
     head = f"{'recorded incident':<46} {'recorded':>9}"
-    out(head + "".join(f" {one.policy:>14}" for one in findings) + "\n")
-    for rows in zip(*(one.incidents for one in findings), strict=True):
+    out(head + "".join(f" {finding.policy:>14}" for finding in findings) + "\n")
+    for rows in zip(*(finding.incidents for finding in findings), strict=True):
         first = rows[0]
         out(f"{first.incident[:46]:<46} {_seconds(first.recorded_delay_seconds):>9}")
         out("".join(f" {_verdict(row):>14}" for row in rows) + "\n")
     if not findings[0].incidents:
         out("(none)\n")
     out("\n")
-    for one in findings:
-        out(f"{one.policy}: {len(one.pages)} pages, {len(one.missed)} missed, {len(one.false_pages)} false\n")
-        for page in one.pages:
-            out(f"  {_line(page, is_false=page in one.false_pages)}\n")
+    for finding in findings:
+        out(
+            f"{finding.policy}: {len(finding.pages)} pages, {len(finding.missed)} missed, {len(finding.false_pages)} false\n"
+        )
+        for page in finding.pages:
+            out(f"  {_line(page, is_false=page in finding.false_pages)}\n")
 
 
 def _verdict(row: Any) -> str:

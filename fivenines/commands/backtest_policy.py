@@ -1,4 +1,4 @@
-"""The policy file of a backtest: what it changes in the judgement's configuration (pure)."""
+"""Apply the policy file of ``fivenines backtest`` to the alarm engine's configuration (pure)."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -12,12 +12,12 @@ from fivenines_core.io.yaml_values import shape_of, values_of
 
 
 def policy_of(current: CfaConfig, text: str, file: str = "policy") -> CfaConfig:
-    """``current`` with what ``text`` says: keys of the section ``cfa``, or a whole ``fivenines.yaml`` with that section.
+    """Return ``current`` with the changes in ``text``: keys of the ``cfa`` section, or a full ``fivenines.yaml``.
 
-    Mappings are merged key by key, anything else is replaced. Raises ValueError, which names each wrong key.
+    Mappings are merged key by key; other values are replaced. Raises ValueError naming each invalid key.
     """
-    whole, shape = document(text, file), shape_of(CfaConfig)
-    changes = whole.mapping().get("cfa", whole)
+    root, shape = document(text, file), shape_of(CfaConfig)
+    changes = root.mapping().get("cfa", root)
     if changes.is_null or not changes.mapping():
         raise changes.refuse("the section cfa is empty", "say what is to be changed")
     try:
@@ -27,8 +27,8 @@ def policy_of(current: CfaConfig, text: str, file: str = "policy") -> CfaConfig:
 
 
 def _merged(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
-    found = dict(base)
+    merged = dict(base)
     for key, value in changes.items():
-        both = isinstance(value, Mapping) and isinstance(found.get(key), Mapping)
-        found[key] = _merged(found[key], value) if both else value
-    return found
+        both_mappings = isinstance(value, Mapping) and isinstance(merged.get(key), Mapping)
+        merged[key] = _merged(merged[key], value) if both_mappings else value
+    return merged

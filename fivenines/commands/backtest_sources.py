@@ -1,4 +1,8 @@
-"""Where a backtest's entries come from: a running collector over HTTP, or a ledger's folder (shell)."""
+"""Read recorded results for a backtest, from a running collector or from its data directory (shell).
+
+Recent results come from the collector's feed, its ordered log of entries for the alarm engine. Older entries have left
+the feed, and are rebuilt from the five-minute counts in the ledger.
+"""
 
 import sqlite3
 from collections.abc import AsyncIterator, Sequence
@@ -25,56 +29,56 @@ HTTP_SECONDS = 120.0
 
 
 class Source(Protocol):
-    """One collector's ledger."""
+    """Read access to one collector's recorded results."""
 
     async def feed(self, after: int) -> list[FeedEntry]:
-        """Entries that are still kept after the cursor, oldest first; 0: from the oldest."""
+        """Return retained feed entries after the cursor ``after``, oldest first; 0 starts at the oldest."""
         ...
 
     async def intervals(self, start: int) -> list[IntervalRow]:
-        """The rows of one interval, series by series."""
+        """Return the counts of each series in the five-minute interval that begins at ``start``."""
         ...
 
     async def failures(self, start: int) -> list[FailureRow]:
-        """The whole failures of one interval."""
+        """Return the detailed failure records of the interval."""
         ...
 
     async def spans(self, start: int) -> list[HealthSpan]:
-        """What hosts said of themselves in one interval."""
+        """Return the health that canary hosts reported for themselves during the interval."""
         ...
 
 
 class FolderSource:
-    """The folder of a collector that runs or does not."""
+    """A :class:`Source` that reads a collector's data directory, whether or not the collector is running."""
 
     def __init__(self, folder: Path, history: History | None) -> None:
         self._reader = Reader(folder, history)
 
     async def feed(self, after: int) -> list[FeedEntry]:
-        """As :class:`Source` says."""
+        """Return retained feed entries after the cursor ``after``."""
         _, entries = await self._reader.feed(after, READ_ENTRIES)
         return decode_feed(b"[" + b",".join(entries) + b"]")
 
     async def intervals(self, start: int) -> list[IntervalRow]:
-        """As :class:`Source` says."""
-        lists = self._reader.intervals(start, start + INTERVAL_SECONDS, vantage=None, by=None, version=None)
-        return [row async for rows in lists for row in rows]
+        """Return the interval's counts, one row per series."""
+        chunks = self._reader.intervals(start, start + INTERVAL_SECONDS, vantage=None, by=None, version=None)
+        return [row async for rows in chunks for row in rows]
 
     async def failures(self, start: int) -> list[FailureRow]:
-        """As :class:`Source` says."""
+        """Return the interval's failure records."""
         return await self._reader.failures(start, start + INTERVAL_SECONDS, FAILURES_MAX)
 
     async def spans(self, start: int) -> list[HealthSpan]:
-        """As :class:`Source` says."""
+        """Return the health of the canary hosts during the interval."""
         return await self._reader.health_spans(start, start + INTERVAL_SECONDS)
 
     def close(self) -> None:
-        """Let go of the file."""
+        """Close the ledger's database."""
         self._reader.close()
 
 
 class HttpSource:
-    """A running collector."""
+    """A :class:`Source` that queries a running collector over HTTP."""
 
     def __init__(self, url: str, config: CfaConfig, session: aiohttp.ClientSession, client: CollectorClient) -> None:
         self._url = url.rstrip("/")
@@ -83,73 +87,76 @@ class HttpSource:
         self._client = client
 
     async def feed(self, after: int) -> list[FeedEntry]:
-        """As :class:`Source` says."""
+        """Return feed entries after the cursor ``after``, skipping any that are no longer retained."""
         try:
             return await self._client.read(after, limit=READ_ENTRIES, wait_seconds=0)
         except FeedGap as gap:
             return await self._client.read(gap.oldest - 1, limit=READ_ENTRIES, wait_seconds=0)
 
     async def intervals(self, start: int) -> list[IntervalRow]:
-        """As :class:`Source` says."""
+        """Return the interval's counts, one row per series."""
         return decode_intervals(await self._get("/v1/intervals", start))
 
     async def failures(self, start: int) -> list[FailureRow]:
-        """As :class:`Source` says."""
+        """Return the interval's failure records."""
         body = await self._get("/v1/failures", start, limit=str(FAILURES_MAX))
         return msgspec.json.decode(body, type=list[FailureRow])
 
     async def spans(self, start: int) -> list[HealthSpan]:
-        """As :class:`Source` says."""
+        """Return the health of the canary hosts during the interval."""
         return msgspec.json.decode(await self._get("/v1/health_spans", start), type=list[HealthSpan])
 
     async def _get(self, path: str, start: int, **more: str) -> bytes:
-        asked = {"start": str(start), "end": str(start + INTERVAL_SECONDS), **more}
+        params = {"start": str(start), "end": str(start + INTERVAL_SECONDS), **more}
         headers = bearer(self._config.collector_token_file)
         timeout = aiohttp.ClientTimeout(total=HTTP_SECONDS)
-        async with self._session.get(self._url + path, params=asked, headers=headers, timeout=timeout) as answer:
-            body = await answer.read()
-            if answer.status != 200:
-                raise OSError(f"{self._url}{path}: HTTP {answer.status}: {body[:200].decode(errors='replace')}")
+        async with self._session.get(self._url + path, params=params, headers=headers, timeout=timeout) as response:
+            body = await response.read()
+            if response.status != 200:
+                raise OSError(f"{self._url}{path}: HTTP {response.status}: {body[:200].decode(errors='replace')}")
             return body
 
 
 async def entries(source: Source, since: float, until: float) -> AsyncIterator[tuple[FeedEntry, bool]]:
-    """Entries of ``[since, until)``, and whether each was kept whole: what the feed no longer has is rebuilt from the intervals."""
-    kept = await source.feed(0)
-    begins = kept[0].received_at if kept else until
-    for start in range(interval_of(since), interval_of(min(begins, until)) + 1, INTERVAL_SECONDS):
-        if start >= min(begins, until):
+    """Yield the entries of ``[since, until)``, each with True if it is an original and False if it was rebuilt.
+
+    Entries that the feed no longer retains are rebuilt from the five-minute intervals.
+    """
+    retained = await source.feed(0)
+    feed_start = retained[0].received_at if retained else until
+    for start in range(interval_of(since), interval_of(min(feed_start, until)) + 1, INTERVAL_SECONDS):
+        if start >= min(feed_start, until):
             break
         rows = await source.intervals(start)
         for entry in rebuilt(start, rows, await source.failures(start), await source.spans(start)):
-            if since <= entry.received_at < min(begins, until):
+            if since <= entry.received_at < min(feed_start, until):
                 yield entry, False
-    while kept:
-        for entry in kept:
+    while retained:
+        for entry in retained:
             if entry.received_at >= until:
                 return
             if entry.received_at >= since:
                 yield entry, True
-        kept = await source.feed(kept[-1].cursor)
+        retained = await source.feed(retained[-1].cursor)
 
 
 async def merged(sources: Sequence[Source], since: float, until: float) -> AsyncIterator[tuple[FeedEntry, bool]]:
-    """The entries of several collectors, by the time at which they came."""
-    streams = [entries(one, since, until) for one in sources]
+    """Yield the entries of several collectors in the order in which they were received."""
+    streams = [entries(source, since, until) for source in sources]
     heads = [await anext(stream, None) for stream in streams]
     while True:
-        known = [(head[0].received_at, place) for place, head in enumerate(heads) if head is not None]
-        if not known:
+        candidates = [(head[0].received_at, index) for index, head in enumerate(heads) if head is not None]
+        if not candidates:
             return
-        _, place = min(known)
-        head = heads[place]
+        _, index = min(candidates)
+        head = heads[index]
         assert head is not None
         yield head
-        heads[place] = await anext(streams[place], None)
+        heads[index] = await anext(streams[index], None)
 
 
 def recorded_offline(folder: Path, since: float, until: float) -> list[Incident]:
-    """What the judgement's folder has recorded; nothing when there is none."""
+    """Return the incidents of the period from the alarm engine's data directory; empty if it has no database."""
     path = folder / "cfa.sqlite"
     if not path.exists():
         return []

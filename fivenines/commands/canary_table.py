@@ -1,4 +1,4 @@
-"""``fivenines canary table``: what canaries need at a DynamoDB-compatible service (shell)."""
+"""The command ``fivenines canary table``: create the canaries' table at a DynamoDB-compatible service (shell)."""
 
 import asyncio
 import json
@@ -16,35 +16,38 @@ from fivenines.commands.times import duration
 
 
 def table(
-    service: Annotated[str | None, typer.Option("--service", help="Only this service's. Default: all.")] = None,
+    service: Annotated[str | None, typer.Option("--service", help="Only this service's table. Default: all.")] = None,
     profile: Annotated[
         str | None,
-        typer.Option("--profile", help="The AWS profile whose key creates tables. Default: the canaries' key."),
+        typer.Option("--profile", help="The AWS profile to create the table with. Default: the canaries' key."),
     ] = None,
     print_policy: Annotated[
-        bool, typer.Option("--print-policy", help="Only print the IAM policy; nothing is asked or created.")
+        bool, typer.Option("--print-policy", help="Only print the IAM policy; send no request and create nothing.")
     ] = False,
-    wait: Annotated[str, typer.Option("--wait", help="Time until the table must be active: 120, 5 min.")] = "120s",
+    wait: Annotated[
+        str, typer.Option("--wait", help="How long to wait for the table to become active, e.g. 120s or 5m.")
+    ] = "120s",
     json_: JsonOption = False,
     config: ConfigOption = None,
 ) -> None:
-    """Create the table that canaries use (string keys pk and sk), wait until it is active, and print the smallest IAM policy.
+    """Create the DynamoDB table that the canaries use.
 
-    A table that is there already is left as it is. Exit status 1 if one cannot be had.
+    The table has the string keys pk and sk. The command waits until it is active, then prints the minimal IAM policy
+    for it. An existing table is left unchanged. Exit status 1 if a table cannot be created or used.
 
     Example: fivenines canary table --service carts --profile admin
     """
     canary, seconds = resolved(config).canary, duration("--wait", wait, "s")
-    wanted = [one for one in tables(canary) if service in (None, one.service)]
-    if not wanted:
-        known = ", ".join(sorted({one.service for one in tables(canary) if one.service})) or "none"
+    selected = [spec for spec in tables(canary) if service in (None, spec.service)]
+    if not selected:
+        known = ", ".join(sorted({spec.service for spec in tables(canary) if spec.service})) or "none"
         fail(f"fivenines canary table: no such DynamoDB service in canary.endpoints; there: {known}")
     results = []
-    for one in wanted:
-        found = {"policy": policy(one, canary.operations)} if print_policy else _made(one, canary, profile, seconds)
-        results.append({"service": one.service, "table": one.name, **found})
+    for spec in selected:
+        outcome = {"policy": policy(spec, canary.operations)} if print_policy else _made(spec, canary, profile, seconds)
+        results.append({"service": spec.service, "table": spec.name, **outcome})
         if not json_:
-            _tell(one, found)
+            _tell(spec, outcome)
     if json_:
         print_json(results)
     if any("error" in result for result in results):

@@ -1,4 +1,7 @@
-"""Looks once at the canaries' table through each DynamoDB endpoint, with the canaries' own key (shell)."""
+"""Check that the canaries' table is usable through each DynamoDB endpoint (shell).
+
+``fivenines config check --ask`` runs this once, with the canaries' own access key.
+"""
 
 import asyncio
 from dataclasses import replace
@@ -12,7 +15,7 @@ from canary.table import TableFailed, TableMaker
 
 
 class Looked(msgspec.Struct, frozen=True):
-    """What became of it; ``error`` None: the table is there, and right."""
+    """The result for one endpoint; ``error`` is None if the table exists and is defined correctly."""
 
     endpoint: str
     table: str
@@ -20,9 +23,9 @@ class Looked(msgspec.Struct, frozen=True):
 
 
 async def look(canary: CanaryConfig) -> list[Looked]:
-    """All endpoints at a time."""
-    single = [replace(table, endpoints=(endpoint,)) for table in tables(canary) for endpoint in table.endpoints]
-    return await asyncio.gather(*(_look(table, canary) for table in single))
+    """Check the table through all endpoints concurrently."""
+    per_endpoint = [replace(table, endpoints=(endpoint,)) for table in tables(canary) for endpoint in table.endpoints]
+    return await asyncio.gather(*(_look(table, canary) for table in per_endpoint))
 
 
 async def _look(table: Table, canary: CanaryConfig) -> Looked:

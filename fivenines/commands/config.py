@@ -1,4 +1,4 @@
-"""``fivenines config check|schema``: whether the file is right, and whether what it names answers (shell)."""
+"""The commands ``fivenines config check|schema``: validate the configuration file or print its JSON Schema (shell)."""
 
 import asyncio
 from pathlib import Path
@@ -18,7 +18,8 @@ from fivenines_core.io.validation_errors import listed
 from fivenines_core.io.yaml_tree import document
 
 app = typer.Typer(
-    help="The configuration file.\n\nExample: fivenines config check --config fivenines.yaml", no_args_is_help=True
+    help="Check or reload the configuration file, or print its schema.\n\nExample: fivenines config check --config fivenines.yaml",
+    no_args_is_help=True,
 )
 
 ELSEWHERE = "\nIf these files are on other machines, add --files-of none, or --files-of SECTION."
@@ -27,7 +28,7 @@ AskOption = Annotated[
     bool,
     typer.Option(
         "--ask",
-        help="Ask each check, each DynamoDB endpoint and each service's own counters once, and send each destination a test page: phones ring.",
+        help="Also test each check, DynamoDB endpoint and service's counters once, and send a test page to each destination. This alerts the people on call.",
     ),
 ]
 FilesOption = Annotated[
@@ -35,7 +36,7 @@ FilesOption = Annotated[
     typer.Option(
         "--files-of",
         metavar="SECTION",
-        help="Read only the secrets and certificates of this section, such as canary; repeatable. none: read none.",
+        help="Check only the secrets and certificates of this section, such as canary, or 'none' to skip them all. Repeatable.",
     ),
 ]
 
@@ -44,43 +45,43 @@ FilesOption = Annotated[
 def check(
     config: ConfigOption = None, asks: AskOption = False, files_of: FilesOption = None, as_json: JsonOption = False
 ) -> None:
-    """Check the file, and the secrets and certificates that it names.
+    """Validate the configuration file, and the secrets and certificates it names.
 
-    Each problem is one line: file, line, key, and what is valid. Exit status 2 if there is one.
+    Each problem is printed on one line, with file, line, key and valid values. Exit status 2 if there is a problem.
 
-    With --ask, exit status 1 if something does not answer well or a destination does not take the test.
+    With --ask, exit status 1 if a check, endpoint or counter fails, or a destination does not accept the test page.
 
     Example: fivenines config check --ask
     """
-    sections = [name.strip() for some in files_of or SECTIONS for name in some.split(",")]
+    sections = [name.strip() for value in files_of or SECTIONS for name in value.split(",")]
     if unknown := sorted({*sections} - {*SECTIONS, "none"}):
         fail(f"fivenines config check: --files-of takes none, {', '.join(SECTIONS)}; not {', '.join(unknown)}")
     path = config or default_file()
-    if not config and all(one.exists() for one in USUAL_FILES):
+    if not config and all(candidate.exists() for candidate in USUAL_FILES):
         typer.echo(f"{USUAL_FILES[1]} is not read, because {USUAL_FILES[0]} is there too.", err=True)
     loaded, problems = _checked(path, sections) if path else (Config(), "")
     if problems:
         typer.echo(problems + (ELSEWHERE if loaded and "cannot be read" in problems else ""), err=True)
     with working("asking checks, servers and destinations"):
-        tried = asyncio.run(_tried(loaded)) if asks and loaded else Tried()
+        results = asyncio.run(_tried(loaded)) if asks and loaded else Tried()
     if as_json:
         file = str(path) if path else None
-        print_json({"valid": not problems, "file": file, "problems": problems.splitlines(), **tried.as_json()})
+        print_json({"valid": not problems, "file": file, "problems": problems.splitlines(), **results.as_json()})
     elif loaded:
         if not problems:
             typer.echo(f"Configuration valid: {path}" if path else "No fivenines.yaml here: the defaults apply.")
         if path and loaded == Config():
             typer.echo("It changes none of the defaults.")
         if asks:
-            typer.echo("\n".join(_aligned(tried.rows())) or "It names nothing to ask and no destinations.")
-    if any(row[0] == FAILS for row in tried.rows()):
+            typer.echo("\n".join(_aligned(results.rows())) or "It names nothing to ask and no destinations.")
+    if any(row[0] == FAILS for row in results.rows()):
         raise typer.Exit(FINDING)
     if problems:
         raise typer.Exit(USAGE)
 
 
 def _checked(path: Path, files_of: list[str]) -> tuple[Config | None, str]:
-    """The configuration if it loads, and its problems."""
+    """Return the configuration, or None if it does not load, and its problems as text."""
     try:
         text = text_of(path)
         config = parse(text, str(path))
@@ -103,7 +104,7 @@ def _aligned(rows: list[tuple[str, ...]]) -> list[str]:
 
 @app.command()
 def schema() -> None:
-    """The JSON Schema of fivenines.yaml, for editors.
+    """Print the JSON Schema of fivenines.yaml, for use in editors.
 
     Example: fivenines config schema > fivenines.schema.json
     """

@@ -1,4 +1,7 @@
-"""Asks each server of a service once what it has counted, as the collector would (shell)."""
+"""Scrape each server's request counters once, as the collector would (shell).
+
+``fivenines config check --ask`` uses this to show whether the configured metrics and labels exist.
+"""
 
 import asyncio
 from difflib import get_close_matches
@@ -19,7 +22,10 @@ from fivenines_core.wire.observation import Outcome
 
 
 class Counted(msgspec.Struct, frozen=True):
-    """What one server said. ``problem``: a short word why nothing can be counted; "" where all is well."""
+    """The result of scraping one server.
+
+    ``said`` describes it for the user. ``problem`` is a short code for why nothing can be counted, or "" on success.
+    """
 
     server: str
     counter: str
@@ -28,7 +34,7 @@ class Counted(msgspec.Struct, frozen=True):
 
 
 async def count(config: CollectorConfig) -> list[Counted]:
-    """All servers at a time."""
+    """Scrape all configured servers concurrently."""
     timeout = aiohttp.ClientTimeout(total=config.scrape_timeout_seconds)
     async with aiohttp.ClientSession(timeout=timeout, auto_decompress=False) as session:
         return await asyncio.gather(
@@ -41,31 +47,33 @@ async def _count(counters: ServiceCounters, target: ScrapeTarget, session: aioht
     server = ServiceServer(counters, target, parts)
     try:
         text, _ = await fetch(server, session)
-        said = server.read(text, time())
-    except Silent as silent:
-        return Counted(name, counters.total, f"{silent.problem}: {silent}".removesuffix(": "), silent.problem)
+        parsed = server.read(text, time())
+    except Silent as failure:
+        return Counted(name, counters.total, f"{failure.problem}: {failure}".removesuffix(": "), failure.problem)
     except NotMetricsError as error:
         return Counted(name, counters.total, f"not_metrics: {error}", "not_metrics")
-    if said.problem == "no_such_counter":
+    if parsed.problem == "no_such_counter":
         return Counted(
-            name, counters.total, f"there is no counter {counters.total}{_instead(counters, text)}", said.problem
+            name, counters.total, f"there is no counter {counters.total}{_instead(counters, text)}", parsed.problem
         )
-    if said.problem:
-        has = ", ".join(server.labels(text)) or "none"
-        return Counted(name, counters.total, f"the counter has no label {said.detail}; it has {has}", said.problem)
+    if parsed.problem:
+        labels = ", ".join(server.labels(text)) or "none"
+        return Counted(
+            name, counters.total, f"the counter has no label {parsed.detail}; it has {labels}", parsed.problem
+        )
     if counters.duration and server.labels(text) and not server.measures(text):
         return Counted(name, counters.total, f"there is no histogram {counters.duration}", "no_such_histogram")
-    counted = [one for counts in server.total(text).values() for one in counts.items()]
-    return Counted(name, counters.total, ", ".join(filter(None, (parts.told, *_sums(counted)))))
+    outcome_counts = [item for counts in server.total(text).values() for item in counts.items()]
+    return Counted(name, counters.total, ", ".join(filter(None, (parts.told, *_sums(outcome_counts)))))
 
 
 def _instead(counters: ServiceCounters, text: str) -> str:
-    """What may be meant."""
+    """Return a "did you mean" hint with similar counter names in the scraped ``text``, or ""."""
     close = get_close_matches(selector(counters.total)[0], counters_on(text), n=3, cutoff=0.5)
     return f"; did you mean {' or '.join(close)}?" if close else ""
 
 
 def _sums(counted: list[tuple[Outcome, int]]) -> tuple[str, str]:
-    """``12,000 requests``, ``14 of them bad``."""
+    """Return the totals as text, such as ``12,000 requests`` and ``14 of them bad``."""
     bad = sum(count for outcome, count in counted if outcome.is_bad)
     return f"{sum(count for _, count in counted):,} requests", f"{bad:,} of them bad"

@@ -1,4 +1,4 @@
-"""``fivenines dashboards build|check|push`` (shell)."""
+"""The commands ``fivenines dashboards build|check|push``: generate, validate and upload Grafana dashboards (shell)."""
 
 from pathlib import Path
 from typing import Annotated
@@ -7,12 +7,16 @@ import typer
 
 from fivenines.commands.options import FINDING, ConfigOption, configured, fail
 
-app = typer.Typer(help="Grafana dashboards as code.\n\nExample: fivenines dashboards push", no_args_is_help=True)
+app = typer.Typer(
+    help="Generate, check and upload Grafana dashboards.\n\nExample: fivenines dashboards push", no_args_is_help=True
+)
 
 
 @app.command()
 def build(out: Annotated[Path, typer.Option("--out", help="Output folder.")] = Path("dashboards/generated")) -> None:
-    """Write the dashboards as JSON, and provisioning/ with files for Grafana, Prometheus and Alertmanager.
+    """Write the Grafana dashboards as JSON files.
+
+    Also writes provisioning/, with configuration files for Grafana, Prometheus and Alertmanager.
 
     Example: fivenines dashboards build --out /var/lib/grafana/dashboards/fivenines
     """
@@ -28,7 +32,7 @@ def build(out: Annotated[Path, typer.Option("--out", help="Output folder.")] = P
 
 @app.command()
 def check() -> None:
-    """Check the dashboards and whether the generated JSON is current. Exit status 1 if not.
+    """Check that the dashboards are valid and the generated JSON is up to date. Exit status 1 if not.
 
     Example: fivenines dashboards check
     """
@@ -44,7 +48,7 @@ def check() -> None:
 
 @app.command()
 def push(config: ConfigOption = None) -> None:
-    """Send the dashboards to Grafana (grafana.url and grafana.token_file in fivenines.yaml).
+    """Upload the dashboards to Grafana. Uses grafana.url and grafana.token_file in fivenines.yaml.
 
     Example: fivenines dashboards push --config fivenines.yaml
     """

@@ -1,4 +1,4 @@
-"""``fivenines demo``: the bundled store and all that watches it, on this machine (shell)."""
+"""The command ``fivenines demo``: run the bundled store and its monitoring on this machine (shell)."""
 
 import asyncio
 
@@ -18,7 +18,10 @@ NOT_BESIDE_SERVICES = (
 
 
 def demo(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: QuietOption = False) -> None:
-    """Start the bundled store on this machine, with everything that watches it, to try drills; Ctrl-C stops it.
+    """Run a demo database and monitor it, to try out drills.
+
+    Starts the bundled DynamoDB-compatible store on this machine, with canaries, collector, alarm engine and console.
+    Ctrl-C stops everything.
 
     Example: fivenines demo
     """
@@ -30,7 +33,7 @@ def demo(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Q
 
 
 def run_demo(reloader: Reloader, *, quiet: bool) -> None:
-    """Until Ctrl-C."""
+    """Run the bundled store and its monitoring until Ctrl-C."""
     try:
         asyncio.run(follow(reloadable(reloader, say), _greet, reloader, quiet=quiet))
     except (InTheWay, StackFailed) as error:

@@ -1,4 +1,7 @@
-"""``fivenines drill list|run`` (shell)."""
+"""The commands ``fivenines drill list|run`` (shell).
+
+A drill injects faults into the bundled store and checks that the monitoring reacts as the drill's scenario expects.
+"""
 
 import asyncio
 import json
@@ -28,7 +31,7 @@ from fivenines.embedded.preflight import InTheWay
 from fivenines.embedded.stack import StackFailed
 
 app = typer.Typer(
-    help="Game days: break the store and check the page.\n\nExample: fivenines drill run zone-power-off",
+    help="Rehearse outages and check that they page.\n\nA drill injects faults into the bundled demo store and compares the alerts with the expected ones.\n\nExample: fivenines drill run zone-power-off",
     no_args_is_help=True,
 )
 
@@ -36,17 +39,19 @@ app.command("page")(page)
 
 SimulatedOption = Annotated[
     bool,
-    typer.Option("--simulated", help="Simulate the stack in virtual time: seconds instead of minutes, reproducible."),
+    typer.Option("--simulated", help="Run in a simulation: reproducible, and takes seconds instead of minutes."),
 ]
 TraceOption = Annotated[
     Path | None, typer.Option("--trace", help="With --simulated and one drill: write every event to this file.")
 ]
-ChartOption = Annotated[Path | None, typer.Option("--chart", help="With one drill: draw its figures in this SVG file.")]
+ChartOption = Annotated[
+    Path | None, typer.Option("--chart", help="With one drill: write a chart of its measurements to this SVG file.")
+]
 
 
 @app.command("list")
 def list_(as_json: JsonOption = False) -> None:
-    """List the built-in scenarios.
+    """List the built-in drill scenarios.
 
     Example: fivenines drill list
     """
@@ -60,7 +65,7 @@ def list_(as_json: JsonOption = False) -> None:
 
 @app.command("run")
 def run_(
-    name: Annotated[str | None, typer.Argument(help="A scenario of 'fivenines drill list', or 'all'.")] = None,
+    name: Annotated[str | None, typer.Argument(help="A scenario from 'fivenines drill list', or 'all'.")] = None,
     file: Annotated[
         Path | None, typer.Option("--file", help="Your own scenario (YAML) instead of a named one.")
     ] = None,
@@ -70,7 +75,7 @@ def run_(
         list[str] | None, typer.Option("--only", help="With 'all': run only this scenario. Repeatable.")
     ] = None,
     skip: Annotated[
-        list[str] | None, typer.Option("--skip", help="With 'all': leave out this scenario. Repeatable.")
+        list[str] | None, typer.Option("--skip", help="With 'all': skip this scenario. Repeatable.")
     ] = None,
     repeat: Annotated[int, typer.Option("--repeat", min=1, max=100, help="Number of runs.")] = 1,
     simulated: SimulatedOption = False,
@@ -79,10 +84,11 @@ def run_(
     config: ConfigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Run a drill on the running stack, or start one for it. Exit status 1 when a drill fails.
+    """Run a drill against the bundled store. Exit status 1 if a drill fails.
 
-    Each drill waits until the stack has been healthy for five seconds: no open incident, no failed probe, all servers and
-    replicas up. --simulated uses no real process. --repeat takes the next seed for each run.
+    Uses the running stack (the store and its monitoring), or starts one. Each drill first waits until the stack has
+    been healthy for five seconds: no open incident, no failed probe, all servers and replicas up. --simulated starts no
+    real process. --repeat uses the next seed for each run.
 
     Example: fivenines drill run all --simulated --seed 1 --repeat 5
     """
@@ -94,8 +100,8 @@ def run_(
         if chart is not None:
             _check_chart(chart, chosen * repeat)
         if simulated:
-            given = {"--file": file, "--lasts": lasts, "--config": config}
-            rows, real_seconds = _simulated(chosen, loaded, given, seed=seed, repeat=repeat, trace=trace)
+            replay_options = {"--file": file, "--lasts": lasts, "--config": config}
+            rows, real_seconds = _simulated(chosen, loaded, replay_options, seed=seed, repeat=repeat, trace=trace)
         else:
             rows, real_seconds = asyncio.run(_run_all(loaded, chosen * repeat, seed)), None
     except (ScenarioError, ValueError, InTheWay, StackFailed, NotRunning, ControlError, DrillFailed) as error:
@@ -137,11 +143,14 @@ def _simulated(
     repeat: int,
     trace: Path | None,
 ) -> tuple[list[Row], float | None]:
-    """The drills in virtual time, and the real seconds that they took; ``given``: options that a replay needs again."""
-    from fivenines.commands.drill_simulated import run_all  # noqa: PLC0415 (the whole stack: others need it not)
+    """Run the drills in virtual time; return their results and the real seconds taken.
 
-    again = [text for option, value in given.items() if value is not None for text in (option, str(value))]
-    return run_all(chosen, config, seed=seed, repeat=repeat, trace=trace, again=again)
+    ``replay_options`` are repeated in the command that is printed for replaying a failed drill.
+    """
+    from fivenines.commands.drill_simulated import run_all  # noqa: PLC0415 (imports the whole stack)
+
+    replay_args = [text for option, value in given.items() if value is not None for text in (option, str(value))]
+    return run_all(chosen, config, seed=seed, repeat=repeat, trace=trace, again=replay_args)
 
 
 def _chosen(name: str | None, file: Path | None, lasts: str | None) -> list[Scenario]:
@@ -150,11 +159,11 @@ def _chosen(name: str | None, file: Path | None, lasts: str | None) -> list[Scen
     if file is not None:
         scenarios = [from_file(file)]
     else:
-        scenarios = [named(each) for each in names()] if name == "all" else [named(name or "")]
+        scenarios = [named(scenario_name) for scenario_name in names()] if name == "all" else [named(name or "")]
     if lasts is None:
         return scenarios
     seconds = seconds_of(lasts)
-    # Of all only those are shortened that say how long they last: the others end by themselves.
+    # With "all", only scenarios that set a duration are changed; the others end by themselves.
     return [s.model_copy(update={"lasts": seconds}) if s.lasts or name != "all" else s for s in scenarios]
 
 
@@ -162,10 +171,10 @@ def _some_of(scenarios: list[Scenario], only: list[str], skip: list[str]) -> lis
     unknown = sorted({*only, *skip} - {scenario.name for scenario in scenarios})
     if unknown:
         raise ScenarioError(f"--only and --skip name scenarios that are to be run; there is no {', '.join(unknown)}")
-    left = [s for s in scenarios if s.name not in skip and (not only or s.name in only)]
-    if not left:
+    selected = [s for s in scenarios if s.name not in skip and (not only or s.name in only)]
+    if not selected:
         raise ScenarioError("--only and --skip leave nothing to run")
-    return left
+    return selected
 
 
 async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list[Row]:
@@ -173,7 +182,7 @@ async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list
         typer.echo(f"  {line}", err=True)
 
     rows: list[Row] = []
-    async with a_stack(config, progress) as ground:
+    async with a_stack(config, progress) as environment:
         for scenario in scenarios:
             typer.echo(f"{scenario.name}: {scenario.about}", err=True)
             started = time.monotonic()
@@ -181,14 +190,14 @@ async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list
             if missing:
                 rows.append(Row(scenario.name, None, f"{', '.join(missing)} is not built yet", 0.0))
                 continue
-            if scenario.expect.mitigated and (mode := ground.judgement.mitigation()["mode"]) != "act":
+            if scenario.expect.mitigated and (mode := environment.judgement.mitigation()["mode"]) != "act":
                 rows.append(Row(scenario.name, None, f"cfa.mitigation.mode is {mode}, not act", 0.0))
                 continue
-            if scenario.expect.region_loss and not ground.others:
+            if scenario.expect.region_loss and not environment.others:
                 rows.append(Row(scenario.name, None, NEEDS_REGIONS, 0.0))
                 continue
             try:
-                verdict = await run_one(scenario, ground, seed=seed, progress=progress)
+                verdict = await run_one(scenario, environment, seed=seed, progress=progress)
             except (DrillFailed, ControlError, ExceptionGroup) as error:
                 reason = first_cause(error)
                 if len(scenarios) == 1 or not isinstance(reason, DrillFailed | ControlError):
@@ -202,8 +211,8 @@ async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list
 def _report(rows: list[Row], as_json: bool, real_seconds: float | None) -> None:
     if as_json:
         for row in rows:
-            shown = {"scenario": row.scenario, "skipped": row.reason} if row.verdict is None else row.verdict.to_json()
-            sys.stdout.write(json.dumps(shown) + "\n")
+            record = {"scenario": row.scenario, "skipped": row.reason} if row.verdict is None else row.verdict.to_json()
+            sys.stdout.write(json.dumps(record) + "\n")
         return
     if len(rows) == 1 and rows[0].verdict is not None:
         typer.echo("\n".join(lines(rows[0].verdict)))

@@ -1,4 +1,4 @@
-"""``fivenines drill run --simulated`` (shell)."""
+"""Run drills in virtual time for ``fivenines drill run --simulated``, and print their progress (shell)."""
 
 import shlex
 import time
@@ -17,30 +17,30 @@ from fivenines.simulation.stack.series import Wanted, run
 def run_all(
     scenarios: Sequence[Scenario], config: Config, *, seed: int, repeat: int, trace: Path | None, again: list[str]
 ) -> tuple[list[Row], float]:
-    """Every scenario with ``repeat`` seeds from ``seed`` on; the rows, and the real seconds that it took.
+    """Run each scenario with ``repeat`` consecutive seeds; return the results and the real seconds taken.
 
-    Progress goes to standard error, and with each failure the command that replays it: ``again`` are its options beside the
-    seed. ``trace``: a file for everything that happened in a single drill.
+    Progress goes to standard error. Each failure is printed with the command that replays it, built from the seed and
+    ``replay_args``. ``trace`` is a file that receives every event of a single drill.
     """
     began = time.monotonic()
-    wanted = [Wanted(scenario, seed + turn) for turn in range(repeat) for scenario in scenarios]
-    lives = _one(wanted[0], config, trace) if len(wanted) == 1 else run(wanted, config)
+    runs = [Wanted(scenario, seed + offset) for offset in range(repeat) for scenario in scenarios]
+    results = _one(runs[0], config, trace) if len(runs) == 1 else run(runs, config)
     rows: list[Row] = []
-    for one, lived in lives:
-        verdict = lived.verdict
-        rows.append(Row(one.scenario.name, verdict, verdict.reason, lived.seconds))
-        if len(wanted) > 1:
-            word = "pass" if verdict.passed else "FAIL"
-            typer.echo(f"{len(rows):>4}/{len(wanted)}  {word}  {one.scenario.name} (seed {one.seed})", err=True)
+    for drill, result in results:
+        verdict = result.verdict
+        rows.append(Row(drill.scenario.name, verdict, verdict.reason, result.seconds))
+        if len(runs) > 1:
+            label = "pass" if verdict.passed else "FAIL"
+            typer.echo(f"{len(rows):>4}/{len(runs)}  {label}  {drill.scenario.name} (seed {drill.seed})", err=True)
         if not verdict.passed:
-            typer.echo(f"  {verdict.reason}\n  again: {_command(one, again)}", err=True)
+            typer.echo(f"  {verdict.reason}\n  again: {_command(drill, again)}", err=True)
     return rows, time.monotonic() - began
 
 
 def _one(one: Wanted, config: Config, trace: Path | None) -> Iterator[tuple[Wanted, Lived]]:
-    """A single drill tells how it goes."""
+    """Run a single drill, printing its progress, and write its trace if requested."""
     typer.echo(f"{one.scenario.name}: {one.scenario.about}", err=True)
-    lived = live(
+    result = live(
         one.scenario,
         config,
         seed=one.seed,
@@ -48,11 +48,11 @@ def _one(one: Wanted, config: Config, trace: Path | None) -> Iterator[tuple[Want
         keeps_trace=trace is not None,
     )
     if trace is not None:
-        trace.write_text("\n".join(lived.lines) + "\n", encoding="utf-8")
-    yield one, lived
+        trace.write_text("\n".join(result.lines) + "\n", encoding="utf-8")
+    yield one, result
 
 
 def _command(one: Wanted, again: list[str]) -> str:
-    """What replays a drill."""
-    named = [] if "--file" in again else [one.scenario.name]
-    return shlex.join(["fivenines", "drill", "run", *named, "--simulated", "--seed", str(one.seed), *again])
+    """Return the shell command that replays a drill."""
+    name_args = [] if "--file" in again else [one.scenario.name]
+    return shlex.join(["fivenines", "drill", "run", *name_args, "--simulated", "--seed", str(one.seed), *again])

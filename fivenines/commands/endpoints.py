@@ -1,4 +1,4 @@
-"""Where the bundled store's endpoints are, for people and scripts (shell: reads the embedded store's key)."""
+"""Collect the bundled store's addresses and credentials for ``fivenines endpoints`` (shell)."""
 
 from typing import Any
 
@@ -9,7 +9,11 @@ from fivenines.embedded.wiring import ACCESS_KEY_ID, secrets_dir
 
 
 def listing(config: Config) -> dict[str, Any]:
-    """Every endpoint with its name for DNS and TLS, and one plain URL a router for clients that do not use our DNS."""
+    """Return the store's credentials and its endpoints.
+
+    Each endpoint has its host name for DNS and TLS, and one plain HTTP URL per router for clients that do not use the
+    bundled name server.
+    """
     topology = load_topology(config.cluster)
     key = secrets_dir(config.state_dir) / "store_key"
     port = "" if topology.single else f":{config.cluster.https_port}"
@@ -34,7 +38,7 @@ def listing(config: Config) -> dict[str, Any]:
 
 
 def shell_lines(listed: dict[str, Any]) -> list[str]:
-    """``export`` lines that point AWS SDKs and the AWS CLI at the bundled store."""
+    """Return shell ``export`` lines that point AWS SDKs and the AWS CLI at the bundled store."""
     return [
         f"export AWS_ACCESS_KEY_ID={listed['access_key_id']}",
         f"export AWS_SECRET_ACCESS_KEY={listed['secret_access_key']}",

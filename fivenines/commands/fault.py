@@ -1,4 +1,4 @@
-"""``fivenines fault list|add|clear``: break the bundled store by hand (shell)."""
+"""The commands ``fivenines fault list|add|clear``: inject faults into the bundled store by hand (shell)."""
 
 import asyncio
 from collections.abc import Coroutine
@@ -15,7 +15,7 @@ from fivenines.embedded.control import ControlError, NotRunning, explain
 from fivenines.embedded.region_faults import RegionFaults
 
 app = typer.Typer(
-    help="Break the bundled store by hand.\n\nExample: fivenines fault add power_off zone=az1 --for 30s",
+    help="Inject faults into the bundled demo store.\n\nExample: fivenines fault add power_off zone=az1 --for 30s",
     no_args_is_help=True,
 )
 T = TypeVar("T")
@@ -25,11 +25,11 @@ T = TypeVar("T")
 def list_(
     config: ConfigOption = None,
     kinds: Annotated[
-        bool, typer.Option("--kinds", help="List every kind of fault with its places and settings.")
+        bool, typer.Option("--kinds", help="List every kind of fault with its targets and settings.")
     ] = False,
     as_json: JsonOption = False,
 ) -> None:
-    """List active faults, or with --kinds all kinds of fault.
+    """List the active faults, or with --kinds every available kind of fault.
 
     Example: fivenines fault list --kinds
     """
@@ -54,11 +54,11 @@ def list_(
 
 @app.command()
 def add(
-    kind: Annotated[str, typer.Argument(help="A kind of 'fivenines fault list --kinds'.")],
+    kind: Annotated[str, typer.Argument(help="The kind of fault; see 'fivenines fault list --kinds'.")],
     settings: Annotated[
         list[str] | None,
         typer.Argument(
-            help="name=value: zone=az1 · region=west · from=az1-router-1 to=az2-node-1 ms=50 · endpoint=fips answer=empty"
+            help="Target and settings as name=value, e.g. zone=az1 · region=west · from=az1-router-1 to=az2-node-1 ms=50 · endpoint=fips answer=empty"
         ),
     ] = None,
     lasts: Annotated[
@@ -67,7 +67,7 @@ def add(
     config: ConfigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Start a fault; waits until it is active.
+    """Inject a fault and wait until it is active.
 
     Example: fivenines fault add dns endpoint=standard answer=empty --for 20s
     """
@@ -91,42 +91,42 @@ def add(
 
 @app.command()
 def clear(
-    ids: Annotated[list[str] | None, typer.Argument(help="Faults to end. Default: all.")] = None,
+    ids: Annotated[list[str] | None, typer.Argument(help="IDs of the faults to remove. Default: all.")] = None,
     config: ConfigOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """End faults.
+    """Remove active faults.
 
     Example: fivenines fault clear
     """
     client = RegionFaults(configured(config))
 
-    async def work() -> list[dict[str, Any]]:
-        wanted = ids or [fault["id"] for fault in await client.faults()]
-        return [await client.remove(identity) for identity in wanted]
+    async def remove_faults() -> list[dict[str, Any]]:
+        fault_ids = ids or [fault["id"] for fault in await client.faults()]
+        return [await client.remove(fault_id) for fault_id in fault_ids]
 
-    removed = _run(work())
+    removed = _run(remove_faults())
     if as_json:
         return print_json(removed)
     typer.echo(f"removed {', '.join(fault['id'] for fault in removed)}" if removed else "no fault was in force")
     return None
 
 
-def _pairs(words: list[str], sign: str) -> dict[str, Any]:
-    """Settings by name; raises ValueError."""
-    found: dict[str, Any] = {}
-    for word in words:
-        name, has_sign, value = (part.strip() for part in word.partition(sign))
-        if not has_sign:
-            raise ValueError(f"{word!r} has no {sign}")
-        if name in found:
+def _pairs(words: list[str], separator: str) -> dict[str, Any]:
+    """Parse ``name<separator>value`` strings into a dictionary; raise ValueError if a separator is missing."""
+    values: dict[str, Any] = {}
+    for pair in words:
+        name, has_separator, value = (part.strip() for part in pair.partition(separator))
+        if not has_separator:
+            raise ValueError(f"{pair!r} has no {separator}")
+        if name in values:
             fail(f"fivenines fault add: {name} is given twice. Add one fault for each.")
-        found[name] = _quantity(name, value)
-    return found
+        values[name] = _quantity(name, value)
+    return values
 
 
 def _quantity(name: str, value: str) -> str | float:
-    """``probability=5 %``, ``seconds=-5 min`` and ``ms=2s`` as numbers; anything else as it is."""
+    """Convert values such as ``probability=5 %``, ``seconds=-5 min`` and ``ms=2s`` to numbers; leave others as text."""
     if name == "probability" and value.endswith("%"):
         return float(value[:-1].replace(",", ".")) / 100
     if name in ("seconds", "ms") and value[-1:].isalpha():

@@ -1,4 +1,4 @@
-"""``fivenines drill page``: whether a page would get through, and how fast (shell)."""
+"""The command ``fivenines drill page``: send a test page (a fire drill), or show past delivery times (shell)."""
 
 import datetime as dt
 import time
@@ -12,7 +12,7 @@ from fivenines.commands.options_operators import ByOption, CfaOption, judgement,
 
 LOOK_SECONDS = 0.5
 GRACE_SECONDS = 5.0
-"""Beside the objective, until the judgement has said who was late."""
+"""Extra wait beyond the delivery objective, so that the alarm engine can record which destinations were late."""
 
 
 def page(
@@ -22,35 +22,36 @@ def page(
     by: ByOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Show test pages: the schedule and the results. Exit status 1 when the newest was late at any destination.
+    """Show the schedule and results of test pages, or send one.
 
-    With --now, a page marked as a test goes to the real destinations: phones ring.
+    Exit status 1 if the latest test page was late at any destination. With --now, a page marked as a test goes to the
+    real destinations, so people on call are alerted.
 
     Example: fivenines drill page --now
     """
     client = judgement(config, cfa)
     try:
-        begun = client.begin_fire_drill(who(by))["id"] if now else None
-        found = client.fire_drills() if begun is None else _judged(client, begun)
+        drill_id = client.begin_fire_drill(who(by))["id"] if now else None
+        response = client.fire_drills() if drill_id is None else _judged(client, drill_id)
     except (Unreachable, NotDone) as error:
         fail(f"fivenines drill page: {error}")
-    shown = found["drills"] if begun is None else found["drills"][:1]
+    drills = response["drills"] if drill_id is None else response["drills"][:1]
     if as_json:
-        print_json({**found, "drills": shown})
+        print_json({**response, "drills": drills})
     else:
-        typer.echo("\n".join(_lines(found, shown)))
-    raise typer.Exit(FINDING if shown and shown[0]["passed"] is False else 0)
+        typer.echo("\n".join(_lines(response, drills)))
+    raise typer.Exit(FINDING if drills and drills[0]["passed"] is False else 0)
 
 
 def _judged(client: JudgementClient, name: str) -> dict[str, Any]:
-    """The drills, once every destination has the page or was late."""
-    ends = None
+    """Poll until every destination has received the test page or is late; return the last response."""
+    deadline = None
     while True:
-        found = client.fire_drills()
-        drill = found["drills"][0]
-        ends = ends or time.monotonic() + found["objective_seconds"] + GRACE_SECONDS
-        if drill["id"] != name or drill["passed"] is not None or drill["ended_at"] or time.monotonic() > ends:
-            return found
+        response = client.fire_drills()
+        drill = response["drills"][0]
+        deadline = deadline or time.monotonic() + response["objective_seconds"] + GRACE_SECONDS
+        if drill["id"] != name or drill["passed"] is not None or drill["ended_at"] or time.monotonic() > deadline:
+            return response
         time.sleep(LOOK_SECONDS)
 
 
@@ -60,17 +61,17 @@ def _lines(found: dict[str, Any], drills: list[dict[str, Any]]) -> list[str]:
     lines = [f"{planned}; a page must arrive within {found['objective_seconds']:g} s"]
     for drill in drills:
         verdict = {True: "in time", False: "LATE", None: "not judged"}[drill["passed"]]
-        where = ", ".join(f"{key} {value}" for key, value in drill["scope"].items())
-        lines.append(f"{_utc(drill['began_at'])}  {verdict:<10} {where}{_answered(drill)}")
-        lines += [f"    {_place(place)}" for place in drill["destinations"]]
+        scope = ", ".join(f"{key} {value}" for key, value in drill["scope"].items())
+        lines.append(f"{_utc(drill['began_at'])}  {verdict:<10} {scope}{_answered(drill)}")
+        lines += [f"    {_place(destination)}" for destination in drill["destinations"]]
     return lines if drills else [*lines, "No test pages yet. Send one: fivenines drill page --now"]
 
 
 def _place(place: dict[str, Any]) -> str:
-    came = "has not taken it" if place["seconds"] is None else f"{place['seconds']:.2f} s"
+    delivery = "has not taken it" if place["seconds"] is None else f"{place['seconds']:.2f} s"
     late = " LATE" if place["in_time"] is False else ""
-    said = f"  ({place['error']})" if place["error"] else ""
-    return f"{place['name']:<20} {came}{late}{said}"
+    error = f"  ({place['error']})" if place["error"] else ""
+    return f"{place['name']:<20} {delivery}{late}{error}"
 
 
 def _answered(drill: dict[str, Any]) -> str:

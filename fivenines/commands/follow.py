@@ -1,4 +1,7 @@
-"""What runs in a terminal until Ctrl-C: a live table, or a line for each change of an incident (shell)."""
+"""Run ``fivenines up`` or ``fivenines demo`` in the foreground until Ctrl-C (shell).
+
+On a terminal it shows a live status table; otherwise it prints a line whenever an incident changes.
+"""
 
 import asyncio
 import contextlib
@@ -27,12 +30,12 @@ Running = TypeVar("Running")
 
 
 def say(line: str) -> None:
-    """Progress, on standard error."""
+    """Print a progress message on standard error."""
     typer.echo(f"fivenines: {line}", err=True)
 
 
 def reloader_of(path: Path | None, state_dir: Path | None) -> Reloader:
-    """The configuration of ``--config`` and ``--state-dir``, now and after each reload."""
+    """Load the configuration for ``--config`` and ``--state-dir``; the latter is applied again on each reload."""
 
     def amend(config: Config) -> Config:
         return config.model_copy(update={"state_dir": state_dir}) if state_dir else config
@@ -43,7 +46,7 @@ def reloader_of(path: Path | None, state_dir: Path | None) -> Reloader:
 async def follow(
     running: AbstractAsyncContextManager[Running], greet: Callable[[Running], None], reloader: Reloader, *, quiet: bool
 ) -> None:
-    """Start what is ``running``, greet when it is ready, and show what its alarm engine says until SIGINT or SIGTERM."""
+    """Enter ``running``, call ``greet`` when it is ready, and show the monitoring status until SIGINT or SIGTERM."""
     stop = asyncio.Event()
     task = asyncio.current_task()
     loop = asyncio.get_running_loop()
@@ -54,15 +57,15 @@ async def follow(
         if not started and task is not None:
             task.cancel()
 
-    for number in (signal.SIGINT, signal.SIGTERM):
-        loop.add_signal_handler(number, on_signal)
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        loop.add_signal_handler(signal_number, on_signal)
     reloader.catch_sighup()
     since = time.time()
 
     with contextlib.suppress(asyncio.CancelledError):
-        async with running as what:
+        async with running as instance:
             started = True
-            greet(what)
+            greet(instance)
             sys.stdout.flush()
             await (_tell_events(reloader, since, stop) if quiet or not sys.stdout.isatty() else _show(reloader, stop))
             say("stopping")
@@ -74,25 +77,29 @@ async def _show(reloader: Reloader, stop: asyncio.Event) -> None:
         while not stop.is_set():
             with contextlib.suppress(Unreachable):
                 configs, client = regions(reloader.config), JudgementClient.of(reloader.config.cfa)
-                look = partial(regions_screen, configs) if len(configs) > 1 else partial(screen, client)
-                shown, _ = await asyncio.to_thread(look, live.console.width)
-                live.update(shown, refresh=True)
+                build_screen = partial(regions_screen, configs) if len(configs) > 1 else partial(screen, client)
+                view, _ = await asyncio.to_thread(build_screen, live.console.width)
+                live.update(view, refresh=True)
             with contextlib.suppress(TimeoutError):
                 await asyncio.wait_for(stop.wait(), 1.0)
 
 
 async def _tell_events(reloader: Reloader, since: float, stop: asyncio.Event) -> None:
-    """Without a terminal: a line when an incident opens, pages or closes."""
-    seen: dict[str, tuple[str, str]] = {}
+    """Print a line whenever an incident opens, changes severity or closes."""
+    last_states: dict[str, tuple[str, str]] = {}
     while not stop.is_set():
-        watched = {name: its for name, its in regions(reloader.config).items() if not is_witness(its)}
+        watched = {
+            name: region_config
+            for name, region_config in regions(reloader.config).items()
+            if not is_witness(region_config)
+        }
         for name, config in watched.items():
-            where = f"{name}: " if len(watched) > 1 else ""
+            prefix = f"{name}: " if len(watched) > 1 else ""
             with contextlib.suppress(Unreachable):
                 for incident in await asyncio.to_thread(JudgementClient.of(config.cfa).incidents, "all", since):
-                    now = (incident["state"], incident["severity"])
-                    if seen.get(where + incident["id"]) != now:
-                        seen[where + incident["id"]] = now
-                        say(f"{where}incident {incident['state']} ({incident['severity']}): {incident['summary']}")
+                    current = (incident["state"], incident["severity"])
+                    if last_states.get(prefix + incident["id"]) != current:
+                        last_states[prefix + incident["id"]] = current
+                        say(f"{prefix}incident {incident['state']} ({incident['severity']}): {incident['summary']}")
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(stop.wait(), 1.0)

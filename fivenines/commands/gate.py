@@ -1,4 +1,7 @@
-"""``fivenines gate``: whether a deployment may go on, as an exit status for pipelines (shell)."""
+"""The command ``fivenines gate``: decide whether a deployment may proceed (shell).
+
+The alarm engine makes the decision; this command turns it into an exit status for deployment pipelines.
+"""
 
 import contextlib
 import time
@@ -16,32 +19,38 @@ from fivenines.config.durations import seconds_of
 EXIT_STATUS = {"promote": 0, "roll_back": 1, "hold": 3}
 POLL_SECONDS, PROGRESS_SECONDS = 1.0, 10.0
 TIMEOUT_SECONDS = 30.0
-"""A pipeline should not take a version back because the alarm engine was busy for a moment."""
+"""Long enough that a pipeline does not roll back because the alarm engine was briefly busy."""
 EPOCH_LEAST = 1e9
-"""A smaller number is a duration without its unit."""
+"""A smaller ``--since`` is not a Unix time, but a duration that lacks its unit."""
 
 
 def gate(
     version: Annotated[str | None, typer.Option("--version", help="The version, as the service reports it.")] = None,
-    service: Annotated[str, typer.Option("--service", help="Default: the only service, or else the store.")] = "",
+    service: Annotated[
+        str, typer.Option("--service", help="The service. Default: the only one, or else the bundled store.")
+    ] = "",
     since: Annotated[
         str | None,
         typer.Option("--since", help="When the deployment began: a UTC time, seconds since 1970, 5m (ago) or now."),
     ] = None,
-    wait: Annotated[str, typer.Option("--wait", help="Ask again for so long while the answer is hold, e.g. 10m.")] = "",
-    bake: Annotated[str, typer.Option("--bake", help="Watch the version at least so long.")] = f"{BAKE_SECONDS:g}s",
+    wait: Annotated[
+        str, typer.Option("--wait", help="Keep checking for up to this long while the decision is hold, e.g. 10m.")
+    ] = "",
+    bake: Annotated[
+        str, typer.Option("--bake", help="Observe the version for at least this long before promoting it.")
+    ] = f"{BAKE_SECONDS:g}s",
     tolerance: Annotated[
-        str, typer.Option("--tolerance", help="Promote only when this share of failures is ruled out.")
+        str, typer.Option("--tolerance", help="Promote only once a failure rate this high is ruled out.")
     ] = f"{TOLERANCE:.0%}",
     config: ConfigOption = None,
     _region: RegionOption = None,
     cfa: CfaOption = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Judge a deployed version by its errors and latency: promote, hold or roll back.
+    """Decide whether to promote, hold or roll back a deployment.
 
-    Exit status: 0 promote, 1 roll back, 3 hold, 2 wrong use or no alarm engine. For a service that reports no version,
-    give --since alone.
+    Evaluates the errors and latency of the deployed version. Exit status: 0 promote, 1 roll back, 3 hold, 2 usage error
+    or alarm engine unreachable. For a service that reports no version, use --since without --version.
 
     Example: fivenines gate --service shop --version 1.4.2 --wait 10m
     """
@@ -54,36 +63,39 @@ def gate(
         query["since"] = _since(since)
     client = JudgementClient.of(resolved(config).cfa, cfa, timeout_seconds=TIMEOUT_SECONDS)
     try:
-        answer = _decided(client, query, duration("--wait", wait) if wait else 0.0)
+        response = _decided(client, query, duration("--wait", wait) if wait else 0.0)
     except (Unreachable, NotDone) as error:
         fail(f"fivenines gate: {error}")
     if as_json:
-        print_json(answer)
+        print_json(response)
     else:
-        subject = " ".join(filter(None, (answer["service"], answer["version"])))
-        typer.echo(f"{answer['decision'].replace('_', ' ').upper()} {subject}: {answer['reason']}")
-        for finding in answer["evidence"]:
+        subject = " ".join(filter(None, (response["service"], response["version"])))
+        typer.echo(f"{response['decision'].replace('_', ' ').upper()} {subject}: {response['reason']}")
+        for finding in response["evidence"]:
             typer.echo(_line(finding))
-    raise typer.Exit(EXIT_STATUS[answer["decision"]])
+    raise typer.Exit(EXIT_STATUS[response["decision"]])
 
 
 def _decided(client: JudgementClient, query: dict[str, Any], seconds: float) -> dict[str, Any]:
-    """The first answer that is not hold, or the last. An engine that has answered once may restart meanwhile."""
-    answer, began, next_line = client.gate(query), time.monotonic(), 0.0
-    reason = answer["reason"]
-    while answer["decision"] == "hold" and (waited := time.monotonic() - began) < seconds:
+    """Poll for up to ``seconds`` until the decision is not "hold", and return the last response.
+
+    After the first response, errors are tolerated until the time is up, because the alarm engine may be restarting.
+    """
+    response, began, next_line = client.gate(query), time.monotonic(), 0.0
+    reason = response["reason"]
+    while response["decision"] == "hold" and (waited := time.monotonic() - began) < seconds:
         if waited >= next_line:
             typer.echo(f"{waited:4.0f} s  hold: {reason}", err=True)
             next_line = waited + PROGRESS_SECONDS
         time.sleep(min(POLL_SECONDS, seconds - waited))
         try:
-            answer = client.gate(query)
-            reason = answer["reason"]
+            response = client.gate(query)
+            reason = response["reason"]
         except (Unreachable, NotDone) as error:
             if time.monotonic() - began >= seconds:
                 raise
             reason = str(error)
-    return answer
+    return response
 
 
 def _since(text: str) -> float:
@@ -108,13 +120,11 @@ def _share(text: str) -> float:
 
 
 def _line(one: dict[str, Any]) -> str:
-    what = "failed" if one["limit_ms"] is None else f"over {one['limit_ms']:g} ms"
-    ours = f"{one['bad']} of {one['total']}"
-    theirs = (
+    criterion = "failed" if one["limit_ms"] is None else f"over {one['limit_ms']:g} ms"
+    observed = f"{one['bad']} of {one['total']}"
+    baseline = (
         f"{one['baseline']} {one['baseline_bad']} of {one['baseline_total']}"
         if one["baseline_total"]
         else "no baseline"
     )
-    return (
-        f"  {one['source']:<13} {what:<12} {ours:<14} {theirs:<26} allowed {percent(one['allowed']):<8} {one['result']}"
-    )
+    return f"  {one['source']:<13} {criterion:<12} {observed:<14} {baseline:<26} allowed {percent(one['allowed']):<8} {one['result']}"

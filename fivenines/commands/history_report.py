@@ -1,4 +1,7 @@
-"""A report straight from a history of Parquet files, without any process running (shell)."""
+"""Build an availability report directly from the ledger's Parquet history, with no running component (shell).
+
+This implements ``fivenines report --history``.
+"""
 
 import asyncio
 import time
@@ -15,27 +18,27 @@ from fivenines_core.wire.totals import Totals
 
 
 class HistorySource:
-    """Every ledger that a history holds, added up. What was not asked is in the collectors' own files, not here."""
+    """A report's data source that adds up all ledgers in a history."""
 
     def __init__(self, history: History) -> None:
         self._history = history
 
     async def totals(self, kind: str, start: float, end: float) -> Totals:
-        """Sums of the newest versions."""
+        """Return the totals of the period, using the latest version of each interval."""
         return await asyncio.to_thread(self._history.totals, kind, start, end)
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:  # noqa: ARG002
-        """Nothing."""
+        """Return no rows: records of skipped probes are in the collectors' own databases, not in the history."""
         return []
 
 
 def _is_new(store: Store) -> bool:
-    """Whether it is an empty folder: a collector has just begun there, and nothing else is in it that could be no history."""
+    """Return True for an empty local folder, which is taken to be the history of a collector that just started."""
     return Path(store.address).is_dir() and not store.list()
 
 
 async def history_report(config: CfaConfig, store: Store, week: str) -> Report:
-    """The report of a week or month; raises ``ValueError`` for a wrong week, ``OSError`` when the history cannot be read."""
+    """Build the report of a week or month; raise ValueError for a bad period, OSError for an unreadable history."""
     history = History(store)
     try:
         await asyncio.to_thread(history.refresh)

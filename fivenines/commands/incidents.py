@@ -1,4 +1,4 @@
-"""``fivenines incidents``: list them, and what operators do about one (shell)."""
+"""The command ``fivenines incidents``: list, show, acknowledge, annotate and resolve incidents (shell)."""
 
 import json
 from typing import Annotated, Any, Literal, NoReturn
@@ -19,17 +19,23 @@ FORMS = "list · show ID · ack ID · note ID TEXT · resolve ID"
 def incidents(
     what: Annotated[
         list[str] | None,
-        typer.Argument(metavar="[list | show ID | ack ID | note ID TEXT | resolve ID]", help="Default: list."),
+        typer.Argument(
+            metavar="[list | show ID | ack ID | note ID TEXT | resolve ID]", help="The action. Default: list."
+        ),
     ] = None,
     state: Annotated[
         Literal["open", "closed", "all"], typer.Option("--state", help="Only incidents in this state.")
     ] = "all",
-    search: Annotated[str, typer.Option("--search", help="Only those with these words, also in notes.")] = "",
-    service: Annotated[str, typer.Option("--service", help="Only those of this service.")] = "",
-    severity: Annotated[Severity | None, typer.Option("--severity", help="Only those of this severity.")] = None,
-    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Only so many, the newest.")] = 1000,
+    search: Annotated[
+        str, typer.Option("--search", help="Only incidents whose text or notes contain these words.")
+    ] = "",
+    service: Annotated[str, typer.Option("--service", help="Only incidents of this service.")] = "",
+    severity: Annotated[Severity | None, typer.Option("--severity", help="Only incidents of this severity.")] = None,
+    limit: Annotated[
+        int, typer.Option("--limit", min=1, max=1000, help="Show at most this many, newest first.")
+    ] = 1000,
     comment: Annotated[
-        str, typer.Option("--comment", help="The reason, for ack and resolve; kept in the timeline.")
+        str, typer.Option("--comment", help="A comment for ack or resolve, saved in the incident's timeline.")
     ] = "",
     by: ByOption = None,
     config: ConfigOption = None,
@@ -37,24 +43,26 @@ def incidents(
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """List incidents, newest first, or show, acknowledge, annotate or resolve one. Exit status 1 while one is open.
+    """List, show, acknowledge, annotate or resolve incidents.
+
+    The list is sorted newest first. With list and show, the exit status is 1 if an incident shown is open.
 
     Example: fivenines incidents ack i-20261124-090000-zone-az1 --comment "looking at it"
     """
-    words = what or ["list"]
+    arguments = what or ["list"]
     client = judgement(config, cfa)
     try:
-        match words:
+        match arguments:
             case ["list"]:
-                wanted = {"q": pasted(search), "service": pasted(service), "severity": severity or ""}
-                _list(client.search({**wanted, "state": state, "limit": limit}), state, as_json)
+                filters = {"q": pasted(search), "service": pasted(service), "severity": severity or ""}
+                _list(client.search({**filters, "state": state, "limit": limit}), state, as_json)
             case ["show", name]:
                 _show(client.incident(name), as_json)
             case ["note", name, *text] if text:
                 _told(client.about(name, "note", who(by), pasted(" ".join(text))), "note added to", as_json)
             case ["ack" | "resolve" as verb, name]:
-                done = {"ack": "acknowledged:", "resolve": "resolved until something fails anew:"}[verb]
-                _told(client.about(name, DOES[verb], who(by), pasted(comment)), done, as_json)
+                message = {"ack": "acknowledged:", "resolve": "resolved until something fails anew:"}[verb]
+                _told(client.about(name, DOES[verb], who(by), pasted(comment)), message, as_json)
             case _:
                 fail(f"fivenines incidents: expected one of: {FORMS}")
     except (Unreachable, NotDone) as error:
@@ -62,16 +70,16 @@ def incidents(
 
 
 def _list(answer: dict[str, Any], state: str, as_json: bool) -> NoReturn:
-    found = answer["incidents"]
+    matches = answer["incidents"]
     if as_json:
-        print_json(found)
-    elif found:
-        Console().print(incident_table(found))
+        print_json(matches)
+    elif matches:
+        Console().print(incident_table(matches))
     else:
         typer.echo(f"no {'' if state == 'all' else state + ' '}incidents")
-    if answer.get("total", 0) > len(found):
-        typer.echo(f"These are the newest {len(found):,} of {answer['total']:,}.", err=True)
-    raise typer.Exit(FINDING if any(incident["state"] == "open" for incident in found) else 0)
+    if answer.get("total", 0) > len(matches):
+        typer.echo(f"These are the newest {len(matches):,} of {answer['total']:,}.", err=True)
+    raise typer.Exit(FINDING if any(incident["state"] == "open" for incident in matches) else 0)
 
 
 def _show(incident: dict[str, Any], as_json: bool) -> NoReturn:

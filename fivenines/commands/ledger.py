@@ -1,4 +1,8 @@
-"""``fivenines ledger``: prove it whole, take time out of its figures, ask it how available a table was (shell)."""
+"""The commands ``fivenines ledger verify|exclude|availability`` (shell).
+
+The ledger is the collector's database of request counts per five-minute interval. These commands check its integrity,
+exclude time spans from availability, and query the availability of tables.
+"""
 
 import asyncio
 import json
@@ -19,26 +23,30 @@ from fivenines.commands.views import percent, visible
 from fivenines.config import Config
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
-ledger = typer.Typer(help="The ledger of counts.\n\nExample: fivenines ledger verify", no_args_is_help=True)
+ledger = typer.Typer(
+    help="Verify, query and adjust the recorded request counts.\n\nThe ledger is the collector's database of request counts, from which availability is calculated.\n\nExample: fivenines ledger verify",
+    no_args_is_help=True,
+)
 
 DataDirOption = Annotated[
     list[Path] | None,
     typer.Option(
         "--data-dir",
-        help="A collector's folder; name all collectors' to find missing batches. Default: the configured one.",
+        help="A collector's data directory. Repeat it for every collector to detect missing batches. Default: from the configuration.",
     ),
 ]
 HistoryOption = Annotated[
     list[str] | None,
     typer.Option(
-        "--history", help="A history: s3://BUCKET/PREFIX, file:///PATH or a path. Default: each collector's own."
+        "--history",
+        help="Location of the long-term history: s3://BUCKET/PREFIX, file:///PATH or a path. Default: each collector's own.",
     ),
 ]
 
 
 @ledger.callback()
 def _family() -> None:
-    """The ledger of counts."""
+    """Group the ledger commands."""
 
 
 @ledger.command("verify")
@@ -49,7 +57,9 @@ def verify_(
     config: ConfigOption = None,
     _region: RegionOption = None,
 ) -> None:
-    """Check the whole ledger: checksums, sums, missing data. Exit status 1 on a finding, which names file and row.
+    """Check the ledger's integrity: checksums, totals and missing data.
+
+    Exit status 1 if a problem is found; each is listed with its file and row.
 
     Example: fivenines ledger verify --data-dir .fivenines/collector --json
     """
@@ -68,13 +78,15 @@ def verify_(
     except (OSError, ValueError) as error:
         fail(f"fivenines ledger verify: {error}")
     if as_json:
-        findings = [{"kind": one.kind, "place": one.place, "detail": one.detail} for one in audit.findings]
+        findings = [
+            {"kind": finding.kind, "place": finding.place, "detail": finding.detail} for finding in audit.findings
+        ]
         print_json({"whole": not findings, "findings": findings, "checked": dict(audit.checked)})
     else:
-        for one in audit.findings:
-            typer.echo(f"{one.kind}: {one.place}: {one.detail}")
-        looked = ", ".join(f"{count:,} {what}" for what, count in sorted(audit.checked.items()))
-        typer.echo(f"{'NOT whole' if audit.findings else 'whole'}: {looked}")
+        for finding in audit.findings:
+            typer.echo(f"{finding.kind}: {finding.place}: {finding.detail}")
+        checked = ", ".join(f"{count:,} {kind}" for kind, count in sorted(audit.checked.items()))
+        typer.echo(f"{'NOT whole' if audit.findings else 'whole'}: {checked}")
     if audit.findings:
         raise typer.Exit(FINDING)
 
@@ -82,22 +94,22 @@ def verify_(
 @ledger.command("exclude")
 def exclude(
     start: Annotated[str | None, typer.Option("--start", help="A UTC time like 2026-11-24T12:00:00Z; rounded down to five minutes.")] = None,
-    end: Annotated[str | None, typer.Option("--end", help="The end; rounded up.")] = None,
-    zone: Annotated[str | None, typer.Option("--zone")] = None,
-    endpoint: Annotated[str | None, typer.Option("--endpoint")] = None,
-    host: Annotated[str | None, typer.Option("--host", help="A canary host, a server or a customer.")] = None,
-    table: Annotated[str | None, typer.Option("--table")] = None,
-    operation: Annotated[str | None, typer.Option("--operation")] = None,
-    vantage: Annotated[str | None, typer.Option("--vantage", help="canary, customer or server.")] = None,
-    reason: Annotated[str | None, typer.Option("--reason", help="The reason, kept in the ledger.")] = None,
+    end: Annotated[str | None, typer.Option("--end", help="The end time; rounded up to five minutes.")] = None,
+    zone: Annotated[str | None, typer.Option("--zone", help="Only this zone.")] = None,
+    endpoint: Annotated[str | None, typer.Option("--endpoint", help="Only this endpoint or check.")] = None,
+    host: Annotated[str | None, typer.Option("--host", help="Only this canary host, server or customer.")] = None,
+    table: Annotated[str | None, typer.Option("--table", help="Only this table.")] = None,
+    operation: Annotated[str | None, typer.Option("--operation", help="Only this kind of operation.")] = None,
+    vantage: Annotated[str | None, typer.Option("--vantage", help="Only counts from this source: canary, customer or server.")] = None,
+    reason: Annotated[str | None, typer.Option("--reason", help="The reason, saved in the ledger.")] = None,
     anyway: AnywayOption = False,
     by: Annotated[str | None, typer.Option("--who", "--by", help="Your name. Default: login name.")] = None,
-    undo: Annotated[int | None, typer.Option("--undo", help="Exclusion to remove.")] = None,
+    undo: Annotated[int | None, typer.Option("--undo", help="Undo the exclusion with this number.")] = None,
     list_: Annotated[bool, typer.Option("--list", help="List exclusions.")] = False,
     as_json: JsonOption = False,
     config: ConfigOption = None, _region: RegionOption = None,
 ) -> None:  # fmt: skip
-    """Exclude a time span from all availability figures. The data are kept, and each exclusion is recorded.
+    """Exclude a time span from all availability numbers. The data is kept, and every exclusion is recorded.
 
     Example: fivenines ledger exclude --start 2026-11-24T12:00:00Z --end 2026-11-24T13:00:00Z --zone az1 --reason "power works"
     """
@@ -107,26 +119,28 @@ def exclude(
         return
     if not reason:
         fail("fivenines ledger exclude: say why with --reason")
-    wanted: dict[str, Any] = {"reason": pasted(reason), "who": who(by)}
-    given = {"zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": vantage}  # fmt: skip
-    place = {name: value for name, value in given.items() if value is not None}
-    if undo is not None and not (start or end or place):
-        wanted["undoes"], what = undo, f"undoes {undo}"
+    request: dict[str, Any] = {"reason": pasted(reason), "who": who(by)}
+    options = {"zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": vantage}  # fmt: skip
+    filters = {name: value for name, value in options.items() if value is not None}
+    if undo is not None and not (start or end or filters):
+        request["undoes"], description = undo, f"undoes {undo}"
     elif start and end and undo is None:
         first, last = moment("--start", start), moment("--end", end)
-        wanted |= {"start": first, "end": last, "where": place}
-        what = from_until(interval_of(first), interval_of(last - 1e-6) + INTERVAL_SECONDS)
+        request |= {"start": first, "end": last, "where": filters}
+        description = from_until(interval_of(first), interval_of(last - 1e-6) + INTERVAL_SECONDS)
         try:
-            check_place({} if anyway else place, first, last, _client(settings), settings.collector.data_dir)
+            check_place({} if anyway else filters, first, last, _client(settings), settings.collector.data_dir)
         except OSError as error:
             fail(f"fivenines ledger exclude: {error}")
     else:
         fail("fivenines ledger exclude: give either --start and --end, or --undo NUMBER, or --list")
-    number = _asked(settings, wanted)
+    exclusion_id = _asked(settings, request)
     if as_json:
-        print_json({"id": number})
+        print_json({"id": exclusion_id})
     else:
-        typer.echo(f"exclusion {number}: {what}; the intervals it touches get a new version within seconds")
+        typer.echo(
+            f"exclusion {exclusion_id}: {description}; the intervals it touches get a new version within seconds"
+        )
 
 
 @ledger.command("availability")
@@ -134,39 +148,43 @@ def availability(
     table: Annotated[str | None, typer.Option("--table", help="Only this table. Default: all.")] = None,
     days: Annotated[str, typer.Option("--days", help="Number of days back from now, or a duration like 1w.")] = "30",
     version: Annotated[
-        int | None, typer.Option("--version", help="Use this version of each interval. Default: the newest.")
+        int | None,
+        typer.Option("--version", help="Use this version of each five-minute interval. Default: the latest."),
     ] = None,
     as_json: JsonOption = False,
     config: ConfigOption = None,
     _region: RegionOption = None,
 ) -> None:
-    """How available a table was, as seen by canaries, customers and servers, and the interval versions used. Exit status 1: never observed.
+    """Show a table's availability as measured by canaries, customers and servers.
+
+    Also shows which versions of the five-minute intervals were used. Exit status 1 if nothing was recorded for the
+    table.
 
     Example: fivenines ledger availability --table orders --days 30
     """
     settings = resolved(config)
-    now, back = time.time(), duration("--days", days, "d")
-    if not INTERVAL_SECONDS <= back <= 400 * 86400:
+    now, lookback = time.time(), duration("--days", days, "d")
+    if not INTERVAL_SECONDS <= lookback <= 400 * 86400:
         fail("--days: give between 5 minutes and 400 days")
-    asked = {"start": f"{now - back:.0f}", "end": f"{now:.0f}"}
-    asked |= {"table": table} if table else {}
-    asked |= {"version": str(version)} if version is not None else {}
+    params = {"start": f"{now - lookback:.0f}", "end": f"{now:.0f}"}
+    params |= {"table": table} if table else {}
+    params |= {"version": str(version)} if version is not None else {}
     try:
         with working("reading the ledger"):
-            found = asyncio.run(_client(settings).get("/v1/availability", asked))
+            rows = asyncio.run(_client(settings).get("/v1/availability", params))
     except (NoCollector, LedgerRefused) as error:
         fail(f"fivenines ledger availability: {error}")
     if as_json:
-        print_json(found)
-    for one in () if as_json else found:
-        ratio = "nothing seen" if one["availability"] is None else percent(one["availability"], 5)
-        apart = "".join(f", {one[name]:,} {name}" for name in ("recused", "excluded") if one[name])
-        versions = ", ".join(f"{count} at version {number}" for number, count in one["versions"].items())
+        print_json(rows)
+    for row in () if as_json else rows:
+        ratio = "nothing seen" if row["availability"] is None else percent(row["availability"], 5)
+        omitted = "".join(f", {row[name]:,} {name}" for name in ("recused", "excluded") if row[name])
+        versions = ", ".join(f"{count} at version {number}" for number, count in row["versions"].items())
         typer.echo(
-            f"{one['vantage']} {one['level']}s: {ratio} ({one['good']:,} good, {one['bad']:,} bad{apart}; "
-            f"{one['seen']} of {one['intervals']} intervals seen: {versions or 'none'})"
+            f"{row['vantage']} {row['level']}s: {ratio} ({row['good']:,} good, {row['bad']:,} bad{omitted}; "
+            f"{row['seen']} of {row['intervals']} intervals seen: {versions or 'none'})"
         )
-    if not found:  # a script must not take it for an objective that is met
+    if not rows:  # scripts must not mistake missing data for an objective that was met
         fail(f"Nothing was observed of {table or 'any table'} in this time: is that its name?", FINDING)
 
 
@@ -176,8 +194,8 @@ def _client(settings: Config) -> LedgerClient:
 
 
 def _asked(settings: Config, wanted: dict[str, Any]) -> int:
-    """Through the running collector; into the folder when none runs."""
-    from fivenines.commands.ledger_offline import exclude_offline  # noqa: PLC0415 (loads what reads Parquet)
+    """Send the exclusion to the collector, or write it to the data directory if none is running; return its id."""
+    from fivenines.commands.ledger_offline import exclude_offline  # noqa: PLC0415 (imports the Parquet reader)
 
     try:
         return int(asyncio.run(_client(settings).post("/v1/exclusions", wanted))["id"])
@@ -194,20 +212,26 @@ def _list(settings: Config, as_json: bool) -> None:
     from fivenines.commands.ledger_offline import exclusions_offline  # noqa: PLC0415
 
     try:
-        found = exclusions_offline(settings.collector.data_dir)
+        exclusions = exclusions_offline(settings.collector.data_dir)
     except OSError as error:
         fail(f"fivenines ledger exclude: {error}")
     if as_json:
-        print_json(found)
+        print_json(exclusions)
         return
-    for one in found:
-        what = f"undoes {one['undoes']}" if one["undoes"] else f"{_shown(one['start'])} – {_shown(one['end'])}"
-        place = " ".join(f"{name}={value}" for name, value in one["where"].items()) or "everything"
-        state = "" if one["in_force"] or one["undoes"] else " (undone)"
-        typer.echo(
-            visible(f"{one['id']}{state}: {what}, {place}: {one['reason']} ({one['who']}, {_shown(one['made_at'])})")
+    for exclusion in exclusions:
+        description = (
+            f"undoes {exclusion['undoes']}"
+            if exclusion["undoes"]
+            else f"{_shown(exclusion['start'])} – {_shown(exclusion['end'])}"
         )
-    if not found:
+        filters = " ".join(f"{name}={value}" for name, value in exclusion["where"].items()) or "everything"
+        state = "" if exclusion["in_force"] or exclusion["undoes"] else " (undone)"
+        typer.echo(
+            visible(
+                f"{exclusion['id']}{state}: {description}, {filters}: {exclusion['reason']} ({exclusion['who']}, {_shown(exclusion['made_at'])})"
+            )
+        )
+    if not exclusions:
         typer.echo("No exclusions.")
 
 
@@ -223,7 +247,7 @@ def _store(settings: Config, address: str) -> Any:
 
 
 def _store_of(settings: Config, folder: Path) -> Any:
-    """The history of the collector in ``folder``; None when it has none."""
+    """Open the history store of the collector whose data is in ``folder``; return None if history is disabled."""
     history = settings.collector.history
     if history.url:
         return _store(settings, history.url)

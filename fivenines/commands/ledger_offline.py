@@ -1,4 +1,7 @@
-"""The ledger's folder when no collector runs, or beside one that only reads (shell)."""
+"""Access a ledger directly in its data directory, without the collector's API (shell).
+
+Reading is safe while a collector is running; writing needs the collector to be stopped.
+"""
 
 import sqlite3
 from collections.abc import Iterator
@@ -15,30 +18,33 @@ from collector.ledger.sealing import read_exclusions
 
 
 def exclude_offline(folder: Path, body: bytes, *, at: float) -> int:
-    """Write an exclusion down in a folder that no collector uses; its next start makes the versions. Raises ValueError or OSError."""
+    """Record an exclusion in the ledger of a stopped collector and return its id; raise ValueError or OSError.
+
+    The collector creates the new versions of the affected intervals when it next starts.
+    """
     try:
-        wanted = msgspec.json.decode(body, type=ExclusionRequest)
+        request = msgspec.json.decode(body, type=ExclusionRequest)
         ledger = Ledger(_existing(folder))
     except (LedgerError, msgspec.DecodeError) as error:
         raise ValueError(str(error)) from error
     try:
         with ledger.transaction() as database:
-            known = read_exclusions(database)
-        return ledger.exclude(statement_of(wanted, known, at=at))
+            existing = read_exclusions(database)
+        return ledger.exclude(statement_of(request, existing, at=at))
     finally:
         ledger.close()
 
 
 def exclusions_offline(folder: Path) -> list[dict[str, Any]]:
-    """Every statement, read beside a collector that may be running."""
+    """Return all recorded exclusions, including the entries that undo others."""
     with _reading(folder) as database:
         return listed(read_exclusions(database))
 
 
 def names_offline(folder: Path, dimension: str) -> set[str]:
-    """Every zone, endpoint, host or table that the ledger has counted."""
+    """Return every value that the ledger has for ``dimension``, such as all zones, endpoints, hosts or tables."""
     with _reading(folder) as database:
-        return {name for (name,) in database.execute(f"SELECT DISTINCT [{dimension}] FROM series") if name}  # noqa: S608 -- our own word
+        return {name for (name,) in database.execute(f"SELECT DISTINCT [{dimension}] FROM series") if name}  # noqa: S608 -- the column name is not user input
 
 
 @contextmanager

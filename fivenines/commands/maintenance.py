@@ -1,4 +1,7 @@
-"""``fivenines maintenance add|list|expire``: what is taken out of service on purpose (shell)."""
+"""The commands ``fivenines maintenance add|list|expire``: manage planned maintenance windows (shell).
+
+With ``--exclude``, a window also gets an exclusion in the ledger, so that it does not count against availability.
+"""
 
 import asyncio
 import time
@@ -32,7 +35,7 @@ from fivenines.commands.times import from_until
 from fivenines.commands.views import mute_text, repeats
 
 maintenance = typer.Typer(
-    help="Maintenance windows for a service, zone, router or node. Their failures do not page; failures elsewhere page faster.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
+    help="Schedule and manage maintenance windows.\n\nA window covers a service, zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
     no_args_is_help=True,
 )
 
@@ -43,8 +46,8 @@ def add(
     lasts: ForOption = None,
     start: StartOption = None,
     end: EndOption = None,
-    repeat: Annotated[Repeat | None, typer.Option("--repeat", help="Repeat at the same local time until it is expired.")] = None,
-    time_zone: Annotated[str, typer.Option("--time-zone", help="Of --start, --end and --repeat, e.g. Europe/Berlin.")] = "UTC",
+    repeat: Annotated[Repeat | None, typer.Option("--repeat", help="Repeat at the same local time until you expire it.")] = None,
+    time_zone: Annotated[str, typer.Option("--time-zone", help="Time zone for --start, --end and --repeat, e.g. Europe/Berlin.")] = "UTC",
     exclude: Annotated[bool, typer.Option("--exclude", help="Also exclude the time from the SLA (see 'fivenines ledger exclude').")] = False,
     comment: CommentOption = "",
     anyway: AnywayOption = False,
@@ -53,7 +56,7 @@ def add(
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:  # fmt: skip
-    """Announce maintenance. Failures that it explains do not page; failures elsewhere page faster.
+    """Schedule a maintenance window. Failures that it covers do not page; failures elsewhere page sooner.
 
     Example: fivenines maintenance add --scope zone=az1 --for 2h --comment "power works"
 
@@ -65,26 +68,30 @@ def add(
         fail(f"--time-zone: {error}")
     if repeat and exclude:
         fail("--exclude is for one window. Leave out --repeat, or exclude each with 'fivenines ledger exclude'.")
-    place, client = scope_of(scope), judgement(config, cfa)
-    wanted: dict[str, Any] = {"by": who(by), "scope": place, "comment": pasted(comment)} | span(lasts, start, end, zone)
-    wanted |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
+    target, client = scope_of(scope), judgement(config, cfa)
+    request: dict[str, Any] = {"by": who(by), "scope": target, "comment": pasted(comment)} | span(
+        lasts, start, end, zone
+    )
+    request |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
     try:
         if not anyway:
-            check_scope(place, client, resolved(config))
+            check_scope(target, client, resolved(config))
         if exclude:
-            wanted["exclusion"] = _excluded(config, wanted, place)
-        made = client.mute("maintenance", wanted)
+            request["exclusion"] = _excluded(config, request, target)
+        created = client.mute("maintenance", request)
     except (Unreachable, NotDone, NoCollector, LedgerRefused) as error:
-        if wanted.get("exclusion") is not None:
-            _undo(config, wanted["exclusion"], wanted["by"])
+        if request.get("exclusion") is not None:
+            _undo(config, request["exclusion"], request["by"])
         fail(f"fivenines maintenance add: {error}")
     if as_json:
-        print_json(made)
+        print_json(created)
     else:
-        left_out = f"; exclusion {made['exclusion']} of the ledger" if made["exclusion"] else ""
-        window = made.get("next") or made
-        when = repeats(made) + from_until(window["starts_at"], window["ends_at"])
-        typer.echo(f"{made['id']}{left_out}: {when}; end it with: fivenines maintenance expire {made['id']}")
+        exclusion_note = f"; exclusion {created['exclusion']} of the ledger" if created["exclusion"] else ""
+        window = created.get("next") or created
+        when = repeats(created) + from_until(window["starts_at"], window["ends_at"])
+        typer.echo(
+            f"{created['id']}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created['id']}"
+        )
 
 
 @maintenance.command("list")
@@ -95,33 +102,33 @@ def list_(
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """List maintenance windows, present and planned.
+    """List current and planned maintenance windows.
 
     Example: fivenines maintenance list
     """
     try:
-        found = judgement(config, cfa).mutes("maintenance", everything=everything)
+        windows = judgement(config, cfa).mutes("maintenance", everything=everything)
     except (Unreachable, NotDone) as error:
         fail(f"fivenines maintenance list: {error}")
     if as_json:
-        print_json(found)
+        print_json(windows)
         return
-    for one in found:
-        typer.echo(mute_text(one))
-    if not found:
+    for window in windows:
+        typer.echo(mute_text(window))
+    if not windows:
         typer.echo("No maintenance.")
 
 
 @maintenance.command()
 def expire(
-    name: Annotated[str, typer.Argument(metavar="ID", help="As 'fivenines maintenance list' shows it.")],
+    name: Annotated[str, typer.Argument(metavar="ID", help="The ID shown by 'fivenines maintenance list'.")],
     by: ByOption = None,
     config: ConfigOption = None,
     _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """End maintenance now, and its exclusion with it.
+    """End a maintenance window now. If it was excluded from the SLA, the exclusion ends too.
 
     Example: fivenines maintenance expire m-1f2e3d4c
     """
@@ -138,7 +145,7 @@ def expire(
 
 
 def _excluded(config: Path | None, wanted: dict[str, Any], place: dict[str, str]) -> int:
-    """The number of a new exclusion of the window."""
+    """Exclude the maintenance window from the ledger's availability, and return the exclusion's id."""
     start = float(wanted.get("starts_at", time.time()))
     end = float(wanted["ends_at"]) if "ends_at" in wanted else start + float(wanted["for_seconds"])
     where = _where(place)
@@ -147,15 +154,15 @@ def _excluded(config: Path | None, wanted: dict[str, Any], place: dict[str, str]
         or any(letter in value for value in where.values() for letter in "*?[")
         or not all(where.values())
     ):
-        # The ledger knows witnesses and servers: it would leave out more than a narrower scope says.
+        # The ledger filters only by exact service, zone or host, so it would exclude more than a narrower scope covers.
         fail("fivenines maintenance add: --exclude needs one service, zone, router or node by its name alone")
     return _exclude(config, wanted["by"], wanted["comment"] or "maintenance", start=start, end=end, where=where)
 
 
 def _where(place: dict[str, str]) -> dict[str, str]:
-    """Whose counts the ledger leaves out for maintenance of ``place``: a service's, a zone's, or one server's."""
-    own: dict[str, str] = {key: place[key] for key in ("service", "zone") if key in place}
-    return own or {"host": place.get("router") or place.get("node") or ""}
+    """Return the ledger filter for a maintenance scope: a service, a zone or one server."""
+    filters: dict[str, str] = {key: place[key] for key in ("service", "zone") if key in place}
+    return filters or {"host": place.get("router") or place.get("node") or ""}
 
 
 def _exclude(config: Path | None, by: str, reason: str, **what: Any) -> int:
@@ -172,7 +179,7 @@ def _undo(config: Path | None, number: int, by: str) -> None:
 
 
 def _shorten(config: Path | None, ended: dict[str, Any], by: str) -> None:
-    """The exclusion of a window that ended early ends with it."""
+    """Replace the exclusion of a window that ended early with one that ends at the same time."""
     _exclude(config, by, f"maintenance {ended['id']} ended early", undoes=ended["exclusion"])
     if ended["expired_at"] > ended["starts_at"]:
         reason = ended["comment"] or "maintenance"

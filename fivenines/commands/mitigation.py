@@ -1,4 +1,4 @@
-"""``fivenines mitigation``: what was done automatically about incidents, and why not (shell)."""
+"""The command ``fivenines mitigation``: show the alarm engine's automatic responses to incidents (shell)."""
 
 import datetime as dt
 from typing import Any
@@ -10,7 +10,9 @@ from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, f
 
 
 def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_json: JsonOption = False) -> None:
-    """Show automatic mitigation: the decision for each open incident, and all actions, dry runs included.
+    """Show the automatic actions taken against incidents.
+
+    Lists the decision for each open incident, and all actions, including dry runs.
 
     Example: fivenines mitigation
     """
@@ -33,18 +35,18 @@ def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_jso
 
 
 def _line(action: dict[str, Any]) -> str:
-    """One action: when, what, about which incident, and what came of it."""
+    """Format one action as a line: time, hook, incident and outcome."""
     began = dt.datetime.fromtimestamp(action["decided_at"], tz=dt.UTC).strftime("%Y-%m-%d %H:%M:%S")
     if action["dry_run"]:
-        came = "dry run"
+        outcome = "dry run"
     elif action["error"]:
-        came = f"failed: {action['error']}"
+        outcome = f"failed: {action['error']}"
     elif action["done_at"] is None:
-        came = "begun; whether it was done is not known"
+        outcome = "begun; whether it was done is not known"
     else:
-        came = "done"
+        outcome = "done"
         if action["recovered_at"] is not None:
-            came += f", canaries well {action['recovered_at'] - action['done_at']:.1f} s after it"
+            outcome += f", canaries well {action['recovered_at'] - action['done_at']:.1f} s after it"
         if action["undone_at"] is not None:
-            came += f", taken back after {action['undone_at'] - action['done_at']:.0f} s"
-    return f"{began}  {action['hook']:<16} {action['incident']}  {came}"
+            outcome += f", taken back after {action['undone_at'] - action['done_at']:.0f} s"
+    return f"{began}  {action['hook']:<16} {action['incident']}  {outcome}"

@@ -1,4 +1,4 @@
-"""Options that several commands share, and how a command ends badly (shell)."""
+"""Options and helpers shared by the commands: loading the configuration, printing JSON, exiting on errors (shell)."""
 
 import json
 import sys
@@ -20,13 +20,16 @@ ConfigOption = Annotated[
 ]
 JsonOption = Annotated[bool, typer.Option("--json", help="Print JSON.")]
 StateDirOption = Annotated[
-    Path | None, typer.Option("--state-dir", help="Data, logs, certificates, secrets; default .fivenines.")
+    Path | None,
+    typer.Option("--state-dir", help="Directory for data, logs, certificates and secrets. Default: .fivenines."),
 ]
-QuietOption = Annotated[bool, typer.Option("--quiet", help="No live table, only progress and events.")]
+QuietOption = Annotated[
+    bool, typer.Option("--quiet", help="Print only progress and incident changes, without the live table.")
+]
 
 FINDING, USAGE = 1, 2
 REGION: ContextVar[str | None] = ContextVar("region", default=None)
-"""The ``--region`` of the command that runs."""
+"""The ``--region`` option of the current command."""
 
 
 def _choose_region(context: typer.Context, name: str | None) -> None:
@@ -35,19 +38,19 @@ def _choose_region(context: typer.Context, name: str | None) -> None:
 
 
 RegionOption = Annotated[
-    str | None, typer.Option("--region", callback=_choose_region, help="Ask this one of cluster.regions.")
+    str | None, typer.Option("--region", callback=_choose_region, help="Use this region (one of cluster.regions).")
 ]
-"""A command only declares it; :func:`resolved` applies it."""
+"""A command only needs to declare this option; :func:`resolved` applies it."""
 
 
 def fail(message: str, status: int = USAGE) -> NoReturn:
-    """Say ``message`` on standard error and exit with ``status``."""
+    """Print ``message`` on standard error and exit with ``status``."""
     typer.echo(message, err=True)
     raise typer.Exit(status)
 
 
 def configured(path: Path | None, state_dir: Path | None = None) -> Config:
-    """The configuration, in ``state_dir`` if there is one, or exit 2 with every problem on a line of its own."""
+    """Load the configuration, optionally overriding ``state_dir``; if it is invalid, print each problem and exit 2."""
     try:
         config = load(path)
     except ConfigError as error:
@@ -56,29 +59,29 @@ def configured(path: Path | None, state_dir: Path | None = None) -> Config:
 
 
 def first_cause(error: BaseException) -> BaseException:
-    """The first error in a group of them, which is the one to tell."""
+    """Return the first error inside nested exception groups, which is the one to report."""
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]
     return error
 
 
 def resolved(path: Path | None) -> Config:
-    """The file, with what ``fivenines up`` filled in when it was started by the same settings; else the file as it is."""
+    """Load the configuration, with the values that ``fivenines up`` filled in if it ran with the same settings."""
     return next(iter(resolved_regions(path).values()))
 
 
 def resolved_regions(path: Path | None) -> dict[str, Config]:
-    """As :func:`resolved`, for the region of ``--region`` or else for all."""
-    known, wanted = regions(configured(path)), REGION.get()
-    if wanted is None:
-        return {name: read(its) for name, its in known.items()}
-    if wanted not in known:
-        fail(f"No region '{wanted}'. Configured: {', '.join(known)}.")
-    if is_witness(known[wanted]):
-        fail(f"{wanted} is the witness: it has no canaries and serves no global table. See `fivenines status`.")
-    return {wanted: read(known[wanted])}
+    """Return the configuration of each region as :func:`resolved` does, or only of the one given by ``--region``."""
+    configs, selected = regions(configured(path)), REGION.get()
+    if selected is None:
+        return {name: read(config) for name, config in configs.items()}
+    if selected not in configs:
+        fail(f"No region '{selected}'. Configured: {', '.join(configs)}.")
+    if is_witness(configs[selected]):
+        fail(f"{selected} is the witness: it has no canaries and serves no global table. See `fivenines status`.")
+    return {selected: read(configs[selected])}
 
 
 def print_json(value: Any) -> None:
-    """``value`` as JSON on standard output."""
+    """Print ``value`` as JSON on standard output."""
     sys.stdout.write(json.dumps(value, indent=2, default=str) + "\n")

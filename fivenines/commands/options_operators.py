@@ -1,4 +1,4 @@
-"""What commands for operators share: the alarm engine's address, the operators' token, who acts (shell)."""
+"""Options and helpers for the operator commands, such as ``incidents``, ``silence`` and ``maintenance`` (shell)."""
 
 import getpass
 import re
@@ -19,23 +19,25 @@ CfaOption = Annotated[str | None, typer.Option("--cfa", help="URL of the alarm e
 ScopeOption = Annotated[
     list[str] | None,
     typer.Option(
-        "--scope", help="key=value, once for each key; all must fit: zone=az1, endpoint=fips, table=orders-* …"
+        "--scope",
+        help="What to cover, as key=value, e.g. service=shop, zone=az1 or table=orders-*. Repeat for more keys; all must match.",
     ),
 ]
 ForOption = Annotated[str | None, typer.Option("--for", help="Duration, e.g. 30m or 2h.")]
 StartOption = Annotated[
     str | None,
     typer.Option(
-        "--start", help="A UTC time like 2026-11-24T12:00:00Z, or the next 02:00 or 'sun 02:00'. Default: now."
+        "--start",
+        help="A UTC time like 2026-11-24T12:00:00Z, or 02:00 or 'sun 02:00' for the next occurrence. Default: now.",
     ),
 ]
-EndOption = Annotated[str | None, typer.Option("--end", help="A UTC time, instead of --for.")]
+EndOption = Annotated[str | None, typer.Option("--end", help="The end as a UTC time, instead of --for.")]
 AllOption = Annotated[bool, typer.Option("--all", help="Include those that have ended.")]
 CommentOption = Annotated[str, typer.Option("--comment", help="The reason, shown to everyone on call.")]
 
 
 def judgement(config: Path | None, url: str | None) -> JudgementClient:
-    """A client of the configured alarm engine, with the operators' token if there is one."""
+    """Return a client for the configured alarm engine, with the operator token if there is one."""
     settings = resolved(config).cfa
     token_file = settings.operator_token_file
     try:
@@ -48,7 +50,7 @@ def judgement(config: Path | None, url: str | None) -> JudgementClient:
 
 
 def who(by: str | None) -> str:
-    """Who acts."""
+    """Return the name to record for an action: ``--by``, or else the login name."""
     if by:
         return by
     try:
@@ -58,17 +60,17 @@ def who(by: str | None) -> str:
 
 
 def pasted(text: str) -> str:
-    """Free text from the command line; bytes that are not UTF-8 are kept as escapes."""
+    """Return command-line text with any bytes that are not valid UTF-8 written as backslash escapes."""
     return text.encode(errors="surrogateescape").decode(errors="backslashreplace")
 
 
 def scope_of(words: list[str] | None) -> dict[str, str]:
-    """``["zone=az1"]`` as a scope; ends with what would be right when it is not one."""
+    """Parse ``--scope`` values such as ``["zone=az1"]`` into a dictionary; exit with a hint if one is invalid."""
     scope: dict[str, str] = {}
-    for word in words or ():
-        key, _, value = (part.strip() for part in word.partition("="))
+    for pair in words or ():
+        key, _, value = (part.strip() for part in pair.partition("="))
         if not key or not value or re.search(r"[,;\s]\w+=", value):
-            fail(f"Each --scope is one key=value, for example --scope zone=az1 --scope endpoint=fips, not {word!r}")
+            fail(f"Each --scope is one key=value, for example --scope zone=az1 --scope endpoint=fips, not {pair!r}")
         if scope.setdefault(key, value) != value:
             fail(
                 f"--scope names {key} twice: {scope[key]} and {value}. Run the command once for each, or use a pattern such as zone=az[12]."
@@ -77,11 +79,11 @@ def scope_of(words: list[str] | None) -> dict[str, str]:
 
 
 def span(lasts: str | None, start: str | None, end: str | None, zone: tzinfo = UTC) -> dict[str, float]:
-    """``--for``, ``--start`` and ``--end`` as the API's fields."""
+    """Convert ``--for``, ``--start`` and ``--end`` to the API's request fields."""
     if (lasts is None) == (end is None):
         fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z")
     now = time.time()
-    found = {"starts_at": next_moment(start, zone, now) or moment("--start", start, zone)} if start else {}
+    fields = {"starts_at": next_moment(start, zone, now) or moment("--start", start, zone)} if start else {}
     if end is not None:
-        return found | {"ends_at": next_moment(end, zone, found.get("starts_at", now)) or moment("--end", end, zone)}
-    return found | {"for_seconds": duration("--for", lasts or "")}
+        return fields | {"ends_at": next_moment(end, zone, fields.get("starts_at", now)) or moment("--end", end, zone)}
+    return fields | {"for_seconds": duration("--for", lasts or "")}

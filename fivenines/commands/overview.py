@@ -1,4 +1,7 @@
-"""``fivenines status`` on one screen (pure): the answer of ``GET /v1/services`` in, at most 23 lines out."""
+"""Render the default screen of ``fivenines status`` from the response of ``GET /v1/services`` (pure).
+
+The overview has at most 23 lines, so that it fits a standard terminal.
+"""
 
 import textwrap
 import time
@@ -11,7 +14,7 @@ from rich.text import Text
 from fivenines.commands.views import matrix, parts_table, percent, visible
 
 ROWS = 23
-"""Of 24, one is the prompt's."""
+"""A terminal has 24 rows, and the prompt needs one."""
 INCIDENTS_MOST = 3
 WARNINGS_MOST = 4
 _STATES = {
@@ -24,30 +27,30 @@ _STATES = {
 
 
 def overview(board: dict[str, Any], width: int = 80, *, alone: bool = True) -> RenderableType:
-    """The verdict, the worst incidents, the worst services, and what is wrong with the monitoring itself.
+    """Render the overall state, problems of the monitoring itself, and the worst incidents and services.
 
-    ``alone``: no other region shares the screen.
+    ``alone`` is False when other regions share the screen.
     """
     warnings = [_line(text, "yellow") for text in _warnings(board["monitoring"])]
     head = [_verdict(board, is_sound=not warnings), *warnings[:WARNINGS_MOST], *_incidents(board)]
     head += [_line("")] if alone else []
     rows = board["services"][: ROWS - len(head) - 2]
-    room = max(7, min(max((len(row["name"]) for row in rows), default=0), width - 60))
+    name_width = max(7, min(max((len(row["name"]) for row in rows), default=0), width - 60))
     more = f"{board['total'] - len(rows):,} more services. " if board["total"] > len(rows) else ""
     foot = [_line(f"{more}Details: fivenines status SERVICE, or --detail", "dim")] if alone or more else []
-    return Group(*head, _heading(room), *(_service(row, board["at"], room) for row in rows), *foot)
+    return Group(*head, _heading(name_width), *(_service(row, board["at"], name_width) for row in rows), *foot)
 
 
 def service_detail(row: dict[str, Any]) -> RenderableType:
-    """One service with its open incidents, its matrix and its parts."""
-    room = max(7, len(row["name"]))
+    """Render one service with its open incidents, its probe results by zone and its availability breakdown."""
+    name_width = max(7, len(row["name"]))
     incidents = _incidents(row | {"incidents_open": len(row["incidents"])})
     tables = [*(matrix(row) if row["matrix"] else ()), parts_table(row)]
-    return Group(_heading(room), _service(row, row["at"], room), *incidents, _line(""), *tables)
+    return Group(_heading(name_width), _service(row, row["at"], name_width), *incidents, _line(""), *tables)
 
 
-def _heading(room: int) -> Text:
-    return _line(_columns(f"  {'service':<{room}}", "state", "30 days", "objective", "budget left"), "dim")
+def _heading(name_width: int) -> Text:
+    return _line(_columns(f"  {'service':<{name_width}}", "state", "30 days", "objective", "budget left"), "dim")
 
 
 def _line(text: str, style: str = "") -> Text:
@@ -66,44 +69,50 @@ def _verdict(board: dict[str, Any], *, is_sound: bool) -> Text:
 
 
 def _incidents(board: dict[str, Any]) -> Iterator[Text]:
-    for one in board["incidents"][:INCIDENTS_MOST]:
-        style = "red" if one["severity"] == "page" else "yellow"
-        yield _line(f"{one['severity'].upper():<7}{one['summary'].partition(';')[0]}", style)
-        taken = f"acknowledged by {one['acknowledged_by']}" if one["acknowledged_by"] else "not acknowledged"
-        lasted = _length(board["at"] - one["first_failure_at"])
-        yield _line(f"{'':<7}{one['id']} · {lasted} · {'muted' if one['muted_by'] else taken}", "dim")
+    for incident in board["incidents"][:INCIDENTS_MOST]:
+        style = "red" if incident["severity"] == "page" else "yellow"
+        yield _line(f"{incident['severity'].upper():<7}{incident['summary'].partition(';')[0]}", style)
+        acknowledgement = (
+            f"acknowledged by {incident['acknowledged_by']}" if incident["acknowledged_by"] else "not acknowledged"
+        )
+        lasted = _length(board["at"] - incident["first_failure_at"])
+        yield _line(
+            f"{'':<7}{incident['id']} · {lasted} · {'muted' if incident['muted_by'] else acknowledgement}", "dim"
+        )
     if board["incidents_open"] > INCIDENTS_MOST:
         yield _line(f"{'':<7}and {board['incidents_open'] - INCIDENTS_MOST} more: fivenines incidents --state open")
 
 
 def _warnings(health: dict[str, Any]) -> Iterator[str]:
-    """The gravest first."""
-    heard, known = health["canaries"]["heard"], health["canaries"]["known"]
+    """Yield warnings about the monitoring itself, the most serious first."""
+    reporting, known = health["canaries"]["heard"], health["canaries"]["known"]
     if health["feed_error"]:
         yield from textwrap.wrap(f"No fresh data: {health['feed_error']}", 80)
-    elif heard < known:
-        yield f"{known - heard} of {known} canaries do not report"
+    elif reporting < known:
+        yield f"{known - reporting} of {known} canaries do not report"
     lists = {
-        "Pages do not reach": [one["name"] for one in health["delivery"].get("destinations", ()) if one["broken"]],
-        "Collectors that do not answer": [one["url"] for one in health["feeds"] if not one["ok"]],
-        "Failing background tasks": [one["name"] for one in health["tasks"] if one["ill"]],
-        "Servers that do not report": [one["target"] for one in health["targets_down"]],
-        "Ignored canary hosts": [one["host"] for one in health["recused"]],
+        "Pages do not reach": [
+            destination["name"] for destination in health["delivery"].get("destinations", ()) if destination["broken"]
+        ],
+        "Collectors that do not answer": [feed["url"] for feed in health["feeds"] if not feed["ok"]],
+        "Failing background tasks": [task["name"] for task in health["tasks"] if task["ill"]],
+        "Servers that do not report": [target["target"] for target in health["targets_down"]],
+        "Ignored canary hosts": [host["host"] for host in health["recused"]],
     }
     yield from (f"{text}: {', '.join(names)}" for text, names in lists.items() if names)
     if health["services_not_followed"]:
         yield f"The alarm engine is full: it does not judge {health['services_not_followed']:,} services"
 
 
-def _service(row: dict[str, Any], at: float, room: int) -> Text:
-    """One service; a name longer than ``room`` loses its middle, since names often differ at their ends."""
-    (sign, style), name, left = _STATES[row["state"]], row["name"], row["budget_remaining"]
-    name = name if len(name) <= room else f"{name[: room // 2]}…{name[room // 2 + 1 - room :]}"
+def _service(row: dict[str, Any], at: float, name_width: int) -> Text:
+    """Render one service; a long name is shortened in the middle, because names often differ at their ends."""
+    (sign, style), name, remaining = _STATES[row["state"]], row["name"], row["budget_remaining"]
+    name = name if len(name) <= name_width else f"{name[: name_width // 2]}…{name[name_width // 2 + 1 - name_width :]}"
     state = row["state"] + ("" if row["since"] is None else f" {_length(at - row['since'])}")
-    budget = "spent" if left is not None and left <= 0 else percent(left, 0)
+    budget = "spent" if remaining is not None and remaining <= 0 else percent(remaining, 0)
     budget += f", for {_length(row['budget_gone_at'] - at)}" if row["budget_gone_at"] else ""
     text = _columns(
-        f"{sign} {name:<{room}}", state, percent(row["availability"]), f"{row['objective'] * 100:.10g} %", budget
+        f"{sign} {name:<{name_width}}", state, percent(row["availability"]), f"{row['objective'] * 100:.10g} %", budget
     )
     return _line(text, style)
 

@@ -1,4 +1,7 @@
-"""``fivenines cluster|canary|collector|cfa|console run``: one part, as deployed in production (shell)."""
+"""The commands ``fivenines cluster|canary|collector|cfa|console run`` (shell).
+
+Each runs one component in its own process, as in a production deployment.
+"""
 
 from pathlib import Path
 from typing import Annotated
@@ -13,15 +16,25 @@ from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.resolved import read
 from fivenines.embedded.single import serve
 
-cluster = typer.Typer(help="The bundled store.\n\nExample: fivenines cluster run --zone az1", no_args_is_help=True)
-canary = typer.Typer(help="The canaries.\n\nExample: fivenines canary run --zone az1", no_args_is_help=True)
-collector = typer.Typer(help="The collector.\n\nExample: fivenines collector run", no_args_is_help=True)
-console = typer.Typer(help="The built-in console.\n\nExample: fivenines console run", no_args_is_help=True)
-cfa = typer.Typer(help="The alarm engine.\n\nExample: fivenines cfa run", no_args_is_help=True)
+cluster = typer.Typer(
+    help="Run or restore the bundled DynamoDB-compatible store.\n\nExample: fivenines cluster run --zone az1",
+    no_args_is_help=True,
+)
+canary = typer.Typer(
+    help="Run the canaries, which probe your services.\n\nExample: fivenines canary run --zone az1",
+    no_args_is_help=True,
+)
+collector = typer.Typer(
+    help="Run the collector, which stores the results.\n\nExample: fivenines collector run", no_args_is_help=True
+)
+console = typer.Typer(help="Run the web console.\n\nExample: fivenines console run", no_args_is_help=True)
+cfa = typer.Typer(
+    help="Run the alarm engine, which opens incidents and pages.\n\nExample: fivenines cfa run", no_args_is_help=True
+)
 
-ZoneOption = Annotated[str, typer.Option("--zone", help="The zone.")]
+ZoneOption = Annotated[str, typer.Option("--zone", help="The zone to run.")]
 RegionOption = Annotated[
-    str | None, typer.Option("--region", help="One of cluster.regions; by default cluster.region.")
+    str | None, typer.Option("--region", help="The region to run (one of cluster.regions). Default: cluster.region.")
 ]
 
 
@@ -31,12 +44,15 @@ RegionOption = Annotated[
 @cfa.callback()
 @console.callback()
 def _family() -> None:
-    """One part, as deployed in production."""
+    """Group the commands of one component."""
 
 
 @cluster.command("run")
 def run_cluster(zone: ZoneOption, config: ConfigOption = None, region: RegionOption = None) -> None:
-    """Run one zone of the store: routers, storage nodes and MemDS. ``--zone dns`` runs the name server.
+    """Run one zone of the bundled store.
+
+    A zone consists of routers, storage nodes and MemDS, the routing metadata service. With --zone dns, run the store's
+    name server instead.
 
     Example: fivenines cluster run --zone az1 --config fivenines.yaml
     """
@@ -51,7 +67,7 @@ def run_cluster(zone: ZoneOption, config: ConfigOption = None, region: RegionOpt
 
 @canary.command("run")
 def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
-    """Run the canary hosts of one zone.
+    """Run the canaries of one zone. They probe your services and send the results to the collector.
 
     Example: fivenines canary run --zone az1 --config fivenines.yaml
     """
@@ -64,7 +80,7 @@ def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
 
 @collector.command("run")
 def run_collector(config: ConfigOption = None) -> None:
-    """Run the collector.
+    """Run the collector. It stores the results and passes them on to the alarm engine.
 
     Example: fivenines collector run --config fivenines.yaml
     """
@@ -73,7 +89,7 @@ def run_collector(config: ConfigOption = None) -> None:
 
 @cfa.command("run")
 def run_cfa(config: ConfigOption = None) -> None:
-    """Run the alarm engine: it reads the collector's feed, opens incidents and pages.
+    """Run the alarm engine. It evaluates the collector's results, opens incidents and sends pages.
 
     Example: fivenines cfa run --config fivenines.yaml
     """
@@ -82,7 +98,7 @@ def run_cfa(config: ConfigOption = None) -> None:
 
 @console.command("run")
 def run_console(config: ConfigOption = None) -> None:
-    """Run the console: status and incidents in a browser.
+    """Run the web console. It shows status and incidents in a browser.
 
     Example: fivenines console run --config fivenines.yaml
     """
@@ -90,7 +106,7 @@ def run_console(config: ConfigOption = None) -> None:
 
 
 def _named(path: Path | None) -> Reloader:
-    """The file that was named, as it is: whatever an embedded stack has left in this folder is none of its business."""
+    """Load ``path`` as written, ignoring values left by ``fivenines up``; those apply only if no path is given."""
     return Reloader(resolved(None), None, read) if path is None else Reloader(configured(path), path)
 
 

@@ -1,4 +1,8 @@
-"""Tries once all that a configuration names: checks, DynamoDB endpoints, services' counters, destinations (shell)."""
+"""Test everything in a configuration once, for ``fivenines config check --ask`` (shell).
+
+This runs each check, looks up the table at each DynamoDB endpoint, scrapes each service's counters, and sends a test
+page to each destination.
+"""
 
 import asyncio
 from typing import Any
@@ -15,7 +19,7 @@ from fivenines.config import Config
 
 
 class Tried(msgspec.Struct, frozen=True):
-    """What came of trying everything once."""
+    """The results for checks (``asked``), tables (``looked``), counters (``counted``) and test pages (``told``)."""
 
     asked: list[answers.Answer] = []
     looked: list[Looked] = []
@@ -23,38 +27,48 @@ class Tried(msgspec.Struct, frozen=True):
     told: list[Told] = []
 
     def rows(self) -> list[tuple[str, ...]]:
-        """For people: whether it is well, its name, what was tried, and what came of it."""
+        """Return one table row per result: status, name, target and details."""
         return [
             *map(answers.row, self.asked),
-            *((_mark(one.error), one.endpoint, f"table {one.table}", one.error or "active") for one in self.looked),
-            *((_mark(one.problem), one.server, one.counter, one.said) for one in self.counted),
             *(
-                (_mark(one.error), one.destination, "a test page", one.error or f"taken, {one.seconds * 1000:.0f} ms")
-                for one in self.told
+                (_mark(result.error), result.endpoint, f"table {result.table}", result.error or "active")
+                for result in self.looked
+            ),
+            *((_mark(result.problem), result.server, result.counter, result.said) for result in self.counted),
+            *(
+                (
+                    _mark(result.error),
+                    result.destination,
+                    "a test page",
+                    result.error or f"taken, {result.seconds * 1000:.0f} ms",
+                )
+                for result in self.told
             ),
         ]
 
     def as_json(self) -> dict[str, Any]:
-        """For scripts."""
+        """Return the results as a JSON object for ``--json``."""
         return {
-            "checks": [answers.as_json(one) for one in self.asked],
-            "endpoints": [{"name": one.endpoint, "ok": one.error is None, "error": one.error} for one in self.looked],
+            "checks": [answers.as_json(result) for result in self.asked],
+            "endpoints": [
+                {"name": result.endpoint, "ok": result.error is None, "error": result.error} for result in self.looked
+            ],
             "counters": [
-                {"name": one.server, "ok": not one.problem, "reason": one.problem or None, "said": one.said}
-                for one in self.counted
+                {"name": result.server, "ok": not result.problem, "reason": result.problem or None, "said": result.said}
+                for result in self.counted
             ],
             "destinations": [
-                {"name": one.destination, "ok": one.error is None, "error": one.error} for one in self.told
+                {"name": result.destination, "ok": result.error is None, "error": result.error} for result in self.told
             ],
         }
 
 
 async def try_once(config: Config, by: str) -> Tried:
-    """``by``: who sends the test pages. Raises ``RuntimeError`` when a destination's package is missing."""
-    asked, looked, counted = await asyncio.gather(
+    """Run all tests, sending the pages in the name of ``by``; raise RuntimeError if a destination lacks its package."""
+    checks, tables, counters = await asyncio.gather(
         ask(config.canary.checks, config.canary), look(config.canary), count(config.collector)
     )
-    return Tried(asked, looked, counted, await tell(config.cfa, by))
+    return Tried(checks, tables, counters, await tell(config.cfa, by))
 
 
 def _mark(error: str | None) -> str:

@@ -1,4 +1,7 @@
-"""Asks checks once, as a canary would, and keeps what came of it (shell)."""
+"""Run checks once from this process, as a canary would, and return the results (shell).
+
+``fivenines watch`` and ``fivenines config check --ask`` use this.
+"""
 
 import asyncio
 from collections.abc import Iterable
@@ -22,37 +25,39 @@ ASKER = Host("fivenines", "here", 0)
 
 
 async def ask(checks: Iterable[AnyCheck], canary: CanaryConfig) -> list[Answer]:
-    """One attempt at each, all at a time, with the canaries' own deadlines and name servers; what fails is in the answer."""
-    prepared = [(check, _hindrance(check)) for check in checks]  # first, since it would hold up attempts under way
-    return await asyncio.gather(*(_ask(check, canary, hindrance) for check, hindrance in prepared))
+    """Run each check once, concurrently, with the canaries' deadlines and resolvers; failures are in the results."""
+    prepared = [
+        (check, _hindrance(check)) for check in checks
+    ]  # up front: loading blocks, and would delay running attempts
+    return await asyncio.gather(*(_ask(check, canary, setup_failure) for check, setup_failure in prepared))
 
 
 def _hindrance(check: AnyCheck) -> Verdict | None:
-    """What this machine lacks to ask: an authority's file, or the function of a Python check."""
-    authority = getattr(check, "ca_file", None)
+    """Return a failed verdict if the check's CA file or Python function cannot be loaded on this machine."""
+    ca_file = getattr(check, "ca_file", None)
     try:
-        tls_context(str(authority) if authority else None)
+        tls_context(str(ca_file) if ca_file else None)
         if isinstance(check, PythonCheck):
             load_probe(check.probe)
     except OSError as error:
-        return failed("certificate_unknown_ca", Phase.TLS, f"{authority}: {error.strerror}")
+        return failed("certificate_unknown_ca", Phase.TLS, f"{ca_file}: {error.strerror}")
     except ValueError as error:
         return failed("check_raised", Phase.SEMANTIC, str(error))
     return None
 
 
-async def _ask(check: AnyCheck, canary: CanaryConfig, hindrance: Verdict | None) -> Answer:
-    if hindrance is not None:
-        return Answer(check, Trace(), hindrance)
+async def _ask(check: AnyCheck, canary: CanaryConfig, setup_failure: Verdict | None) -> Answer:
+    if setup_failure is not None:
+        return Answer(check, Trace(), setup_failure)
     trace, verdict = await _attempt(check, canary)
-    shown = trace
-    if isinstance(check, HttpCheck) and trace.tls_ms is not None:  # an answer over TLS: when does its certificate end?
-        where = target(check.url)
+    certificate_trace = trace
+    if isinstance(check, HttpCheck) and trace.tls_ms is not None:  # HTTPS: also look up the certificate's expiry
+        address = target(check.url)
         certificate = TlsCheck(
-            kind="tls", name=check.name, host=where.host, port=where.port, ca_file=check.ca_file, min_days=0
+            kind="tls", name=check.name, host=address.host, port=address.port, ca_file=check.ca_file, min_days=0
         )
-        shown, _ = await _attempt(certificate, canary)
-    return Answer(check, trace, trace.warning or verdict, shown.certificate_days)
+        certificate_trace, _ = await _attempt(certificate, canary)
+    return Answer(check, trace, trace.warning or verdict, certificate_trace.certificate_days)
 
 
 async def _attempt(check: AnyCheck, canary: CanaryConfig) -> tuple[Trace, Verdict]:

@@ -1,4 +1,4 @@
-"""A spinner on standard error for a command that takes a while (shell)."""
+"""Show a spinner on standard error while a slow command runs (shell)."""
 
 import contextlib
 import threading
@@ -12,7 +12,7 @@ QUIET_SECONDS = 1.0
 
 @contextlib.contextmanager
 def working(on: str) -> Iterator[None]:
-    """Shows what is being done and for how long, after a second and only on a terminal. It leaves nothing behind."""
+    """Show the description and elapsed time after one second, only on a terminal; clear the line afterwards."""
     console = Console(stderr=True)
     columns = SpinnerColumn(), TextColumn("{task.description}", markup=False), TimeElapsedColumn()
     progress = Progress(*columns, console=console, transient=True, redirect_stdout=False)

@@ -1,4 +1,4 @@
-"""The status of all regions on one screen (shell). A region that does not answer is unknown."""
+"""Render the status of all regions on one screen; an unreachable region is shown as unknown (shell)."""
 
 import asyncio
 from collections.abc import Mapping
@@ -15,20 +15,22 @@ from fivenines.embedded.zone_states import ZoneStates, admin_headers
 
 
 def regions_screen(configs: Mapping[str, Config], width: int) -> tuple[RenderableType, bool]:
-    """What to show, and whether any region needs attention. Raises :class:`Unreachable` when none answers."""
-    shown: list[RenderableType] = []
-    errors, is_open = [], False
+    """Return the screen, and whether any region needs attention; raise :class:`Unreachable` if none responds."""
+    views: list[RenderableType] = []
+    errors, needs_attention = [], False
     for name, config in configs.items():
         try:
-            view, finding = _witness(config) if is_witness(config) else _region(config, width)
+            view, has_problem = _witness(config) if is_witness(config) else _region(config, width)
         except (Unreachable, NotDone) as error:
             errors.append(error)
-            view, finding = Text(f"? Unknown · {name}: {error}", "bold yellow"), True
-        shown += [view, Text()]
-        is_open |= finding
+            view, has_problem = Text(f"? Unknown · {name}: {error}", "bold yellow"), True
+        views += [view, Text()]
+        needs_attention |= has_problem
     if len(errors) == sum(not is_witness(config) for config in configs.values()):
         raise Unreachable(str(errors[0]))
-    return Group(*shown, Text("Details: fivenines status --region NAME, with SERVICE or --detail", "dim")), is_open
+    return Group(
+        *views, Text("Details: fivenines status --region NAME, with SERVICE or --detail", "dim")
+    ), needs_attention
 
 
 def _region(config: Config, width: int) -> tuple[RenderableType, bool]:
@@ -39,8 +41,8 @@ def _region(config: Config, width: int) -> tuple[RenderableType, bool]:
 def _witness(config: Config) -> tuple[RenderableType, bool]:
     try:
         states = asyncio.run(ZoneStates(load_topology(config.cluster), admin_headers(config)).states())
-    except OSError:  # no token: it has never run
+    except OSError:  # no admin token: the region has never run
         states = [None] * len(config.cluster.zones)
-    silent = states.count(None)
-    text = f"{len(states) - silent} of {len(states)} zones answer · {config.cluster.region}, the witness"
-    return Text(f"! {text}", "yellow") if silent else Text(f"● {text}", "green"), bool(silent)
+    down = states.count(None)
+    text = f"{len(states) - down} of {len(states)} zones answer · {config.cluster.region}, the witness"
+    return Text(f"! {text}", "yellow") if down else Text(f"● {text}", "green"), bool(down)

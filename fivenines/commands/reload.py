@@ -1,4 +1,4 @@
-"""``fivenines config reload``: running processes take up the changed file (shell)."""
+"""The command ``fivenines config reload``: make running processes apply a changed configuration file (shell)."""
 
 import contextlib
 import re
@@ -16,12 +16,13 @@ from fivenines.embedded.reload_socket import Outcome, Request, ask, sockets
 def reload(
     config: ConfigOption = None,
     state_dir: StateDirOption = None,
-    pid: Annotated[int | None, typer.Option("--pid", min=1, help="Only this process.")] = None,
+    pid: Annotated[int | None, typer.Option("--pid", min=1, help="Reload only the process with this ID.")] = None,
     as_json: JsonOption = False,
 ) -> None:
-    """Make the running fivenines processes of this machine take up the changed file, and wait for the result.
+    """Apply a changed configuration file without a restart.
 
-    Exit status 1 if they refuse it: the old settings still run. Exit status 2 if nothing runs.
+    Reloads the fivenines processes on this machine and waits for the result. Exit status 1 if they reject the file;
+    they then keep the old settings. Exit status 2 if no process is running.
 
     Example: fivenines config reload --config /etc/fivenines/fivenines.yaml
     """
@@ -33,31 +34,31 @@ def reload(
     except OSError as error:
         fail(f"fivenines config reload: {error}")
     if not outcomes:
-        configured(config)  # a mistake in the file may be why we looked in the wrong folder
+        configured(config)  # an error in the file may be why we searched the wrong folder
         fail(
             f"No fivenines runs by this file with its state in {folder}. Start it, or pass its --config or --state-dir. "
             "state_dir cannot change while running."
         )
-    refused = any(one.problems for one in outcomes)
+    rejected = any(outcome.problems for outcome in outcomes)
     if as_json:
-        print_json({"reloaded": not refused, "processes": msgspec.to_builtins(outcomes)})
+        print_json({"reloaded": not rejected, "processes": msgspec.to_builtins(outcomes)})
     else:
-        for one in outcomes:
-            typer.echo(str(one), err=bool(one.problems))
-    if refused:
+        for outcome in outcomes:
+            typer.echo(str(outcome), err=bool(outcome.problems))
+    if rejected:
         raise typer.Exit(FINDING)
 
 
 def _reloaded(paths: list[Path], file: str | None) -> list[Outcome]:
-    """All processes check the file before the first takes it up."""
+    """Have every process validate the file, then apply it only if all of them accept it."""
     checked = [ask(path, Request(apply=False, file=file)) for path in paths]
-    if refusals := [one for one in checked if one and one.problems]:
-        return refusals
-    return [one for path in paths if (one := ask(path, Request(file=file)))]
+    if rejections := [outcome for outcome in checked if outcome and outcome.problems]:
+        return rejections
+    return [outcome for path in paths if (outcome := ask(path, Request(file=file)))]
 
 
 def _state_dir(path: Path | None) -> Path:
-    """Also of a file that is wrong elsewhere: the processes must hear of it, for their metric."""
+    """Return ``state_dir`` even if the rest of the file is invalid, so the processes can record the failed reload."""
     with contextlib.suppress(ConfigError):
         return load(path).state_dir
     with contextlib.suppress(ConfigError):

@@ -1,4 +1,7 @@
-"""The first step against each reason for which a check fails (pure). docs/reference/reasons.md says more."""
+"""Suggest a first troubleshooting step for each reason why a check can fail (pure).
+
+docs/reference/reasons.md describes the reasons in full.
+"""
 
 from canary.client.trace import Trace
 
@@ -43,7 +46,7 @@ REDIRECTS = (301, 302, 303, 307, 308)
 
 
 def remedy(reason: str, trace: Trace) -> str:
-    """What to do first; an HTTP status often says more than the reason."""
+    """Return the suggestion for ``reason``; for an unexpected HTTP status, base it on the status code."""
     if reason != "unexpected_status" or trace.status is None:
         return REMEDIES[reason]
     if trace.status in REDIRECTS and "location" in trace.headers:

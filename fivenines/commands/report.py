@@ -1,4 +1,4 @@
-"""``fivenines report``: the report of a week, a month or a day (shell)."""
+"""The command ``fivenines report``: write, and optionally send, the availability report of a period (shell)."""
 
 import asyncio
 import tempfile
@@ -27,7 +27,8 @@ def report(
     formats: Annotated[
         list[str] | None,
         typer.Option(
-            "--format", help="html, pdf, xlsx, csv, json, parquet; repeated, or separated by commas. Default: html,csv."
+            "--format",
+            help="html, pdf, xlsx, csv, json or parquet. Repeat, or separate with commas. Default: html,csv.",
         ),
     ] = None,
     out: Annotated[
@@ -38,30 +39,34 @@ def report(
         str | None,
         typer.Option(
             "--history",
-            help="Read this history (s3://BUCKET/PREFIX, file:///PATH or a path) instead of a running collector. Leaves out incidents.",
+            help="Read this long-term history (s3://BUCKET/PREFIX, file:///PATH or a path) instead of a running collector. Leaves out incidents.",
         ),
     ] = None,
-    send: Annotated[bool, typer.Option("--send", help="Also send it to the receivers in report.to, now.")] = False,
+    send: Annotated[
+        bool, typer.Option("--send", help="Also send the report now to the recipients in report.to.")
+    ] = False,
     config: ConfigOption = None,
     _region: RegionOption = None,
 ) -> None:
-    """Write the report of a week: how available each service was to its customers.
+    """Write an availability report for a week, a month or a day.
+
+    The report shows how available each service was to its customers.
 
     Example: fivenines report --format html,csv --out reports
     """
     from cfa.reports.files import check_formats  # noqa: PLC0415
 
     settings = resolved(config)
-    wanted = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
+    format_names = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
     if send and not (settings.cfa.report and settings.cfa.report.to):
         fail("fivenines report: --send needs receivers. Add report: {to: [boss@example.org]} to the configuration.")
     try:
-        check_formats(wanted)
-        found = _read(settings, week, history)
+        check_formats(format_names)
+        content = _read(settings, week, history)
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
-    _write(found, wanted, out or Path("reports", REGION.get() or ""))
-    if send and not asyncio.run(_send(settings, found)):
+    _write(content, format_names, out or Path("reports", REGION.get() or ""))
+    if send and not asyncio.run(_send(settings, content)):
         raise typer.Exit(1)
 
 
@@ -72,13 +77,13 @@ def _read(settings: Config, week: str | None, history: str | None) -> Report:
     period = Period.parse(week, zone) if week is not None else Period.last_week(time.time(), zone)
     with working(f"Reading the ledger for {period.name}"):
         if history is not None:
-            found = _from_history(settings, history, period.name)
+            content = _from_history(settings, history, period.name)
         else:
             headers = JudgementClient.of(settings.cfa).headers
-            found = asyncio.run(fetch_report(f"http://{settings.cfa.host}:{settings.cfa.port}", period.name, headers))
-    if week is None and not found.figures and not any(one.n for one in found.totals):
+            content = asyncio.run(fetch_report(f"http://{settings.cfa.host}:{settings.cfa.port}", period.name, headers))
+    if week is None and not content.figures and not any(total.n for total in content.totals):
         fail(_nothing_yet(period, Period.week_of(time.time(), zone)))
-    return found
+    return content
 
 
 def _write(found: Report, formats: list[str], out: Path) -> None:
@@ -96,7 +101,7 @@ def _write(found: Report, formats: list[str], out: Path) -> None:
 
 
 async def _send(settings: Config, found: Report) -> bool:
-    """Whether every receiver got it. The weekly schedule does not count this delivery."""
+    """Send the report and return True if every recipient got it. The weekly schedule ignores this delivery."""
     from cfa.reports.jobs import keep  # noqa: PLC0415
     from cfa.reports.receivers import deliver, receivers  # noqa: PLC0415
 
@@ -122,6 +127,6 @@ def _from_history(settings: Config, address: str, week: str) -> Report:
     from collector.history.store import open_store  # noqa: PLC0415
     from fivenines.commands.history_report import history_report  # noqa: PLC0415
 
-    place = settings.collector.history
-    store = open_store(address, endpoint_url=place.endpoint_url, region=place.region)
+    history = settings.collector.history
+    store = open_store(address, endpoint_url=history.endpoint_url, region=history.region)
     return asyncio.run(history_report(settings.cfa, store, week))

@@ -1,4 +1,7 @@
-"""Writing a restored table through the store's own API (shell)."""
+"""Write a table restored from the archive into a store, through the DynamoDB API (shell).
+
+This is the last step of ``fivenines cluster restore``.
+"""
 
 import asyncio
 import hashlib
@@ -26,18 +29,18 @@ ATTEMPTS = 20
 PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.05, 2.0
 ACTIVE_SECONDS = 60.0
 FILL_UNITS = 4000
-"""The write limit of a table and its indexes while they are filled."""
+"""The write capacity of a table and its indexes during the restore."""
 SMALL_SECONDS = 60
-"""A table that takes its items within this time is filled under its own limit. Its burst covers that."""
+"""A table whose own write capacity fills it within this time is not raised: its burst capacity covers that."""
 _AGAIN = ("ProvisionedThroughputExceeded", "Throttling", "RequestLimitExceeded")
 
 
 class RestoreFailed(Exception):
-    """The store refused; the text says what, and what has been written by then."""
+    """The store rejected a request or did not complete it; the message names what failed."""
 
 
 def instant_of(text: str) -> float | None:
-    """``latest`` (None) or a UTC time like ``2026-11-24T12:00:00Z`` in epoch seconds; raises ValueError with an example."""
+    """Parse a time like ``2026-11-24T12:00:00Z`` to epoch seconds, or ``latest`` to None; may raise ValueError."""
     try:
         return None if text == "latest" else moment_of(text, zone=None)
     except ValueError:
@@ -45,22 +48,22 @@ def instant_of(text: str) -> float | None:
 
 
 class StoreWriter:
-    """Talks DynamoDB's API to one endpoint, and has the patience of somebody who restores."""
+    """A DynamoDB API client for one endpoint that retries with exponential backoff."""
 
     def __init__(self, endpoint: str, session: aiohttp.ClientSession, signer: Signer) -> None:
         self._url, self._session, self._signer = endpoint.rstrip("/"), session, signer
 
     async def call(self, operation: str, parameters: dict[str, Any]) -> dict[str, Any]:
-        """One operation, tried again while the store is busy or away; raises :class:`RestoreFailed`."""
+        """Call an operation, retrying while the store is throttling or unavailable; raise :class:`RestoreFailed`."""
         body = json.dumps(parameters).encode()
         pause = PAUSE_SECONDS
         for _ in range(ATTEMPTS):
-            status, answer = await self._attempt(operation, body)
+            status, response = await self._attempt(operation, body)
             if status == 200:
-                return answer
-            kind = str(answer.get("__type", "")).rpartition("#")[2]
+                return response
+            kind = str(response.get("__type", "")).rpartition("#")[2]
             if status < 500 and not kind.startswith(_AGAIN):
-                raise RestoreFailed(f"{operation}: {kind} {answer.get('message', '')}".strip())
+                raise RestoreFailed(f"{operation}: {kind} {response.get('message', '')}".strip())
             await asyncio.sleep(pause)
             pause = min(2 * pause, PAUSE_SECONDS_MAX)
         raise RestoreFailed(f"{operation}: the store at {self._url} did not take it in {ATTEMPTS} attempts")
@@ -78,14 +81,14 @@ class StoreWriter:
             "Authorization": authorization,
         }
         try:
-            async with self._session.post(f"{self._url}/", data=body, headers=headers) as answer:
-                return answer.status, await answer.json(content_type=None)
+            async with self._session.post(f"{self._url}/", data=body, headers=headers) as response:
+                return response.status, await response.json(content_type=None)
         except (aiohttp.ClientError, TimeoutError, OSError, ValueError):
             return 503, {}
 
     async def create(self, table: Table, name: str) -> None:
-        """Create ``name`` as ``table`` is defined, and wait until it can be used."""
-        wanted: dict[str, Any] = {
+        """Create the table ``name`` with the definition of ``table``, and wait until it is active."""
+        request: dict[str, Any] = {
             "TableName": name,
             "AttributeDefinitions": key_schemas.attribute_definitions(table),
             "KeySchema": key_schemas.key_schema(key_attributes(table)),
@@ -93,27 +96,27 @@ class StoreWriter:
             "BillingMode": table.billing_mode,
         }
         if table.billing_mode == "PROVISIONED":
-            wanted |= _throughput(table)
-        await self.call("CreateTable", wanted)
+            request |= _throughput(table)
+        await self.call("CreateTable", request)
         await self._wait_until_active(name)
 
     async def lower_limits(self, roomy: Table, table: Table, name: str) -> None:
-        """Give ``name``, which was created as ``roomy``, the write limits of ``table``."""
-        wanted = _throughput(table) if roomy.write_units != table.write_units else {}
+        """Reset the write limits of the table ``name``, which was created with raised limits, to those of ``table``."""
+        request = _throughput(table) if roomy.write_units != table.write_units else {}
         if raised := [index for index in table.indexes if index not in roomy.indexes]:
-            wanted[index_definitions.UPDATES] = [{"Update": {"IndexName": i.name, **_throughput(i)}} for i in raised]
-        if wanted:
-            await self.call("UpdateTable", {"TableName": name, **wanted})
+            request[index_definitions.UPDATES] = [{"Update": {"IndexName": i.name, **_throughput(i)}} for i in raised]
+        if request:
+            await self.call("UpdateTable", {"TableName": name, **request})
             await self._wait_until_active(name)
 
     async def add_index(self, table: Table, name: str, index: Index) -> None:
-        """Begin the backfill of one of ``table``'s global indexes in ``name``."""
-        wanted = {
+        """Add one of ``table``'s global indexes to the table ``name``, which starts its backfill."""
+        request = {
             "TableName": name,
             "AttributeDefinitions": key_schemas.attribute_definitions(replace(table, indexes=(index,))),
             index_definitions.UPDATES: [{"Create": index_definitions.definition(index)}],
         }
-        await self.call("UpdateTable", wanted)
+        await self.call("UpdateTable", request)
         await self._wait_until_active(name)
 
     async def _wait_until_active(self, name: str) -> None:
@@ -127,45 +130,45 @@ class StoreWriter:
             await asyncio.sleep(0.2)
 
     async def write(self, name: str, items: Sequence[Item], progress: Callable[[int], None]) -> int:
-        """Write all items, several batches at a time; how many."""
-        gate, written = asyncio.Semaphore(IN_FLIGHT), 0
+        """Write all items, several batches at a time, and return the number written."""
+        semaphore, written = asyncio.Semaphore(IN_FLIGHT), 0
 
-        async def one(batch: list[Item]) -> None:
+        async def write_and_report(batch: list[Item]) -> None:
             nonlocal written
-            async with gate:
+            async with semaphore:
                 await self._write_batch(name, batch)
             written += len(batch)
             progress(written)
 
         async with asyncio.TaskGroup() as group:
             for batch in batches(items):
-                group.create_task(one(batch))
+                group.create_task(write_and_report(batch))
         return written
 
     async def _write_batch(self, name: str, batch: list[Item]) -> None:
-        waiting: Any = [{"PutRequest": {"Item": item}} for item in batch]
+        pending: Any = [{"PutRequest": {"Item": item}} for item in batch]
         pause = PAUSE_SECONDS
         for _ in range(ATTEMPTS):
-            answer = await self.call("BatchWriteItem", {"RequestItems": {name: waiting}})
-            waiting = answer.get("UnprocessedItems", {}).get(name)
-            if not waiting:
+            response = await self.call("BatchWriteItem", {"RequestItems": {name: pending}})
+            pending = response.get("UnprocessedItems", {}).get(name)
+            if not pending:
                 return
             await asyncio.sleep(pause)
             pause = min(2 * pause, PAUSE_SECONDS_MAX)
-        raise RestoreFailed(f"{len(waiting)} items were not taken in {ATTEMPTS} attempts")
+        raise RestoreFailed(f"{len(pending)} items were not taken in {ATTEMPTS} attempts")
 
 
 def batches(items: Sequence[Item]) -> Iterator[list[Item]]:
-    """``items`` in the portions that BatchWriteItem takes."""
+    """Split ``items`` into batches within BatchWriteItem's limits on count and size."""
     batch: list[Item] = []
     size = 0
     for item in items:
-        weight = len(json.dumps(item))
-        if batch and (len(batch) == BATCH_ITEMS or size + weight > BATCH_BYTES):
+        item_size = len(json.dumps(item))
+        if batch and (len(batch) == BATCH_ITEMS or size + item_size > BATCH_BYTES):
             yield batch
             batch, size = [], 0
         batch.append(item)
-        size += weight
+        size += item_size
     if batch:
         yield batch
 
@@ -173,22 +176,22 @@ def batches(items: Sequence[Item]) -> Iterator[list[Item]]:
 async def write_table(
     restored: Restored, name: str, *, endpoint: str, signer: Signer, progress: Callable[[int], None]
 ) -> int:
-    """Create ``name`` at ``endpoint`` and write everything; how many items. Raises :class:`RestoreFailed`."""
+    """Create the table ``name``, write all items and return their number; raise :class:`RestoreFailed`."""
     timeout = aiohttp.ClientTimeout(total=30)
     async with aiohttp.ClientSession(timeout=timeout) as session:
         writer = StoreWriter(endpoint, session, signer)
         table, items = restored.table, restored.items()
-        # An item that is older than an index can have an invalid key for it. That index would refuse the item, so it comes last.
-        late = [index for index in table.indexes if any(index_key_problem(index, item) for item in items)]
-        first = replace(table, indexes=tuple(i for i in table.indexes if i not in late))
-        roomy = _roomy(first, items)
-        await writer.create(roomy, name)
+        # An item older than an index can have an invalid key for it. The index would reject it, so it is added last.
+        deferred_indexes = [index for index in table.indexes if any(index_key_problem(index, item) for item in items)]
+        initial_table = replace(table, indexes=tuple(i for i in table.indexes if i not in deferred_indexes))
+        raised_table = _roomy(initial_table, items)
+        await writer.create(raised_table, name)
         try:
             written = await writer.write(name, items, progress)
         except BaseExceptionGroup as group:
             raise next(iter(_leaves(group))) from group
-        await writer.lower_limits(roomy, first, name)
-        for index in late:
+        await writer.lower_limits(raised_table, initial_table, name)
+        for index in deferred_indexes:
             await writer.add_index(table, name, index)
         return written
 
@@ -200,20 +203,20 @@ def _throughput(of: Table | Index) -> dict[str, Any]:
 
 
 def _roomy(table: Table, items: Sequence[Item]) -> Table:
-    """The table without write limits that would stall the restore."""
+    """Return the table definition with its write limits raised enough not to stall the restore."""
     if not table.indexes and sum(write_units(None, item) for item in items) <= SMALL_SECONDS * table.write_units:
         return table
 
     def raised(units: int) -> int:
         return max(units, FILL_UNITS) if units > 0 else units
 
-    def roomy(index: Index) -> Index:
-        most = index.on_demand_limits
+    def raised_index(index: Index) -> Index:
+        limits = index.on_demand_limits
         return replace(
-            index, write_units=raised(index.write_units), on_demand_limits=most and (most[0], raised(most[1]))
+            index, write_units=raised(index.write_units), on_demand_limits=limits and (limits[0], raised(limits[1]))
         )
 
-    return replace(table, write_units=raised(table.write_units), indexes=tuple(map(roomy, table.indexes)))
+    return replace(table, write_units=raised(table.write_units), indexes=tuple(map(raised_index, table.indexes)))
 
 
 def _leaves(group: BaseExceptionGroup[BaseException]) -> Iterator[BaseException]:

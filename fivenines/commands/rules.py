@@ -1,4 +1,4 @@
-"""``fivenines rules build|check`` (shell)."""
+"""The commands ``fivenines rules build|check``: generate and validate Prometheus recording and alert rules (shell)."""
 
 from pathlib import Path
 from typing import Annotated
@@ -8,15 +8,19 @@ import typer
 from fivenines.commands.options import FINDING, fail
 
 app = typer.Typer(
-    help="Recording and alert rules for Prometheus.\n\nExample: fivenines rules build --out rules", no_args_is_help=True
+    help="Generate and check Prometheus recording and alert rules.\n\nExample: fivenines rules build --out rules",
+    no_args_is_help=True,
 )
-OutOption = Annotated[Path, typer.Option("--out", help="Folder of the rules.")]
+OutOption = Annotated[Path, typer.Option("--out", help="Folder for the rule files.")]
 RULES = Path("dashboards/generated/rules")
 
 
 @app.command()
 def build(out: OutOption = RULES) -> None:
-    """Write the rules and their unit tests: availability over 5m to 30d, burn-rate alerts for 99.99 % and 99.999 %.
+    """Write the Prometheus rules and their unit tests.
+
+    The rules record availability over windows from 5m to 30d, and alert on the error budget's burn rate for objectives
+    of 99.99 % and 99.999 %.
 
     Example: fivenines rules build --out /etc/prometheus/rules
     """
@@ -32,7 +36,9 @@ def build(out: OutOption = RULES) -> None:
 
 @app.command()
 def check(out: OutOption = RULES) -> None:
-    """Check that the files are current and, if promtool is installed, that they pass its checks and tests. Exit status 1 if not.
+    """Check that the rule files are up to date.
+
+    If promtool is installed, also run its checks and the unit tests. Exit status 1 if anything fails.
 
     Example: fivenines rules check
     """

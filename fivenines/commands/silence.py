@@ -1,4 +1,4 @@
-"""``fivenines silence add|list|expire``: no notifications about what is known (shell)."""
+"""The commands ``fivenines silence add|list|expire``: suppress notifications about known problems (shell)."""
 
 from typing import Annotated, Any, Literal
 
@@ -26,7 +26,7 @@ from fivenines.commands.times import from_until
 from fivenines.commands.views import mute_text
 
 silence = typer.Typer(
-    help="Stop notifications about known problems; measuring and recording go on.\n\nExample: fivenines silence add --scope zone=az1 --for 1h",
+    help="Mute notifications about known problems. Monitoring and recording continue.\n\nExample: fivenines silence add --scope zone=az1 --for 1h",
     no_args_is_help=True,
 )
 
@@ -37,8 +37,8 @@ def add(
     lasts: ForOption = None,
     start: StartOption = None,
     end: EndOption = None,
-    only: Annotated[Literal["read", "write"] | None, typer.Option("--only", help="Silence only incidents that affect no other operations.")] = None,
-    severity: Annotated[Literal["watch", "ticket", "page"], typer.Option("--severity", help="Silence only up to this severity.")] = "page",
+    only: Annotated[Literal["read", "write"] | None, typer.Option("--only", help="Silence only incidents that affect just reads, or just writes.")] = None,
+    severity: Annotated[Literal["watch", "ticket", "page"], typer.Option("--severity", help="Silence only incidents up to this severity.")] = "page",
     comment: CommentOption = "",
     anyway: AnywayOption = False,
     by: ByOption = None,
@@ -46,24 +46,32 @@ def add(
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:  # fmt: skip
-    """Silence incidents inside a scope. If they spread, they page; if they are still open at the end, they page then.
+    """Silence the incidents within a scope.
 
-    Example: fivenines silence add --scope zone=az1 --scope endpoint=fips --for 1h --comment "certificate is being renewed"
+    An incident still pages if it spreads beyond the scope, or if it is open when the silence ends.
+
+    Example: fivenines silence add --scope zone=az1 --scope endpoint=fips --for 1h --comment "certificate is being
+    renewed"
     """
-    wanted: dict[str, Any] = {"by": who(by), "scope": scope_of(scope), "severity": severity, "comment": pasted(comment)}
-    wanted |= span(lasts, start, end) | {"operations": [only] if only else []}
+    request: dict[str, Any] = {
+        "by": who(by),
+        "scope": scope_of(scope),
+        "severity": severity,
+        "comment": pasted(comment),
+    }
+    request |= span(lasts, start, end) | {"operations": [only] if only else []}
     client = judgement(config, cfa)
     try:
         if not anyway:
-            check_scope(wanted["scope"], client, resolved(config))
-        made = client.mute("silences", wanted)
+            check_scope(request["scope"], client, resolved(config))
+        created = client.mute("silences", request)
     except (Unreachable, NotDone) as error:
         fail(f"fivenines silence add: {error}")
     if as_json:
-        print_json(made)
+        print_json(created)
     else:
-        when = from_until(made["starts_at"], made["ends_at"])
-        typer.echo(f"{made['id']}: {when}; end it with: fivenines silence expire {made['id']}")
+        when = from_until(created["starts_at"], created["ends_at"])
+        typer.echo(f"{created['id']}: {when}; end it with: fivenines silence expire {created['id']}")
 
 
 @silence.command("list")
@@ -74,33 +82,33 @@ def list_(
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """List silences: scope, author, end.
+    """List silences with their scope, author and end time.
 
     Example: fivenines silence list --all
     """
     try:
-        found = judgement(config, cfa).mutes("silences", everything=everything)
+        silences = judgement(config, cfa).mutes("silences", everything=everything)
     except (Unreachable, NotDone) as error:
         fail(f"fivenines silence list: {error}")
     if as_json:
-        print_json(found)
+        print_json(silences)
         return
-    for one in found:
-        typer.echo(mute_text(one))
-    if not found:
+    for entry in silences:
+        typer.echo(mute_text(entry))
+    if not silences:
         typer.echo("No silences.")
 
 
 @silence.command()
 def expire(
-    name: Annotated[str, typer.Argument(metavar="ID", help="As 'fivenines silence list' shows it.")],
+    name: Annotated[str, typer.Argument(metavar="ID", help="The ID shown by 'fivenines silence list'.")],
     by: ByOption = None,
     config: ConfigOption = None,
     _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: CfaOption = None,
 ) -> None:
-    """End a silence now. Silenced incidents that are still open page.
+    """End a silence now. Silenced incidents that are still open will page.
 
     Example: fivenines silence expire s-1f2e3d4c
     """

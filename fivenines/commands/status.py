@@ -1,4 +1,4 @@
-"""``fivenines status`` and ``fivenines endpoints`` (shell)."""
+"""The commands ``fivenines status`` (state of all services) and ``fivenines endpoints`` (store addresses) (shell)."""
 
 import contextlib
 import time
@@ -27,9 +27,11 @@ from fivenines.config.regions import is_witness
 
 def status(
     service: Annotated[
-        str | None, typer.Argument(metavar="[SERVICE]", help="Show this service's checks and parts.")
+        str | None, typer.Argument(metavar="[SERVICE]", help="Show the details of this service.")
     ] = None,
-    detail: Annotated[bool, typer.Option("--detail", help="Show the whole matrix and every rolling window.")] = False,
+    detail: Annotated[
+        bool, typer.Option("--detail", help="Show probe results by zone, and availability over every time window.")
+    ] = False,
     config: ConfigOption = None,
     _region: RegionOption = None,
     as_json: JsonOption = False,
@@ -38,28 +40,30 @@ def status(
     ] = False,
     cfa: Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")] = None,
 ) -> None:
-    """Show services live on one screen, worst first. Exit status 1 while an incident is open.
+    """Show the live status of all services, worst first. Exit status 1 if an incident is open.
 
     Example: fivenines status --json
     """
     configs = resolved_regions(config)
     client = JudgementClient.of(next(iter(configs.values())).cfa, cfa)
-    of_all = len(configs) > 1 and not (service or detail or cfa)
-    look = partial(regions_screen, configs) if of_all else partial(screen, client, service=service, detail=detail)
+    all_regions = len(configs) > 1 and not (service or detail or cfa)
+    build_screen = (
+        partial(regions_screen, configs) if all_regions else partial(screen, client, service=service, detail=detail)
+    )
     console = Console()
     try:
         if as_json:
             body = client.service(service) if service else client.status()
             print_json(body)
             raise typer.Exit(FINDING if body["incidents" if service else "incidents_open"] else 0)
-        shown, is_open = look(console.width)
+        view, is_open = build_screen(console.width)
         if once or not console.is_terminal:
-            console.print(shown)
+            console.print(view)
             raise typer.Exit(FINDING if is_open else 0)
-        with Live(shown, console=console, auto_refresh=False) as live:
+        with Live(view, console=console, auto_refresh=False) as live:
             while True:
                 time.sleep(1.0)
-                live.update(look(console.width)[0], refresh=True)
+                live.update(build_screen(console.width)[0], refresh=True)
     except Unreachable as error:
         fail(str(error))
     except NotDone as error:
@@ -71,16 +75,16 @@ def status(
 def screen(
     client: JudgementClient, width: int, service: str | None = None, *, detail: bool = False
 ) -> tuple[RenderableType, bool]:
-    """What to show, and whether an incident is open."""
+    """Fetch and render one region's status; also return whether an incident is open."""
     if service:
         row = client.service(service)
         return service_detail(row), bool(row["incidents"])
     if not detail:
-        with contextlib.suppress(NotDone):  # a standby and an older alarm engine have only the status
+        with contextlib.suppress(NotDone):  # a standby or an older alarm engine serves only /v1/status
             board = client.services()
             return overview(board, width), bool(board["incidents_open"])
-    shown, incidents = client.now()
-    return render(shown, incidents), any(one["state"] == "open" for one in incidents)
+    engine_status, incidents = client.now()
+    return render(engine_status, incidents), any(incident["state"] == "open" for incident in incidents)
 
 
 def endpoints(
@@ -89,17 +93,21 @@ def endpoints(
     as_json: JsonOption = False,
     env: Annotated[
         bool,
-        typer.Option("--env", help='Print shell lines that set address and keys: eval "$(fivenines endpoints --env)".'),
+        typer.Option(
+            "--env", help='Print shell commands that set the address and keys: eval "$(fivenines endpoints --env)".'
+        ),
     ] = False,
 ) -> None:
-    """Show the store's endpoints and how to use them with boto3 and the AWS CLI.
+    """Show the bundled store's addresses and credentials.
+
+    Use them to connect with boto3 or the AWS CLI.
 
     Example: eval "$(fivenines endpoints --env)"; aws dynamodb list-tables
     """
     from fivenines.commands.endpoints import listing, shell_lines  # noqa: PLC0415
 
     first, *rest = resolved_regions(config).values()
-    listed, others = listing(first), [listing(its) for its in rest if not is_witness(its)]
+    listed, others = listing(first), [listing(region_config) for region_config in rest if not is_witness(region_config)]
     if env and listed["secret_access_key"] is None:
         fail("No credentials yet. Run `fivenines up` first.")
     if env:
@@ -107,11 +115,13 @@ def endpoints(
     elif as_json:
         print_json(listed)
     else:
-        for its in (listed, *others):
+        for region in (listed, *others):
             if others:
-                typer.echo(f"Region {its['region']}")
-            for endpoint in its["endpoints"]:
-                typer.echo(f"{endpoint['name']:<10} {endpoint['https_url']}  (DNS {its['dns']}, CA {its['ca_file']})")
+                typer.echo(f"Region {region['region']}")
+            for endpoint in region["endpoints"]:
+                typer.echo(
+                    f"{endpoint['name']:<10} {endpoint['https_url']}  (DNS {region['dns']}, CA {region['ca_file']})"
+                )
                 typer.echo(f"{'':<10} {'  '.join(endpoint['urls'])}")
         lines = shell_lines(listed) if listed["secret_access_key"] else ["none yet: run `fivenines up` first"]
         typer.echo("\nCredentials of the bundled store:\n  " + "\n  ".join(lines))

@@ -1,4 +1,4 @@
-"""``fivenines tables`` (shell)."""
+"""The command ``fivenines tables``: show availability and error budget per DynamoDB table (shell)."""
 
 from contextlib import suppress
 from typing import Annotated, Any
@@ -19,32 +19,36 @@ WINDOWS = ("5m", "1h", "1d", "30d")
 
 
 def tables(
-    name: Annotated[str | None, typer.Argument(help="One table. Default: those that burned most first.")] = None,
+    name: Annotated[
+        str | None, typer.Argument(help="Show only this table. Default: the tables that used the most error budget.")
+    ] = None,
     order: Annotated[
-        str, typer.Option("--order", help="burned (of the 30-day budget), or a window: 5m … 30d.")
+        str, typer.Option("--order", help="Sort by 'burned' (30-day error budget used), or by a window from 5m to 30d.")
     ] = "burned",
-    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Number of tables.")] = 20,
+    limit: Annotated[int, typer.Option("--limit", min=1, max=1000, help="Number of tables to show.")] = 20,
     config: ConfigOption = None,
     _region: RegionOption = None,
     as_json: JsonOption = False,
     cfa: Annotated[str | None, typer.Option("--cfa", help="URL of the alarm engine's API.")] = None,
 ) -> None:
-    """Show availability, burn rate and error budget of tables, as servers and customers count their requests.
+    """Show availability and error budget per DynamoDB table.
+
+    The numbers, including the budget's burn rate, are based on the request counts that servers and customers report.
 
     Example: fivenines tables --order 1h --limit 10
     """
     settings = resolved(config).cfa
     client = JudgementClient.of(settings, cfa)
     try:
-        found = client.tables(_order(order), limit) if name is None else client.table(name)
+        response = client.tables(_order(order), limit) if name is None else client.table(name)
     except NotDone as error:
         fail(str(error) if name is None else f"{error}. {there_are(name, table_names(client, name))}")
     except Unreachable as error:
         fail(str(error))
     if as_json:
-        print_json(found)
+        print_json(response)
         return
-    rows = found["tables"] if name is None else found["views"]
+    rows = response["tables"] if name is None else response["views"]
     if rows:
         Console().print(_table(rows))
     else:
@@ -52,7 +56,7 @@ def tables(
 
 
 def _order(text: str) -> str:
-    """A window as the API spells it: ``1w`` is ``7d``."""
+    """Convert a window to the API's spelling, such as ``1w`` to ``7d``; return other text unchanged."""
     with suppress(ValueError):
         seconds = seconds_of(text)
         for unit in "dhm":
@@ -62,7 +66,7 @@ def _order(text: str) -> str:
 
 
 def _table(rows: list[dict[str, Any]]) -> Table:
-    shown = Table(
+    table = Table(
         "table",
         "seen by",
         "side",
@@ -76,12 +80,12 @@ def _table(rows: list[dict[str, Any]]) -> Table:
         for side, windows in row["sides"].items():
             month = windows["30d"]
             burns = [_figure(windows[window]["burn_rate"]) for window in WINDOWS]
-            shown.add_row(
+            table.add_row(
                 Text(row["table"]), row["vantage"], side, *burns, percent(month["availability"]),
                 percent(month["budget_remaining"], 1), windows["1h"]["verdict"],
                 duration(row.get("outage_seen_after_seconds", {}).get(side)),
             )  # fmt: skip
-    return shown
+    return table
 
 
 def _figure(value: float | None) -> str:

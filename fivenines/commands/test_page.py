@@ -1,6 +1,7 @@
-"""Sends each destination a page that is marked as a test, and its end (shell).
+"""Send each notification destination a test page and its resolution, for ``fivenines config check --ask`` (shell).
 
-It is the page of a fire drill, without the outbox between: so it needs no running judgement, and is tried only once.
+The page is the same as that of ``fivenines drill page``, but it bypasses the outbox. It therefore needs no running
+alarm engine, and is not retried.
 """
 
 import asyncio
@@ -19,7 +20,7 @@ from cfa.incidents.lifecycle import ended
 
 
 class Told(msgspec.Struct, frozen=True):
-    """What became of the test at one destination; ``error`` None: it has taken it."""
+    """The result of the test page at one destination; ``error`` is None if it was accepted."""
 
     destination: str
     seconds: float
@@ -27,22 +28,24 @@ class Told(msgspec.Struct, frozen=True):
 
 
 async def tell(config: CfaConfig, by: str) -> list[Told]:
-    """All destinations at a time, but for the log, which is a file here. Raises ``RuntimeError`` when a package is missing."""
-    places = destinations(config)
+    """Page all destinations but the local log concurrently; raise ``RuntimeError`` if one lacks its package."""
+    targets = destinations(config)
     now = time.time()
-    begin = page_of_test({"region": config.region}, by, now)
-    events = [*begin, ended(begin[-1].incident, now, OVER)]
+    opening_events = page_of_test({"region": config.region}, by, now)
+    events = [*opening_events, ended(opening_events[-1].incident, now, OVER)]
     try:
-        return await asyncio.gather(*(_tell(place, config, events) for place in places if place.name != LOG_NAME))
+        return await asyncio.gather(
+            *(_tell(destination, config, events) for destination in targets if destination.name != LOG_NAME)
+        )
     finally:
-        for place in places:
-            await place.close()
+        for destination in targets:
+            await destination.close()
 
 
 async def _tell(place: Destination, config: CfaConfig, events: list[IncidentEvent]) -> Told:
     planner, began = Planner((place.name,), config.region), time.monotonic()
     try:
-        for notification in (one for event in events for one in planner.plan(event)):
+        for notification in (planned for event in events for planned in planner.plan(event)):
             await place.send(notification, time.time())
     except DeliveryFailed as failure:
         return Told(place.name, time.monotonic() - began, str(failure))

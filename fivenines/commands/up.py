@@ -1,4 +1,4 @@
-"""``fivenines up``: what the configuration names, on this machine (shell)."""
+"""The command ``fivenines up``: monitor the configured services from this machine, or else run the demo (shell)."""
 
 import typer
 
@@ -13,7 +13,9 @@ from fivenines.embedded.watching import log_file, watching
 
 
 def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: QuietOption = False) -> None:
-    """Watch the services of fivenines.yaml; without any, start the bundled store and watch that. Ctrl-C stops everything.
+    """Start monitoring the services in fivenines.yaml.
+
+    If no services are configured, start the bundled demo store and monitor that. Ctrl-C stops everything.
 
     Example: fivenines up
     """
@@ -34,7 +36,9 @@ def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Qui
 def _greet(config: Config) -> None:
     typer.echo(f"\n  Watching  {' · '.join(config.services)}")
     typer.echo(f"  Console   http://{config.console.host}:{config.console.port}")
-    typer.echo(f"  Pages to  {' · '.join(_place(one, config) for one in named(config.cfa.destinations).values())}")
+    typer.echo(
+        f"  Pages to  {' · '.join(_place(destination, config) for destination in named(config.cfa.destinations).values())}"
+    )
     typer.echo("  Look      fivenines status · fivenines incidents")
     typer.echo("  Change    edit the file, then: fivenines config reload")
     typer.echo(f"  Logs      {log_file(config.state_dir)}")
@@ -42,7 +46,7 @@ def _greet(config: Config) -> None:
 
 
 def _place(destination: Destination, config: Config) -> str:
-    """Where a page arrives, without anything secret."""
+    """Describe where a destination delivers pages, without revealing secrets."""
     if destination.smtp is not None:
         return ", ".join(destination.smtp.recipients)
     if destination.kind == "log":

@@ -1,4 +1,8 @@
-"""What commands print about status, incidents and silences (pure): the API's JSON in, tables and text out."""
+"""Render the alarm engine's JSON responses (status, incidents, silences) as terminal tables and text (pure).
+
+In the status, a "cell" holds the recent probe results for one endpoint, operation and connection type from one zone,
+and the "matrix" is the list of all cells.
+"""
 
 import re
 import textwrap
@@ -22,7 +26,7 @@ from dashboards.console.incident import told
 from dashboards.console.payloads import Incident, Status, Target
 
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")
-"""In the order in which they are shown; only those that are asked are."""
+"""Display order of the operations; only those that are probed are shown."""
 
 _VERDICTS = {
     "ok": ("●", "green"),
@@ -36,12 +40,12 @@ _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]"
 
 
 def visible(text: str) -> str:
-    """Pasted text for a terminal: control characters are spelled out, and further lines are indented, so that they pass for none of ours."""
-    return _CONTROL.sub(lambda found: ascii(found[0])[1:-1], text.replace("\r\n", "\n")).replace("\n", "\n      ")
+    """Escape control characters and indent continuation lines, so that user text cannot pass for our own output."""
+    return _CONTROL.sub(lambda match: ascii(match[0])[1:-1], text.replace("\r\n", "\n")).replace("\n", "\n      ")
 
 
 def percent(ratio: float | None, digits: int = 4) -> str:
-    """A ratio as percent, never rounded up: 0.99999 is not 100 %. None is a dash."""
+    """Format a ratio as a percentage, never rounding up (0.99999 is not 100 %); None becomes a dash."""
     if ratio is None:
         return "–"
     value = (Decimal(repr(float(ratio))) * 100).quantize(Decimal(1).scaleb(-digits), ROUND_FLOOR)
@@ -49,57 +53,62 @@ def percent(ratio: float | None, digits: int = 4) -> str:
 
 
 def _table(title: str, between: int = 1) -> Table:
-    """With so little ``between`` its cells, beside one space, that eighty columns are enough."""
+    """Create a compact table that fits 80 columns; ``padding`` is added to the one space between columns."""
     return Table(
         title=title, title_justify="left", box=box.SIMPLE_HEAD, pad_edge=False, padding=(0, between, 0, 0), min_width=80
     )
 
 
 def render(status: dict[str, Any], incidents: list[dict[str, Any]]) -> RenderableType:
-    """Banner, matrix, rolling availability, open incidents, witnesses. ``incidents``: also those that closed within the last minute."""
+    """Render the detailed status: banner, probe results, availability, open incidents and monitoring warnings.
+
+    ``incidents`` also includes those that closed within the last minute.
+    """
     parts: list[RenderableType] = [banner(status, incidents), *matrix(status), availability(status)]
     if opened := [incident for incident in incidents if incident["state"] == "open"]:
         parts.append(incident_table(opened))
-    recused = [f"{entry['host']} ({', '.join(entry['reasons'])})" for entry in status.get("recused", ())]
-    if recused:
-        parts.append(Text(f"ignored canary hosts: {'; '.join(recused)}", style="yellow"))
+    untrusted = [f"{entry['host']} ({', '.join(entry['reasons'])})" for entry in status.get("recused", ())]
+    if untrusted:
+        parts.append(Text(f"ignored canary hosts: {'; '.join(untrusted)}", style="yellow"))
     if late := seen_late(status):
         parts.append(Text(f"seldom asked: {late}", style="yellow"))
-    silent = [one.why for one in msgspec.convert(status.get("targets", ()), list[Target]) if not one.up]
-    if silent:
-        parts.append(Text(f"servers that do not report: {', '.join(silent)}", style="yellow"))
-    ill = [f"{task['name']} ({task['error']})" for task in status.get("tasks", ()) if task["ill"]]
-    if ill:
-        parts.append(Text(f"failing background tasks (restarted): {'; '.join(ill)}", style="yellow"))
+    down = [target.why for target in msgspec.convert(status.get("targets", ()), list[Target]) if not target.up]
+    if down:
+        parts.append(Text(f"servers that do not report: {', '.join(down)}", style="yellow"))
+    failing_tasks = [f"{task['name']} ({task['error']})" for task in status.get("tasks", ()) if task["ill"]]
+    if failing_tasks:
+        parts.append(Text(f"failing background tasks (restarted): {'; '.join(failing_tasks)}", style="yellow"))
     return Group(*parts)
 
 
 def seen_late(status: dict[str, Any]) -> str:
-    """Services and tables whose outage would be seen late, in the console's words."""
+    """List the services and tables with so few requests that an outage would be detected late, as the console does."""
     known = msgspec.convert(status, Status)
     rows = (row for row in (*known.availability, *known.seen_late) if set(row.scope) in ({"service"}, {"table"}))
-    return "; ".join(f"{next(iter(row.scope.values()))} {row.side}s, {said}" for row in rows if (said := late(row)))
+    return "; ".join(f"{next(iter(row.scope.values()))} {row.side}s, {delay}" for row in rows if (delay := late(row)))
 
 
 def banner(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Text:
-    """How things are, in the console's words."""
+    """Render the overall state, in the same wording as the console."""
     at = time.strftime("%H:%M:%S", time.gmtime(status["at"]))
     known = msgspec.convert(incidents, list[Incident])
-    opened, closed = ([one for one in known if (one.state == "open") is is_open] for is_open in (True, False))
-    told = judge(msgspec.convert(status, Status), None, opened, closed)
+    opened, closed = (
+        [incident for incident in known if (incident.state == "open") is is_open] for is_open in (True, False)
+    )
+    summary = judge(msgspec.convert(status, Status), None, opened, closed)
     text = Text(f"{status['region']}  {at} UTC  objective {status['objective'] * 100:.10g} %  ")
-    return text.append(f"{told.symbol} {told.title}", style=_MOODS[told.mood]).append(f"\n{told.detail}")
+    return text.append(f"{summary.symbol} {summary.title}", style=_MOODS[summary.mood]).append(f"\n{summary.detail}")
 
 
 def matrix(status: dict[str, Any]) -> list[Table]:
-    """The store's cells and the checks, as far as there are any: they have no operation in common."""
+    """Render the probe results: one table for the store's operations and one for checks, if there are any."""
     checks = [cell for cell in status["matrix"] if cell["operation"] == "check"]
     store = [cell for cell in status["matrix"] if cell["operation"] != "check"]
     return [*([_store(store)] if store or not checks else []), *([_checks(checks)] if checks else [])]
 
 
 def _checks(asked: list[dict[str, Any]]) -> Table:
-    """Check by zone: there may be many checks, and each has one kind of connection."""
+    """Render one row per check and one column per zone; each check has only one connection type."""
     cells = {(cell["endpoint"], cell["zone"]): cell for cell in asked}
     zones = sorted({zone for _, zone in cells})
     table = _table("Checks, last 60 s: median ms or availability")
@@ -112,7 +121,7 @@ def _checks(asked: list[dict[str, Any]]) -> Table:
 
 
 def _store(asked: list[dict[str, Any]]) -> Table:
-    """Zone × operation by endpoint; each cell shows fresh and pooled connections over the last minute."""
+    """Render zone and operation by endpoint, with the last minute's results for fresh and pooled connections."""
     endpoints = list(dict.fromkeys(cell["endpoint"] for cell in asked))
     cells = {(c["zone"], c["operation"], c["endpoint"], c["connection"]): c for c in asked}
     table = _table("Asked from each zone, last 60 s, fresh and pooled: median ms or availability")
@@ -136,7 +145,7 @@ def _cell(fresh: dict[str, Any] | None, pooled: dict[str, Any] | None) -> Text:
 
 
 def _half(cell: dict[str, Any] | None) -> Text:
-    """The verdict's sign, then what matters: the median latency while all is well, else the availability."""
+    """Format a cell as its verdict's symbol, then the median latency if nothing failed, or else the availability."""
     sign, style = _VERDICTS["unobserved" if cell is None else cell["verdict"]]
     if cell is None or cell["availability"] is None:
         return Text(f"{sign}–", style=style)
@@ -147,7 +156,7 @@ def _half(cell: dict[str, Any] | None) -> Text:
 
 
 def availability(status: dict[str, Any]) -> Table:
-    """Rolling availability of the region, services and zones, reads and writes apart."""
+    """Render the rolling availability of the region, services and zones, separately for reads and writes."""
     rows = [row for row in status["availability"] if set(row["scope"]) in ({"region"}, {"service"}, {"zone"})]
     windows = list(rows[0]["windows"]) if rows else []
     table = _table("Rolling availability in percent, and what is left of the 30-day error budget", between=0)
@@ -155,9 +164,9 @@ def availability(status: dict[str, Any]) -> Table:
         table.add_column(name, justify="left" if name in ("scope", "side") else "right", no_wrap=True)
     for row in rows:
         (name,) = row["scope"].values()
-        shown = [_window(row["windows"][window]) for window in windows]
+        values = [_window(row["windows"][window]) for window in windows]
         budget = row["windows"][windows[-1]].get("budget_remaining")
-        table.add_row(Text(name), row["side"], *shown, percent(budget, 1))
+        table.add_row(Text(name), row["side"], *values, percent(budget, 1))
     return table
 
 
@@ -167,70 +176,78 @@ def _window(window: dict[str, Any]) -> Text:
 
 
 def incident_table(incidents: list[dict[str, Any]]) -> Table:
-    """Each incident's headline, its times, and the name that ``fivenines incidents show`` and ``ack`` take."""
+    """Render each incident's headline, its times, and the id for ``fivenines incidents show`` and ``ack``."""
     table = Table.grid(Column(no_wrap=True), Column(overflow="fold"), padding=(1, 1))
-    for one in incidents:
-        is_open, began = one["state"] == "open", clock(one.get("first_failure_at", one["opened_at"]))
-        times = f"open since {began}" if is_open else f"{began}, closed {clock(one['closed_at'])}"
-        taken = one.get("acknowledged_by") and f"taken by {one['acknowledged_by']}"
-        facts = " · ".join(filter(None, (times, told(msgspec.convert(one, Incident)), taken)))
-        what = Text(visible(one["summary"].partition(";")[0])).append(f"\n{visible(facts)}\n{one['id']}", style="dim")
-        table.add_row(Text(one["severity"].upper(), style=_SEVERITIES[one["severity"]] if is_open else "dim"), what)
+    for incident in incidents:
+        is_open, began = incident["state"] == "open", clock(incident.get("first_failure_at", incident["opened_at"]))
+        times = f"open since {began}" if is_open else f"{began}, closed {clock(incident['closed_at'])}"
+        acknowledgement = incident.get("acknowledged_by") and f"taken by {incident['acknowledged_by']}"
+        facts = " · ".join(filter(None, (times, told(msgspec.convert(incident, Incident)), acknowledgement)))
+        description = Text(visible(incident["summary"].partition(";")[0])).append(
+            f"\n{visible(facts)}\n{incident['id']}", style="dim"
+        )
+        table.add_row(
+            Text(incident["severity"].upper(), style=_SEVERITIES[incident["severity"]] if is_open else "dim"),
+            description,
+        )
     return table
 
 
 def parts_table(service: dict[str, Any]) -> Table:
-    """Rolling availability of a service and its parts, the worst of the last minutes first."""
-    table, words = _table("Rolling availability"), {"endpoint": "check" if service["kind"] == "service" else "endpoint"}
+    """Render the rolling availability of a service and of each part, such as a check; most recent failures first."""
+    table, key_labels = (
+        _table("Rolling availability"),
+        {"endpoint": "check" if service["kind"] == "service" else "endpoint"},
+    )
     table.add_column("part", overflow="fold")
     for window in service["windows"]:
         table.add_column(window, justify="right", no_wrap=True)
-    for part in [service, *sorted(service["parts"], key=lambda one: -one["windows"]["5m"]["bad"])]:
-        name = " ".join(f"{words.get(key, key)} {value}" for key, value in part.get("scope", {}).items()) or "all"
+    for part in [service, *sorted(service["parts"], key=lambda entry: -entry["windows"]["5m"]["bad"])]:
+        name = " ".join(f"{key_labels.get(key, key)} {value}" for key, value in part.get("scope", {}).items()) or "all"
         name += "" if part.get("vantage", "canary") == "canary" else f" ({part['vantage']}s)"
-        table.add_row(Text(visible(name)), *(percent(one["availability"]) for one in part["windows"].values()))
+        table.add_row(Text(visible(name)), *(percent(counts["availability"]) for counts in part["windows"].values()))
     return table
 
 
 def clock(at: float | None) -> str:
-    """``2026-11-24 09:00:02Z``."""
+    """Format a time like ``2026-11-24 09:00:02Z``."""
     return "-" if at is None else datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%d %H:%M:%SZ")
 
 
 def scope_words(scope: dict[str, str]) -> str:
-    """``zone=az1 endpoint=fips``."""
+    """Format a scope like ``zone=az1 endpoint=fips``."""
     return " ".join(f"{key}={value}" for key, value in scope.items()) or "everything"
 
 
 def incident_text(incident: dict[str, Any], width: int = 10_000) -> str:
-    """The lines of its page, then who took it, what mutes it, and its timeline."""
-    word = incident["severity"].upper() + ("" if incident["state"] == "open" else ", closed:")
+    """Format an incident in full: the text of its page, who acknowledged it, what mutes it, and its timeline."""
+    label = incident["severity"].upper() + ("" if incident["state"] == "open" else ", closed:")
     rows = [
         *answers(WholeIncident.from_json(incident), incident["closed_reason"] or ""),
         *((name.capitalize(), text) for name, text in _extras(incident)),
         ("Incident", f"{incident['id']}  {incident['state']}  {scope_words(incident['scope'])}"),
     ]
     wrap = textwrap.TextWrapper(width, subsequent_indent=" " * 13, break_long_words=False, break_on_hyphens=False).fill
-    lines = [f"{word} {incident['summary'].partition(';')[0]}", *(f"{name:<12} {text}" for name, text in rows)]
+    lines = [f"{label} {incident['summary'].partition(';')[0]}", *(f"{name:<12} {text}" for name, text in rows)]
     timeline = (visible(f"  {_moment(entry)}") for entry in incident["timeline"])
     return "\n".join([*(wrap(visible(line)) for line in lines), "Timeline", *timeline])
 
 
 def _extras(incident: dict[str, Any]) -> list[tuple[str, str]]:
-    found = []
-    if said := told(msgspec.convert(incident, Incident)):
-        found.append(("notified", said.removeprefix("told to ")))
+    rows = []
+    if notified := told(msgspec.convert(incident, Incident)):
+        rows.append(("notified", notified.removeprefix("told to ")))
     if incident.get("acknowledged_at"):
-        found.append(("acknowledged", f"by {incident['acknowledged_by']} at {clock(incident['acknowledged_at'])}"))
+        rows.append(("acknowledged", f"by {incident['acknowledged_by']} at {clock(incident['acknowledged_at'])}"))
     if incident.get("muted_by"):
-        found.append(("muted by", ", ".join(incident["muted_by"])))
+        rows.append(("muted by", ", ".join(incident["muted_by"])))
     if incident.get("folded_into"):
-        found.append(("folded into", incident["folded_into"]))
+        rows.append(("folded into", incident["folded_into"]))
     if incident.get("children"):
-        found.append(("took over", ", ".join(incident["children"])))
+        rows.append(("took over", ", ".join(incident["children"])))
     if incident.get("earlier"):
-        found.append(("opened again", f"{len(incident['earlier'])} times"))
-    return found
+        rows.append(("opened again", f"{len(incident['earlier'])} times"))
+    return rows
 
 
 def _moment(entry: dict[str, Any]) -> str:
@@ -241,7 +258,7 @@ def _moment(entry: dict[str, Any]) -> str:
 
 
 def repeats(mute: dict[str, Any]) -> str:
-    """``Sundays at 02:00 Europe/Berlin, ``; nothing for a single window."""
+    """Format a window's recurrence like ``Sundays at 02:00 Europe/Berlin, ``; return "" if it does not repeat."""
     if not mute.get("repeat"):
         return ""
     first = datetime.fromtimestamp(mute["starts_at"], ZoneInfo(mute["time_zone"]))
@@ -250,11 +267,11 @@ def repeats(mute: dict[str, Any]) -> str:
 
 
 def mute_text(mute: dict[str, Any]) -> str:
-    """One silence or window on one line."""
+    """Format a silence or maintenance window as one line."""
     only = f" {'+'.join(mute['operations'])}" if mute["operations"] else ""
     upto = "" if mute["severity"] == "page" else f" up to {mute['severity']}"
     state = "" if mute["in_force"] else " (ended)" if mute.get("expired_at") else " (not in force)"
     window = mute.get("next") or mute
-    over = mute.get("expired_at") or window["ends_at"]
+    ends_at = mute.get("expired_at") or window["ends_at"]
     comment = f": {visible(mute['comment'])}" if mute["comment"] else ""
-    return f"{mute['id']}{state}  {scope_words(mute['scope'])}{only}{upto}  {repeats(mute)}{clock(window['starts_at'])} – {clock(over)}  {mute['author']}{comment}"
+    return f"{mute['id']}{state}  {scope_words(mute['scope'])}{only}{upto}  {repeats(mute)}{clock(window['starts_at'])} – {clock(ends_at)}  {mute['author']}{comment}"

@@ -1,6 +1,7 @@
-"""One file for all rooms: ``fivenines.yaml``, every default of which works without it. Loading reads files; the models do no other I/O.
+"""Load and validate ``fivenines.yaml``, the one configuration file of all components.
 
-Errors name the file, the line, the key and what would be right.
+Every setting has a working default, so the file is optional. Loading reads files; the models do no other I/O. An error
+names the file, the line, the key and the valid values.
 """
 
 import json
@@ -25,29 +26,29 @@ USUAL_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
 
 
 class TrafficConfig(BaseModel):
-    """Light sample traffic of two make-believe applications, so that the store has customers."""
+    """Light traffic from two sample applications, so that the bundled store has customers."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     tables: tuple[str, ...] = ("orders", "sessions")
-    requests_per_second: float = Field(4.0, ge=0, description="over all tables; 0: none")
+    requests_per_second: float = Field(4.0, ge=0, description="total over all tables; 0 turns the traffic off")
     admin_host: str = "127.0.0.1"
     admin_port: int = Field(8094, ge=1, le=65535)
     admin_token_file: Path | None = None
-    routers: tuple[str, ...] = Field((), description="base URLs to ask in turn; the embedded stack fills this in")
+    routers: tuple[str, ...] = Field((), description="base URLs to use in turn; fivenines up fills this in")
     access_key_id: str = "fivenines"
     secret_access_key_file: Path | None = None
     csm_host: str = "127.0.0.1"
-    csm_port: int | None = Field(None, ge=0, le=65535, description="where the first application's SDK events go")
+    csm_port: int | None = Field(None, ge=0, le=65535, description="UDP port for the first application's SDK events")
     collector: str | None = Field(None, description="base URL that the second application's hook posts to")
     collector_token_file: Path | None = None
 
 
 class Config(Watched):
-    """Everything that can be set. What follows from ``services`` and ``notify`` is in the parts' settings already."""
+    """The complete configuration. ``services`` and ``notify`` are shorthand for settings in the other sections."""
 
     state_dir: Path = Field(
-        Path(".fivenines"), description="where the embedded stack keeps data, logs, certificates and secrets"
+        Path(".fivenines"), description="directory in which fivenines up keeps data, logs, certificates and secrets"
     )
     cluster: ClusterConfig = ClusterConfig()
     canary: CanaryConfig = CanaryConfig()
@@ -59,22 +60,22 @@ class Config(Watched):
 
 
 class ConfigError(Exception):
-    """A configuration that cannot be used; the text has one line for each problem: ``file:line: key: what would be right``."""
+    """An invalid configuration. The message has one line per problem: ``file:line: key: how to fix it``."""
 
 
 def default_file() -> Path | None:
-    """This folder's configuration file, if it has one."""
+    """Return the configuration file in the current directory, or None if there is none."""
     return next((path for path in USUAL_FILES if path.exists() or path.is_symlink()), None)
 
 
 def load(path: Path | None) -> Config:
-    """The configuration in ``path``; without one, that of this folder if it is there, else the defaults."""
+    """Load ``path``; without a path, load the file in the current directory, or else use the defaults."""
     path = path or default_file()
     return parse(text_of(path), str(path)) if path else Config()
 
 
 def text_of(path: Path) -> str:
-    """The text of a configuration file. Raises :class:`ConfigError`."""
+    """Read a configuration file; raise :class:`ConfigError` if that fails."""
     try:
         return text_in(path)
     except ValueError as error:
@@ -82,7 +83,7 @@ def text_of(path: Path) -> str:
 
 
 def parse(text: str, name: str) -> Config:
-    """The configuration in ``text``; ``name`` is what errors call the file. Raises :class:`ConfigError`."""
+    """Parse and validate ``text``; raise :class:`ConfigError`, whose messages call the file ``name``."""
     shape = shape_of(Config)
     try:
         tree = document(text, name)
@@ -90,10 +91,10 @@ def parse(text: str, name: str) -> Config:
     except FileError as error:
         raise ConfigError(str(error)) from error
     except ValidationError as error:
-        raise ConfigError(explained(error.errors(), tree, shape)) from None  # its own text shows every value
+        raise ConfigError(explained(error.errors(), tree, shape)) from None  # pydantic's message shows every value
 
 
 def json_schema() -> dict[str, Any]:
-    """The JSON Schema of ``fivenines.yaml``, made from the models."""
+    """Return the JSON Schema of ``fivenines.yaml``, generated from the models."""
     schema = with_units(Config.model_json_schema())
     return {"$schema": "https://json-schema.org/draft/2020-12/schema", "title": "fivenines.yaml", **schema}

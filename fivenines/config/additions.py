@@ -1,7 +1,7 @@
-"""Adds URLs of services, and who is told, to the text of ``fivenines.yaml``; everything else in it stays as it is (pure).
+"""Add service URLs and ``notify`` entries to the text of ``fivenines.yaml``, keeping its comments and layout (pure).
 
-Text is inserted, never replaced. The result must then say what was said before and the additions, and nothing else: a file that is
-written in a way that is not understood here is refused, not damaged.
+``fivenines watch`` uses this. Text is only inserted, never replaced. The result is parsed again and must equal the old
+content plus the additions, so a file in an unsupported YAML style is rejected instead of damaged.
 """
 
 import textwrap
@@ -14,60 +14,60 @@ from fivenines_core.io.yaml_tree import document
 from fivenines_core.io.yaml_values import Shape, values_of
 
 Check = str | dict[str, str]
-"""A URL, alone or with settings."""
+"""A URL, or a mapping with the URL and its settings."""
 Services = Mapping[str, Sequence[Check]]
 Notify = Sequence[Mapping[str, Any]]
 
 
 class NotEditable(Exception):
-    """Nothing can be added to this file safely."""
+    """The file cannot be extended safely."""
 
 
 class _Indented(yaml.SafeDumper):
-    """Writes lists further in than their key, as people do."""
+    """A YAML dumper that indents list items under their key, as in hand-written files."""
 
     def increase_indent(self, flow: bool = False, indentless: bool = False) -> None:  # noqa: ARG002 - PyYAML's
         return super().increase_indent(flow, indentless=False)
 
 
 def added(text: str, services: Services, notify: Notify) -> str:
-    """``text`` with these URLs and notices; a notice that is there already is not added again. Raises :class:`NotEditable`."""
+    """Return ``text`` with the URLs and any new ``notify`` entries added; raise :class:`NotEditable` if unsafe."""
     try:
         before = values_of(document(text, "the file"), Shape())
-        notify = [one for one in notify if one not in (before.get("notify") or [])]
-        wanted, result = _said(before, services, notify), text
+        notify = [entry for entry in notify if entry not in (before.get("notify") or [])]
+        expected, result = _said(before, services, notify), text
         for name, urls in services.items():
             for url in urls:
                 result = _with_url(result, name, url)
-        for one in notify:
-            result = _inserted(result, ("notify",), [dict(one)])
+        for entry in notify:
+            result = _inserted(result, ("notify",), [dict(entry)])
         after = values_of(document(result, "the new file"), Shape())
     except (yaml.YAMLError, AttributeError, TypeError, ValueError) as error:
         raise NotEditable(str(error)) from error
-    if after != wanted:
+    if after != expected:
         raise NotEditable("its YAML is written in an unusual way")
     return result
 
 
 def _said(before: dict[str, Any], services: Services, notify: Notify) -> dict[str, Any]:
-    """What the file is to say. What is said already is not changed: YAML's aliases make one value of two."""
-    wanted = dict(before)
+    """Return the values that the edited file must have. ``before`` is not mutated: YAML aliases share objects."""
+    expected = dict(before)
     if services:
-        wanted["services"] = dict(before.get("services") or {})
+        expected["services"] = dict(before.get("services") or {})
     for name, urls in services.items():
-        its = wanted["services"].get(name) or []
-        if isinstance(its, dict):
-            wanted["services"][name] = its | {"checks": [*(its.get("checks") or []), *urls]}
+        service = expected["services"].get(name) or []
+        if isinstance(service, dict):
+            expected["services"][name] = service | {"checks": [*(service.get("checks") or []), *urls]}
         else:
-            wanted["services"][name] = [*([its] if isinstance(its, str) else its), *urls]
+            expected["services"][name] = [*([service] if isinstance(service, str) else service), *urls]
     if notify:
-        wanted["notify"] = [*(before.get("notify") or []), *map(dict, notify)]
-    return wanted
+        expected["notify"] = [*(before.get("notify") or []), *map(dict, notify)]
+    return expected
 
 
 def _with_url(text: str, name: str, url: Check) -> str:
     node = _found(yaml.compose(text, Loader=yaml.SafeLoader), ("services", name))
-    if isinstance(node, yaml.ScalarNode) and node.value:  # home: URL
+    if isinstance(node, yaml.ScalarNode) and node.value:  # a service written as "name: URL"
         start, end = node.start_mark.index, node.end_mark.index
         return f"{text[:start]}[{text[start:end]}, {_dumped([url], flow=True)[1:]}{text[end:]}"
     path = ("services", name, "checks") if isinstance(node, yaml.MappingNode) else ("services", name)
@@ -82,7 +82,7 @@ def _found(node: yaml.Node | None, path: Sequence[str]) -> yaml.Node | None:
 
 
 def _inserted(text: str, path: tuple[str, ...], more: dict[str, Any] | list[Any]) -> str:
-    """``more`` at the end of what is at ``path``; what is missing on the way is made."""
+    """Append ``addition`` to the YAML node at ``path``, creating any missing parent keys."""
     root = yaml.compose(text, Loader=yaml.SafeLoader)
     node = _found(root, path)
     if node is None and path:
@@ -104,7 +104,7 @@ def _inserted(text: str, path: tuple[str, ...], more: dict[str, Any] | list[Any]
 
 
 def _with_lines(text: str, at: int, lines: str, *, apart: bool) -> str:
-    """The lines below the one that ``at`` is in, with the file's own line ends."""
+    """Insert ``lines`` below the line that contains offset ``at``, using the file's own line endings."""
     below = text.find("\n", at) + 1 or len(text)
     before = text[:below]
     gap = "\n" if before and not before.endswith("\n") else ""
@@ -114,7 +114,7 @@ def _with_lines(text: str, at: int, lines: str, *, apart: bool) -> str:
 
 
 def _end(text: str, node: yaml.Node | tuple[yaml.Node, yaml.Node]) -> int:
-    """Where the last word of a node is over: PyYAML counts the space and the comments below a block to it."""
+    """Return the offset where a node's content ends; PyYAML's end mark includes trailing space and comments."""
     last = node[1] if isinstance(node, tuple) else node
     if isinstance(last, yaml.CollectionNode) and not last.flow_style and last.value:
         return _end(text, last.value[-1])

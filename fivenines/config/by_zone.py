@@ -1,27 +1,27 @@
-"""Addresses as people write them: one, several, or those of each zone (pure)."""
+"""Pydantic validators for addresses given as a single value, a list, or a mapping by zone (pure)."""
 
 from collections import Counter
 from typing import Any
 
 
 def several(given: Any) -> Any:
-    """One is a list of one."""
+    """Wrap a single value in a list; reject an empty value."""
     if not given:
         raise ValueError("name at least one")
     return given if isinstance(given, list) else [given]
 
 
 def by_zone(given: Any) -> Any:
-    """Addresses without a zone are those of the zone without a name."""
+    """Return a mapping by zone; addresses given without a zone go under the zone name ""."""
     if not given:
         raise ValueError("name an address in each zone: {az1: 10.0.1.5, az2: 10.0.2.5}, or addresses alone")
     return given if isinstance(given, dict) else {"": given}
 
 
 def apart(zones: dict[str, tuple[str, ...]]) -> dict[str, tuple[str, ...]]:
-    """Each address is in one zone, once."""
-    addresses = [address for some in zones.values() for address in some]
-    twice = sorted(address for address, times in Counter(addresses).items() if times > 1)
-    if twice:
-        raise ValueError(f"{', '.join(twice)} stands here twice")
+    """Return ``zones`` unchanged, or raise ValueError if an address occurs more than once."""
+    addresses = [address for zone_addresses in zones.values() for address in zone_addresses]
+    duplicates = sorted(address for address, times in Counter(addresses).items() if times > 1)
+    if duplicates:
+        raise ValueError(f"{', '.join(duplicates)} stands here twice")
     return zones

@@ -1,4 +1,4 @@
-"""How two configurations differ, and which differences a running process cannot take up (pure)."""
+"""Compare two configurations for a reload, and identify changes that cannot be applied while running (pure)."""
 
 from collections.abc import Collection
 from typing import Any
@@ -14,48 +14,56 @@ FIXED = (
     "cfa.data_dir",
     "cfa.region",  # open incidents and the lease are named after it
     "canary.spool.dir",
-    "canary.zones",  # results that wait on disk belong to a host of a zone
+    "canary.zones",  # results spooled on disk belong to a particular host and zone
     "canary.hosts_per_zone",
     "canary.jetstream.shards",
 )
 
 
 def settings(config: Config) -> dict[str, Any]:
-    """As plain values, with the burn-rate rules in place of their file's name."""
+    """Return the configuration as plain values, with the burn-rate rules in place of their file name."""
     values = config.model_dump()
     values["cfa"]["burn_rate_rules"] = config.cfa.burn_rates
     return values
 
 
 def changed(old: Any, new: Any, key: str = "") -> list[str]:
-    """The dotted keys whose values differ; never the values, which may be secret."""
+    """Return the dotted keys whose values differ, but not the values, which may be secret."""
     if not (isinstance(old, dict) and isinstance(new, dict)):
         return [] if old == new else [key]
     prefix = f"{key}." if key else ""
-    return [one for name in old | new for one in changed(old.get(name), new.get(name), f"{prefix}{name}")]
+    return [
+        changed_key for name in old | new for changed_key in changed(old.get(name), new.get(name), f"{prefix}{name}")
+    ]
 
 
 def within(keys: list[str], parents: Collection[str]) -> list[str]:
-    """Those of ``keys`` that are one of ``parents``, or below one."""
+    """Return the keys that equal one of ``parents`` or are nested under one."""
     return [key for key in keys if any(f"{key}.".startswith(f"{parent}.") for parent in parents)]
 
 
 def watched(config: Config) -> set[str]:
-    """Services, checks and endpoints, as the scope of an incident names them."""
-    probed = [one.name for one in config.canary.checks] + [one.name for one in config.canary.endpoints]
+    """Return the monitored services, checks and endpoints as incident scopes, such as ``service=shop``."""
+    probed = [target.name for target in config.canary.checks] + [target.name for target in config.canary.endpoints]
     return {f"service={name}" for name in config.services} | {f"endpoint={name}" for name in probed}
 
 
 def renumbered(old: Config, new: Config) -> list[str]:
-    """A problem for each destination that would take another's name: the end of an open page goes to a name."""
+    """Return an error message for each destination that the new configuration would give a conflicting name.
+
+    Unnamed destinations are numbered by position. The resolution of an open page is sent by destination name, so a
+    renumbered destination would miss it.
+    """
     before, after = named(old.cfa.destinations), named(new.cfa.destinations)
     return [
-        f"the destination {was} would be called {name} and miss the end of its open pages; "
-        f"add new ones after it, or give it 'name: {was}'"
-        for name, one in after.items()
-        for was, other in before.items()
-        if _same(one, other) and not _same(one, after.get(was)) and not _same(one, before.get(name))
-        if was in after or name in before
+        f"the destination {old_name} would be called {name} and miss the end of its open pages; "
+        f"add new ones after it, or give it 'name: {old_name}'"
+        for name, destination in after.items()
+        for old_name, old_destination in before.items()
+        if _same(destination, old_destination)
+        and not _same(destination, after.get(old_name))
+        and not _same(destination, before.get(name))
+        if old_name in after or name in before
     ]
 
 

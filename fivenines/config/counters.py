@@ -1,4 +1,7 @@
-"""``counters`` of a service, as people write them, unfolded into a setting of the collector (pure)."""
+"""Parse a service's ``counters`` setting and expand it into the collector's configuration (pure).
+
+``counters`` names the Prometheus metrics in which the service's own servers count requests and failures.
+"""
 
 from collections.abc import Iterable, Mapping
 from typing import Annotated, Any, Self
@@ -11,9 +14,9 @@ from fivenines.config.by_zone import apart, by_zone, several
 
 
 def _server(given: Any) -> str:
-    """A server's URL; ``10.0.1.5:9090`` is one over plain HTTP, as in Prometheus' own configuration."""
+    """Validate a server's URL; ``10.0.1.5:9090`` means plain HTTP, as in Prometheus' own configuration."""
     if isinstance(given, list):
-        raise ValueError("name one server: a second one would count everything twice")  # noqa: TRY004 -- as pydantic wants it
+        raise ValueError("name one server: a second one would count everything twice")  # noqa: TRY004 -- pydantic needs a ValueError
     url = str(given) if "://" in str(given) else f"http://{given}"
     parts = urlsplit(url)
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0:
@@ -24,7 +27,7 @@ def _server(given: Any) -> str:
 
 
 def _page(given: Any) -> str:
-    """Its metrics page, which has the usual path where none is given."""
+    """Validate the URL of a metrics page; the path defaults to ``/metrics``."""
     url = _server(given)
     return url if urlsplit(url).path else f"{url}/metrics"
 
@@ -36,15 +39,15 @@ _Pages = Annotated[
 
 
 class Counters(CountedRequests):
-    """What a service's own servers count, and where they say it."""
+    """The request counters that a service's own servers expose, and where to read them."""
 
     scrape: Annotated[
         dict[str, _Pages],
         AfterValidator(apart),
         BeforeValidator(by_zone, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
-    ] = Field({}, description="the metrics page of each server; or zone → pages")
+    ] = Field({}, description="the metrics URL of each server, or a mapping from zone to URLs")
     prometheus: Annotated[str, BeforeValidator(_server, json_schema_input_type=str)] | None = Field(
-        None, description="the Prometheus server that scrapes them, in place of the pages"
+        None, description="a Prometheus server to read the counters from, instead of scrape"
     )
 
     @model_validator(mode="before")
@@ -66,9 +69,12 @@ class Counters(CountedRequests):
         return self
 
 
-def collected(service: str, its: Counters, zone_of: Mapping[str, str], asked: Iterable[str]) -> dict[str, Any]:
-    """An entry of ``collector.service_counters``. ``zone_of``: the zones of addresses; ``asked``: the parts that checks ask."""
-    pages = {"": [its.prometheus]} if its.prometheus else its.scrape
+def collected(service: str, counters: Counters, zone_of: Mapping[str, str], asked: Iterable[str]) -> dict[str, Any]:
+    """Build an entry of ``collector.service_counters``.
+
+    ``zone_of`` maps addresses to zones. ``probed_paths`` are the URL paths that the service's checks request.
+    """
+    pages = {"": [counters.prometheus]} if counters.prometheus else counters.scrape
     targets = [
         {
             "name": _name(service, url),
@@ -79,12 +85,12 @@ def collected(service: str, its: Counters, zone_of: Mapping[str, str], asked: It
         for zone, urls in pages.items()
         for url in urls
     ]
-    source = "prometheus" if its.prometheus else "page"
-    meaning = its.model_dump(include=set(CountedRequests.model_fields))
-    return {"service": service, "source": source, "targets": targets, "asked": sorted(set(asked)), **meaning}
+    source = "prometheus" if counters.prometheus else "page"
+    counter_fields = counters.model_dump(include=set(CountedRequests.model_fields))
+    return {"service": service, "source": source, "targets": targets, "asked": sorted(set(asked)), **counter_fields}
 
 
 def _name(service: str, url: str) -> str:
-    """Whose, and which server: one may count for several services."""
+    """Name a scrape target after both service and server, because one server may count for several services."""
     parts = urlsplit(url)
     return f"{service}/{parts.netloc}{'' if parts.path == '/metrics' else parts.path.rstrip('/')}"

@@ -1,4 +1,4 @@
-"""Durations, and spans between two of them: ``5 min``, ``5s..25s`` (pure)."""
+"""Parse durations such as ``5 min`` and duration ranges such as ``5s..25s`` (pure)."""
 
 from fivenines_core.io.quantities import seconds_of
 
@@ -6,7 +6,7 @@ __all__ = ["seconds_of", "span_of"]
 
 
 def span_of(text: str | float | list[float] | tuple[float, float]) -> tuple[float, float]:
-    """``5s..25s`` in seconds, the shorter first; one duration alone is a span of no width. Raises ValueError with an example."""
+    """Parse ``5s..25s`` to (shortest, longest) in seconds; one duration is both. Raise ValueError if invalid."""
     if isinstance(text, list | tuple) and len(text) == 2:
         shortest, longest = map(seconds_of, text)
     else:

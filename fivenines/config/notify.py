@@ -1,6 +1,7 @@
-"""``notify``: who is told, in a few words, as ``cfa.destinations`` takes it (pure).
+"""Parse the ``notify`` shorthand, such as ``mail: ops@example.org``, into entries of ``cfa.destinations`` (pure).
 
-Each is told of pages and tickets: a ticket may be the only sign that nobody watches any more.
+By default each destination gets tickets as well as pages, because a ticket may be the only sign that monitoring has
+stopped.
 """
 
 from typing import Annotated, Any
@@ -18,22 +19,22 @@ def _several(given: Any) -> Any:
     return given if isinstance(given, list) else [given]
 
 
-def _of(kind: str, main: str) -> BeforeValidator:
-    """A destination of this kind; a text alone is its setting ``main``."""
+def _of(kind: str, main_key: str) -> BeforeValidator:
+    """Return a validator for destinations of this kind, in which a bare string is the value of ``main_key``."""
 
-    def destination(given: Any) -> Any:
-        if isinstance(given, str) and main.endswith("_file") and "://" in given:
+    def destination(value: Any) -> Any:
+        if isinstance(value, str) and main_key.endswith("_file") and "://" in value:
             raise ValueError(
-                f"this address is a secret: write it to a file of its own, and name that: {{{main}: FILE}}"
+                f"this address is a secret: write it to a file of its own, and name that: {{{main_key}: FILE}}"
             )
-        settings = given if isinstance(given, dict) else {main: given}
+        settings = value if isinstance(value, dict) else {main_key: value}
         return {"kind": kind, "severities": ["page", "ticket"]} | settings
 
     return BeforeValidator(destination, json_schema_input_type=_TEXT_OR_SETTINGS)
 
 
 def _mail(given: dict[str, Any]) -> dict[str, Any]:
-    """``to``, ``server`` and ``from`` beside what ``smtp`` and every destination take."""
+    """Expand the shorthand keys ``to``, ``server``, ``from`` and the like into a destination's ``smtp`` settings."""
     if "smtp" in given:
         return given
     recipients = _several(given.get("to") or [])
@@ -44,28 +45,34 @@ def _mail(given: dict[str, Any]) -> dict[str, Any]:
     security = "plain" if is_loopback(host) else "tls" if server.port == SMTPS_PORT else "starttls"
     sender = f"fivenines@{str(recipients[0]).rpartition('@')[2].strip(',; ')}"
     smtp = {"host": host, "port": server.port, "security": security, "sender": given.get("from", sender)}
-    own = {key: given[key] for key in ("security", "username", "password_file", "ca_file") if key in given}
-    others = {key: value for key, value in given.items() if key not in (*own, "to", "server", "from")}
-    return {"smtp": smtp | own | {"recipients": recipients}} | others
+    smtp_overrides = {key: given[key] for key in ("security", "username", "password_file", "ca_file") if key in given}
+    others = {key: value for key, value in given.items() if key not in (*smtp_overrides, "to", "server", "from")}
+    return {"smtp": smtp | smtp_overrides | {"recipients": recipients}} | others
 
 
 Mail = Annotated[Destination, BeforeValidator(_mail), _of("smtp", "to")]
 
 
 class Notice(BaseModel):
-    """One who is told: the kind, and its address or its settings (docs/guide/delivery.md)."""
+    """One notification destination: its kind as the key, with its address or settings (docs/guide/delivery.md)."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    mail: Mail | None = Field(None, description="to, server; from, username, password_file, security")
-    slack: Annotated[Destination, _of("slack", "url_file")] | None = Field(None, description="url_file")
+    mail: Mail | None = Field(
+        None, description="an address, or to and server; optional: from, username, password_file, security"
+    )
+    slack: Annotated[Destination, _of("slack", "url_file")] | None = Field(
+        None, description="a file containing the Slack webhook's URL (url_file)"
+    )
     webhook: Annotated[Destination, _of("webhook", "url")] | None = Field(None, description="a URL")
     pagerduty: Annotated[Destination, _of("pagerduty", "routing_key_file")] | None = Field(
-        None, description="routing_key_file"
+        None, description="a file containing the routing key (routing_key_file)"
     )
     alertmanager: Annotated[Destination, _of("alertmanager", "url")] | None = Field(None, description="a URL")
-    apprise: Annotated[Destination, _of("apprise", "url_file")] | None = Field(None, description="url_file")
-    log: Annotated[Destination, _of("log", "url")] | None = Field(None, description="a file")
+    apprise: Annotated[Destination, _of("apprise", "url_file")] | None = Field(
+        None, description="a file containing the Apprise URL (url_file)"
+    )
+    log: Annotated[Destination, _of("log", "url")] | None = Field(None, description="the path of a log file")
 
     @model_validator(mode="before")
     @classmethod
@@ -76,10 +83,10 @@ class Notice(BaseModel):
 
     @property
     def destination(self) -> Destination:
-        """As ``cfa.destinations`` has it."""
+        """The destination as an entry of ``cfa.destinations``."""
         (kind,) = self.model_fields_set
-        found: Destination = getattr(self, kind)
-        return found
+        destination: Destination = getattr(self, kind)
+        return destination
 
 
 Notices = Annotated[tuple[Notice, ...], BeforeValidator(_several, json_schema_input_type=Notice | list[Notice])]

@@ -1,4 +1,8 @@
-"""One configuration for each region of the bundled store: every region has its own canaries, collector, alarm engine and console (pure)."""
+"""Derive a separate configuration for each region of the bundled store (pure).
+
+When ``fivenines up`` runs several regions on one machine, each has its own canaries, collector, alarm engine and
+console, and therefore needs its own ports and directories.
+"""
 
 from operator import attrgetter
 from pathlib import Path
@@ -11,7 +15,7 @@ from cluster.config.topology import REGION_PORTS
 from fivenines.config import Config
 
 CSM_PORT = 31000
-"""Where AWS SDKs send their events by themselves."""
+"""The default UDP port to which AWS SDKs send client-side monitoring (CSM) events."""
 
 FIRST_REGION_ONLY = {
     "canary": "region signing_region endpoints checks path_hops ca_file peers collectors jetstream",
@@ -20,13 +24,13 @@ FIRST_REGION_ONLY = {
     "console": "cfa region",
     "traffic": "routers collector csm_port",
 }
-"""Settings that name one deployment's peers. Other regions take the defaults: they would mix their figures with the first's."""
+"""Settings that name one deployment's peers. Other regions use the defaults, to keep their results separate."""
 _FOLDERS = ("cluster.data_dir", "cluster.certificates_dir", "collector.data_dir", "cfa.data_dir", "canary.spool.dir")
 _PORTS = ("collector.port", "cfa.port", "console.port", "traffic.admin_port")
 
 
 def regions(config: Config) -> dict[str, Config]:
-    """The configuration of every region that ``fivenines up`` starts; the first is ``config`` itself."""
+    """Return the configuration of each region that ``fivenines up`` starts; the first is ``config`` itself."""
     names = config.cluster.region_names
     if config.services or config.cluster.region != names[0]:
         return {config.cluster.region: config}
@@ -34,12 +38,12 @@ def regions(config: Config) -> dict[str, Config]:
 
 
 def is_witness(config: Config) -> bool:
-    """Whether this region only votes: nothing asks it, and nothing watches it."""
+    """Return True if this region is the witness, which only votes: it serves no requests and is not monitored."""
     return config.cluster.region == config.cluster.witness
 
 
 def consoles(config: Config) -> dict[str, str]:
-    """The address of each region's console, from the configuration of any region."""
+    """Return the URL of each region's console, given the configuration of any region."""
     cluster, console = config.cluster, config.console
     first = console.port - REGION_PORTS * cluster.region_names.index(cluster.region)
     ports = {name: first + REGION_PORTS * number for number, name in enumerate(cluster.regions)}
@@ -58,7 +62,7 @@ def _other(config: Config, name: str, number: int) -> Config:
         **{key: _get(default, key) for key in reset},
         **{key: _get(config, key) + shift for key in _PORTS},
     }
-    for key in _FOLDERS:  # a default follows state_dir
+    for key in _FOLDERS:  # a default directory moves with state_dir
         folder: Path | None = _get(config, key)
         changes[key] = (
             folder.parent / "regions" / name / folder.name if folder and folder != _get(default, key) else folder
@@ -77,7 +81,7 @@ def _canary_ports(config: Config) -> dict[str, int]:
 
 
 def _below(receiver: Receiver, region: str) -> Receiver:
-    """The reports of two regions have the same file names."""
+    """Send a region's reports to a subfolder, because the reports of all regions have the same file names."""
     folder, bucket = receiver.folder, receiver.bucket
     return receiver.model_copy(
         update={"folder": folder and folder / region, "bucket": bucket and f"{bucket.rstrip('/')}/{region}"}

@@ -1,4 +1,4 @@
-"""``report``: when the weekly report goes where, in a few words, as ``cfa.report`` takes it (pure)."""
+"""Parse the ``report`` shorthand (schedule and recipients of the weekly report) into ``cfa.report`` (pure)."""
 
 from collections.abc import Iterable
 from typing import Annotated, Any
@@ -11,9 +11,11 @@ from fivenines_core.io.yaml_values import at_home
 
 
 class To(Receiver):
-    """A receiver; ``mail`` is written as under ``notify``."""
+    """A recipient of the report; ``mail`` has the same form as under ``notify``."""
 
-    mail: Mail | None = Field(None, description="to, server; from, username, password_file, security")
+    mail: Mail | None = Field(
+        None, description="an address, or to and server; optional: from, username, password_file, security"
+    )
 
 
 def _receiver(given: Any) -> Any:
@@ -42,16 +44,17 @@ _To = Annotated[To, BeforeValidator(_receiver)]
 
 
 class WeeklyReport(Schedule):
-    """The weekly report: docs/guide/report.md."""
+    """The schedule and recipients of the weekly report (docs/guide/report.md)."""
 
     to: Annotated[tuple[_To, ...], BeforeValidator(_several, json_schema_input_type=str | To | list[str | To])] = Field(
-        (), description="mail addresses, folders, s3://BUCKET/PREFIX; none: only the console lists it"
+        (),
+        description="mail addresses, folders or s3://BUCKET/PREFIX; if empty, the report is only listed in the console",
     )
 
     def settings(self, services: Iterable[str]) -> dict[str, Any]:
-        """As ``cfa.report`` has it."""
+        """Return the values for ``cfa.report``, covering the given services."""
         values = self.model_dump(mode="json")
-        for one in values["to"]:
-            if mail := one.pop("mail"):
-                one["smtp"] = mail["smtp"]
+        for receiver in values["to"]:
+            if mail := receiver.pop("mail"):
+                receiver["smtp"] = mail["smtp"]
         return values | {"services": list(services)}

@@ -1,6 +1,7 @@
-"""``services``: what is watched, as people write it, unfolded into the settings of canaries and alarm engine (pure).
+"""Parse the ``services`` section and expand it into settings for the canaries, collector and alarm engine (pure).
 
-Neither of them knows services: a check carries its service's name, an objective is that of the table with this name.
+Those components have no service model of their own. Each check carries its service's name, and a service's objective
+becomes the objective of a "table" with that name.
 """
 
 import re
@@ -22,7 +23,7 @@ from fivenines.config.slow import Slow
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _NAME_LENGTH = 60
 GLOBAL_OBJECTIVE = 0.99999
-"""The DynamoDB SLA's, for global tables."""
+"""The availability that the DynamoDB SLA promises for global tables."""
 
 
 def _service_name(name: str) -> str:
@@ -39,7 +40,7 @@ def _service(given: Any) -> Any:
 
 def _by_name(given: Any) -> Any:
     if not isinstance(given, dict):
-        raise ValueError("each service has a name: {shop: https://shop.example/health}")  # noqa: TRY004 -- as pydantic wants it
+        raise ValueError("each service has a name: {shop: https://shop.example/health}")  # noqa: TRY004 -- pydantic needs a ValueError
     return given
 
 
@@ -62,35 +63,44 @@ _Checks = Annotated[tuple[_Check, ...], BeforeValidator(several, json_schema_inp
 
 
 class Service(BaseModel):
-    """What users depend on as a whole: it has one objective, and is what a page names."""
+    """A service that users depend on. It has one availability objective, and pages refer to it by name."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     objective: Annotated[float, BeforeValidator(ratio_of, json_schema_input_type=str | float)] | None = Field(
-        None, description="99.9 % or 0.999; none: cfa.objectives.default, or 99.999 % with replicas"
+        None,
+        description="the availability target, such as 99.9 % or 0.999; default: cfa.objectives.default, or 99.999 % with replicas",
     )
-    slow: Slow | None = Field(None, description="500 ms: what takes longer is slow, at most 1 % of the answers")
-    zones: _Zones = Field({}, description="zone → the addresses that serve it there; or addresses alone")
-    checks: _Checks = Field((), description="URLs, or checks in a few words: docs/guide/services.md")
+    slow: Slow | None = Field(
+        None, description="a latency limit such as 500 ms; by default at most 1 % of responses may take longer"
+    )
+    zones: _Zones = Field({}, description="the service's addresses, as a list or by zone")
+    checks: _Checks = Field((), description="URLs or shorthand checks; see docs/guide/services.md")
     version_header: HeaderName | None = Field(
-        None, description="the response header that names the version: docs/reference/gate.md"
+        None, description="the response header that holds the version; see docs/reference/gate.md"
     )
-    counters: Counters | None = Field(None, description="what its own servers count: docs/reference/servers.md")
-    notify: Notices = Field((), description="who is told of this service, besides those who are told of everything")
+    counters: Counters | None = Field(
+        None, description="request counters exposed by the service's own servers; see docs/reference/servers.md"
+    )
+    notify: Notices = Field(
+        (), description="destinations for this service's incidents, in addition to the top-level notify"
+    )
     dynamodb: Annotated[str, AfterValidator(_endpoint)] | None = Field(
-        None, description="the URL of a DynamoDB endpoint or of a store like it: docs/dynamodb/watch-dynamodb.md"
+        None, description="the URL of a DynamoDB or compatible endpoint; see docs/dynamodb/watch-dynamodb.md"
     )
     table: str = Field("canary", min_length=1, description="with dynamodb: the canaries' own table")
     replicas: Annotated[tuple[RegionName, ...], BeforeValidator(several, json_schema_input_type=str | list[str])] = (
         Field(
             (),
-            description="with dynamodb, of a global table: the regions that have canaries; their freshness is measured",
+            description="with dynamodb, for a global table: the regions that have canaries; their replication lag is measured",
         )
     )
     profile: str | None = Field(None, description="with dynamodb: the AWS profile that has the key")
-    signing_region: str | None = Field(None, description="with dynamodb; none: as in the endpoint's name")
-    access_key_id: str | None = Field(None, description="with dynamodb; none: canary.access_key_id")
-    secret_access_key_file: str | None = Field(None, description="with dynamodb; none: canary.secret_access_key_file")
+    signing_region: str | None = Field(None, description="with dynamodb; default: the region in the endpoint's name")
+    access_key_id: str | None = Field(None, description="with dynamodb; default: canary.access_key_id")
+    secret_access_key_file: str | None = Field(
+        None, description="with dynamodb; default: canary.secret_access_key_file"
+    )
 
     @model_validator(mode="after")
     def _is_asked(self) -> Self:
@@ -101,17 +111,17 @@ class Service(BaseModel):
         return self
 
     def tables(self, name: str) -> tuple[str, ...]:
-        """What its counts stand under, if it is called so."""
+        """Return the table names under which the counts of this service, called ``name``, are stored."""
         return (name, f"{name}/{self.table}") if self.dynamodb else (name,)
 
     @property
     def addresses(self) -> list[str]:
-        """Those of all zones."""
-        return [address for some in self.zones.values() for address in some]
+        """The addresses of all zones."""
+        return [address for zone_addresses in self.zones.values() for address in zone_addresses]
 
     @property
     def zone_of(self) -> dict[str, str]:
-        """In which zone each address is, where they have names."""
+        """The zone of each address, for addresses that have one."""
         return {address: zone for zone, addresses in self.zones.items() for address in addresses if zone}
 
 
@@ -120,90 +130,101 @@ Services = Annotated[dict[Annotated[str, AfterValidator(_service_name)], _Servic
 
 
 def unfolded(services: Mapping[str, Service], taken: set[str]) -> dict[str, Any]:
-    """The settings that follow from ``services``; ``taken``: names that checks cannot have any more."""
+    """Return the settings derived from ``services``; generated check names avoid ``used_names``."""
     if not services:
         return {}
     names, checks, endpoints = dict.fromkeys(taken, 1), [], []
-    for service, its in services.items():
-        if its.dynamodb:
+    for service, definition in services.items():
+        if definition.dynamodb:
             name = _take(service, names)
-            endpoints.append(_store(its, its.dynamodb) | {"name": name, "service": service})
-        for check in its.checks:
+            endpoints.append(_store(definition, definition.dynamodb) | {"name": name, "service": service})
+        for check in definition.checks:
             name = _take(_name(service, check), names)
-            checks.append(check.model_dump(mode="json") | {"name": name, "service": service} | _inherited(check, its))
-    asked = {"checks": checks, "endpoints": endpoints, "path_hops": _hops(services.values())}
+            checks.append(
+                check.model_dump(mode="json") | {"name": name, "service": service} | _inherited(check, definition)
+            )
+    probe_settings = {"checks": checks, "endpoints": endpoints, "path_hops": _hops(services.values())}
     tables = {
-        table: its.objective or GLOBAL_OBJECTIVE
-        for service, its in services.items()
-        if its.objective is not None or its.replicas
-        for table in its.tables(service)
+        table: definition.objective or GLOBAL_OBJECTIVE
+        for service, definition in services.items()
+        if definition.objective is not None or definition.replicas
+        for table in definition.tables(service)
     }
-    slow = {table: its.slow.settings for name, its in services.items() if its.slow for table in its.tables(name)}
+    slow = {
+        table: definition.slow.settings
+        for name, definition in services.items()
+        if definition.slow
+        for table in definition.tables(name)
+    }
     return {
-        "canary": {"zones": ["local"], "hosts_per_zone": 1, **asked},
+        "canary": {"zones": ["local"], "hosts_per_zone": 1, **probe_settings},
         "collector": {"history": {"enabled": False}, "service_counters": _counters(services)},
         "cfa": {"objectives": {"tables": tables, "slow": slow}},
     }
 
 
 def _inherited(check: AnyCheck, service: Service) -> dict[str, Any]:
-    """The service's addresses and version header, for a check that can have them and has none of its own."""
-    found: dict[str, Any] = {}
+    """Return the service's addresses and version header, for a check that supports them and sets none itself."""
+    inherited: dict[str, Any] = {}
     if isinstance(check, AddressedCheck) and not check.addresses:
-        found["addresses"] = service.addresses
+        inherited["addresses"] = service.addresses
     if isinstance(check, HttpCheck) and not check.version_header:
-        found["version_header"] = service.version_header
-    return found
+        inherited["version_header"] = service.version_header
+    return inherited
 
 
 def _store(service: Service, url: str) -> dict[str, Any]:
     parts = urlsplit(url)
     tls = parts.scheme == "https"
     port = parts.port or (443 if tls else 80)
-    same = {"table", "replicas", "profile", "signing_region", "access_key_id", "secret_access_key_file"}
-    told = service.model_dump(include=same)
-    return {"host": parts.hostname, "port": port, "tls": tls, "addresses": service.addresses} | told
+    copied_fields = {"table", "replicas", "profile", "signing_region", "access_key_id", "secret_access_key_file"}
+    copied = service.model_dump(include=copied_fields)
+    return {"host": parts.hostname, "port": port, "tls": tls, "addresses": service.addresses} | copied
 
 
 def _hops(services: Iterable[Service]) -> list[dict[str, str]]:
-    """In which zone each address is; an address is called after itself."""
+    """Return ``canary.path_hops``: the zone of each address, with the address itself as the router's name."""
     zone_of = {address: zone for service in services for address, zone in service.zone_of.items()}
     return [{"address": address, "router": address, "zone": zone} for address, zone in zone_of.items()]
 
 
 def _counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
-    """What servers count. What a check asks is the canaries' to judge: their own requests would be counted with the others."""
+    """Return ``collector.service_counters``.
+
+    Each entry lists the paths that checks probe. Those are left to the canaries, because the servers' counts for them
+    include the canaries' own requests.
+    """
     return [
         collected(
             service,
-            its.counters,
-            its.zone_of,
-            (urlsplit(check.url).path or "/" for check in its.checks if isinstance(check, HttpCheck)),
+            definition.counters,
+            definition.zone_of,
+            (urlsplit(check.url).path or "/" for check in definition.checks if isinstance(check, HttpCheck)),
         )
-        for service, its in services.items()
-        if its.counters
+        for service, definition in services.items()
+        if definition.counters
     ]
 
 
 def _name(service: str, check: AnyCheck) -> str:
-    """The user's, or ``shop-orders`` for ``/orders`` of ``shop``."""
+    """Return the check's configured name, or derive one, such as ``shop-orders`` for ``/orders`` of ``shop``."""
     if check.name != UNNAMED:
         return check.name
     match check:
         case HttpCheck():
-            part = re.sub(r"[^A-Za-z0-9._-]+", "-", urlsplit(check.url).path).strip("-._")
+            suffix = re.sub(r"[^A-Za-z0-9._-]+", "-", urlsplit(check.url).path).strip("-._")
         case TcpCheck():
-            part = f"tcp-{check.port}"
+            suffix = f"tcp-{check.port}"
         case _:
-            part = check.kind
-    return f"{service}-{part}"[:_NAME_LENGTH] if part else service[:_NAME_LENGTH]
+            suffix = check.kind
+    return f"{service}-{suffix}"[:_NAME_LENGTH] if suffix else service[:_NAME_LENGTH]
 
 
 def _take(name: str, taken: dict[str, int]) -> str:
-    """``name``, or ``name-2`` and so on; ``taken`` has each name with its last number."""
-    found = name
-    while found in taken:
+    """Reserve and return ``name``, or ``name-2`` and so on; ``used_names`` maps each name to its last number."""
+    candidate = name
+    while candidate in taken:
         taken[name] += 1
-        found = f"{name}-{taken[name]}"
-    taken[found] = 1
-    return found
+        candidate = f"{name}-{taken[name]}"
+    taken[candidate] = 1
+    return candidate

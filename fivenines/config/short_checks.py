@@ -1,4 +1,4 @@
-"""A check in a few words, as ``services`` has it, written out as ``canary.checks`` takes it (pure)."""
+"""Expand the shorthand checks of the ``services`` section into full entries of ``canary.checks`` (pure)."""
 
 import json
 from typing import Any
@@ -10,13 +10,13 @@ from fivenines.config.durations import seconds_of
 
 METHODS = ("get", "post", "put", "patch", "delete")
 WRITTEN = (200, 201, 202, 204)
-"""What a request that changes something is answered with when all is well."""
+"""The statuses that count as success, by default, for methods other than GET."""
 UNNAMED = "unnamed"
-"""A check without a name of the user's: it is called after its service and its URL's path."""
+"""Placeholder name of a check; it is replaced by one derived from the service's name and the URL's path."""
 
 
 class Asked(BaseModel):
-    """A check in a few words; whatever canary.checks takes for its kind may stand beside them."""
+    """A check in shorthand. Any canary.checks setting for its kind may be added."""
 
     model_config = ConfigDict(extra="allow")
 
@@ -28,32 +28,37 @@ class Asked(BaseModel):
     delete: str | None = None
     json_body: JsonValue = Field(None, alias="json", description="the request's body")
     expect: JsonValue = Field(
-        None, description="a status, a text in the body, or JSON paths with their values; of dns://: the records"
+        None,
+        description="the expected status, text in the body, or JSON paths with their values; for dns://, the records",
     )
-    every: str | float | None = Field(None, description="how often, such as 10s; none: canary.cadence_seconds")
-    within: str | float | None = Field(None, description="what takes longer has failed; none: canary.deadline_seconds")
-    name: str | None = Field(None, description="none: the service's name and the URL's path")
+    every: str | float | None = Field(
+        None, description="the interval between probes, such as 10s; default: canary.cadence_seconds"
+    )
+    within: str | float | None = Field(
+        None, description="the timeout, after which the check fails; default: canary.deadline_seconds"
+    )
+    name: str | None = Field(None, description="default: derived from the service's name and the URL's path")
 
 
 def written_out(given: Any) -> dict[str, Any]:
-    """A URL, or a check in a few words, as canary.checks takes it. Raises ``ValueError`` that says what would be right."""
+    """Expand a URL or shorthand check into an entry of ``canary.checks``; raise ``ValueError`` if it is invalid."""
     if not isinstance(given, dict):
         given = {"url": given}
     check: dict[str, Any] = {"name": UNNAMED, **given}
-    for word, setting in (("every", "cadence_seconds"), ("within", "deadline_seconds")):
-        if word in check:
-            check[setting] = seconds_of(check.pop(word))
+    for shorthand, setting in (("every", "cadence_seconds"), ("within", "deadline_seconds")):
+        if shorthand in check:
+            check[setting] = seconds_of(check.pop(shorthand))
     if "kind" in check:
         return check
-    named = [word for word in ("url", *METHODS) if word in check]
-    if len(named) != 1:
+    url_keys = [key for key in ("url", *METHODS) if key in check]
+    if len(url_keys) != 1:
         raise ValueError("a check names one URL: https://HOST/PATH, {post: URL, json: …} or {url: URL, every: 10s}")
-    made = _of_url(check.pop(named[0]), "get" if named[0] == "url" else named[0])
+    derived = _of_url(check.pop(url_keys[0]), "get" if url_keys[0] == "url" else url_keys[0])
     if "json" in check:
-        check |= _json_request(made["kind"], check.pop("json"), check.get("headers", {}))
+        check |= _json_request(derived["kind"], check.pop("json"), check.get("headers", {}))
     if "expect" in check:
-        made |= _expected(made["kind"], check.pop("expect"))
-    return made | check
+        derived |= _expected(derived["kind"], check.pop("expect"))
+    return derived | check
 
 
 def _of_url(url: Any, method: str) -> dict[str, Any]:
@@ -81,11 +86,11 @@ def _json_request(kind: str, body: Any, headers: Any) -> dict[str, Any]:
 
 
 def _expected(kind: str, expect: Any) -> dict[str, Any]:
-    several = expect if isinstance(expect, list) else [expect]
+    values = expect if isinstance(expect, list) else [expect]
     if kind == "dns":
-        return {"expect_answers": several}
+        return {"expect_answers": values}
     if kind != "http":
         return {"expect": expect}
     if isinstance(expect, dict):
         return {"expect_json": expect}
-    return {"expect_status" if all(isinstance(one, int) for one in several) else "expect_body": several}
+    return {"expect_status" if all(isinstance(value, int) for value in values) else "expect_body": values}

@@ -1,4 +1,4 @@
-"""``slow`` of a service: ``500 ms``, or ``{limit: 500 ms, objective: 99 %}`` (pure)."""
+"""Parse a service's latency objective, ``slow: 500 ms`` or ``slow: {limit: 500 ms, objective: 99 %}`` (pure)."""
 
 import re
 from typing import Annotated, Any
@@ -11,14 +11,14 @@ from fivenines.config.ratios import ratio_of
 
 
 def _limit_of(given: Any) -> float:
-    """In milliseconds. Raises ``ValueError`` that says what would be right."""
+    """Parse a latency limit to milliseconds; raise ``ValueError`` if it is invalid."""
     if re.fullmatch(r"[\d.]+", text := str(given).strip()):
         raise ValueError(f"{text} has no unit; write it like 500 ms or 0.5 s")
     return counted(round(seconds_of(text) * 1000, 6))
 
 
 class _Slow(BaseModel):
-    """What takes longer than the limit is slow."""
+    """A latency objective: a response that takes longer than the limit counts as slow."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -26,12 +26,12 @@ class _Slow(BaseModel):
         description="1, 2, 5, 10, 20, 50, 100, 200 or 500 ms, 1, 2 or 5 s"
     )
     objective: Annotated[float, BeforeValidator(ratio_of, json_schema_input_type=str | float)] = Field(
-        0.99, description="the share of good answers that come within the limit"
+        0.99, description="the fraction of successful responses that must arrive within the limit"
     )
 
     @property
     def settings(self) -> dict[str, float]:
-        """As an entry of ``cfa.objectives.slow``."""
+        """The objective as an entry of ``cfa.objectives.slow``."""
         return {"limit_ms": self.limit, "objective": self.objective}
 
 

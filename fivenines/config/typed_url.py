@@ -1,4 +1,7 @@
-"""A service's address as people type it: without a scheme, in capitals, with an umlaut or spaces around it (pure)."""
+"""Normalize an address typed for ``fivenines watch`` into URLs (pure).
+
+The address may lack a scheme, or contain capitals, non-ASCII letters or surrounding spaces.
+"""
 
 import ipaddress
 import re
@@ -9,34 +12,34 @@ _SCHEME = re.compile(r"([a-z][a-z0-9+.-]*)://", re.IGNORECASE)
 
 
 def candidates(typed: str) -> tuple[str, ...]:
-    """The URLs that may be meant, likeliest first; raises ``ValueError`` when there is none.
+    """Return the URLs that the text may mean, most likely first; raise ``ValueError`` if there is none.
 
     Without a scheme these are https and http; http comes first for localhost and IP addresses.
     """
     text = typed.strip()
-    given = _SCHEME.match(text)
-    if given and given[1].lower() not in ("http", "https"):
+    scheme_match = _SCHEME.match(text)
+    if scheme_match and scheme_match[1].lower() not in ("http", "https"):
         raise ValueError(
             f"{text}: only http:// and https:// can be watched so; docs/reference/canary.md has the other checks"
         )
-    rest = text[given.end() :] if given else text
+    rest = text[scheme_match.end() :] if scheme_match else text
     try:
         url = URL(f"https://{rest}")
         if not url.raw_host:
-            raise ValueError("it names no host")  # noqa: TRY301 - told like what the library finds
+            raise ValueError("it names no host")  # noqa: TRY301 - reported like the library's errors
     except ValueError as error:
         raise ValueError(f"{text}: not an address ({error}); write it like https://shop.example/health") from error
     if url.user is not None or url.password is not None:
         raise ValueError(f"{url.host}: no user name in the address: give the check a username and a password_file")
-    if given:
-        schemes: tuple[str, ...] = (given[1].lower(),)
+    if scheme_match:
+        schemes: tuple[str, ...] = (scheme_match[1].lower(),)
     else:
         schemes = ("http", "https") if _is_near(url.raw_host or "") else ("https", "http")
     return tuple(str(URL(f"{scheme}://{rest}").with_fragment(None)) for scheme in schemes)
 
 
 def name_of(url: str) -> str:
-    """What a service is called after its address: the host, without ``www.``."""
+    """Return the default service name for a URL: its host without ``www.``."""
     host = (URL(url).raw_host or "").removeprefix("www.")
     return re.sub(r"[^a-z0-9._-]+", "-", host).strip("-._")[:64] or "localhost"
 

@@ -1,4 +1,4 @@
-"""A part of this process on an event loop of its own, in a thread: nothing that the others compute makes it late (shell)."""
+"""Run a component on its own event loop in a thread, so that other components' computation cannot delay it (shell)."""
 
 import asyncio
 import contextlib
@@ -9,35 +9,35 @@ Run = Callable[[asyncio.Event], Coroutine[Any, Any, None]]
 
 
 async def apart(run: Run, ready: asyncio.Event) -> None:
-    """Until cancelled, or until it ends by itself; its error is raised here."""
-    here = asyncio.get_running_loop()
-    there = type(here)()
-    task = there.create_task(run(_Told(here, ready)))
+    """Call ``run`` on a new loop until it ends or this call is cancelled; its error is raised here."""
+    caller_loop = asyncio.get_running_loop()
+    thread_loop = type(caller_loop)()
+    task = thread_loop.create_task(run(_Told(caller_loop, ready)))
 
-    def work() -> None:
+    def run_loop() -> None:
         try:
             with contextlib.suppress(asyncio.CancelledError):
-                there.run_until_complete(task)
-            there.run_until_complete(there.shutdown_default_executor())
+                thread_loop.run_until_complete(task)
+            thread_loop.run_until_complete(thread_loop.shutdown_default_executor())
         finally:
-            there.close()
+            thread_loop.close()
 
-    thread = here.run_in_executor(None, work)
+    thread = caller_loop.run_in_executor(None, run_loop)
     try:
         await asyncio.shield(thread)
     except asyncio.CancelledError:
-        there.call_soon_threadsafe(task.cancel)
+        thread_loop.call_soon_threadsafe(task.cancel)
         await thread
         raise
 
 
 class _Told(asyncio.Event):
-    """Is set in one thread, and waited for in another."""
+    """An event whose ``set`` is forwarded to an event on another thread's loop."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, ready: asyncio.Event) -> None:
         super().__init__()
         self._waiting, self._ready = loop, ready
 
     def set(self) -> None:
-        """Tell the one that waits."""
+        """Set the other thread's event."""
         self._waiting.call_soon_threadsafe(self._ready.set)

@@ -1,4 +1,7 @@
-"""What ``config check`` tries without the network: the files, addresses, patterns and probes that settings name (shell)."""
+"""Check the files, addresses, regular expressions and Python probes that a configuration names (shell).
+
+``fivenines config check`` and reloads run these checks. They use no network.
+"""
 
 import re
 import ssl
@@ -24,43 +27,43 @@ _SEVERAL_LINES = {"url_file", "credentials_file", "nkey_file", "secret_file"}
 
 
 def mistakes(config: Config, tree: Node, files_of: Collection[str]) -> Iterator[str]:
-    """``file:line: key: remedy`` for each; only the sections ``files_of`` must have their files on this machine."""
-    written: dict[Path, dict[str, int]] = {}
+    """Yield ``file:line: key: problem`` for each problem; files are read only for the sections in ``files_of``."""
+    lines_by_value: dict[Path, dict[str, int]] = {}
     for keys, leaf in tree.leaves():
-        written.setdefault(Path(at_home(leaf.text())), {})[".".join(map(str, keys))] = leaf.line
+        lines_by_value.setdefault(Path(at_home(leaf.text())), {})[".".join(map(str, keys))] = leaf.line
     for section in SECTIONS:
         for at, model, name, value in _settings(getattr(config, section), section):
-            key, wrong = at, value
+            key, bad_value = at, value
             try:
                 if isinstance(value, str):
                     _try_text(at, name, value)
                 if section in files_of and not _is_made_by_up(value, config):
                     _try_here(model, name, value)
             except UnusableFile as error:
-                key, wrong, problem = at.replace(name, error.setting), error.file, f"{error.file} {error.problem}"
+                key, bad_value, problem = at.replace(name, error.setting), error.file, f"{error.file} {error.problem}"
             except (OSError, ValueError) as error:
                 problem = str(error)
             else:
                 continue
-            lines = written.get(Path(wrong), {key: 1})
-            key = key if key in lines else next(iter(lines))  # services and notify have it under another key
+            lines = lines_by_value.get(Path(bad_value), {key: 1})
+            key = key if key in lines else next(iter(lines))  # it may be written under services or notify
             yield f"{tree.file}:{lines[key]}: {key}: {problem}"
 
 
 def _settings(model: BaseModel, at: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:
-    """Each text and path that is set: its full key, its model, and its name there."""
+    """Yield (full key, model, field name, value) for each string and path that is set."""
     for name, value in model:
         if name not in model.model_fields_set:
             continue
         entries = (
             dict(enumerate(value)) if isinstance(value, tuple) else value if isinstance(value, dict) else {"": value}
         )
-        for index, one in entries.items():
+        for index, entry in entries.items():
             key = f"{at}.{name}.{index}".removesuffix(".")
-            if isinstance(one, BaseModel):
-                yield from _settings(one, key)
-            elif isinstance(one, str | Path):
-                yield key, model, name, one
+            if isinstance(entry, BaseModel):
+                yield from _settings(entry, key)
+            elif isinstance(entry, str | Path):
+                yield key, model, name, entry
 
 
 def _is_made_by_up(value: str | Path, config: Config) -> bool:
@@ -91,7 +94,7 @@ def _is_url(text: str) -> bool:
 
 
 def _try_here(model: BaseModel, name: str, value: str | Path) -> None:
-    """Reads a file as the part that needs it will."""
+    """Load a file or Python probe the way its component will; raise OSError or ValueError if that fails."""
     if isinstance(model, PythonCheck) and name == "probe":
         load_probe(model.probe)
     if not isinstance(value, Path) or not name.endswith(("_file", "_files")):
@@ -108,5 +111,5 @@ def _try_here(model: BaseModel, name: str, value: str | Path) -> None:
             raise ValueError(f"{value} holds no http:// or https:// address; write the address alone, without quotes")
     elif name in _SEVERAL_LINES:
         secret_in(value)
-    elif not hasattr(model, f"{name.removesuffix('key_file')}certificate_file"):  # a key is tried with its certificate
+    elif not hasattr(model, f"{name.removesuffix('key_file')}certificate_file"):  # a key is checked with its cert
         token_in(value)

@@ -1,6 +1,7 @@
-"""The stack's control socket: how ``fivenines fault`` and ``fivenines drill`` reach a running stack (shell).
+"""Server and client of the control socket, through which commands reach a running stack (shell).
 
-HTTP over a Unix socket that only its owner can open: ``GET /state``, ``GET|POST /faults``, ``DELETE /faults/ID``, ``GET|POST /mitigations``.
+``fivenines fault``, ``fivenines drill`` and the alarm engine's mitigation hooks use it. It is HTTP over a Unix socket
+that only its owner can open: ``GET /state``, ``GET|POST /faults``, ``DELETE /faults/ID``, ``GET|POST /mitigations``.
 """
 
 import hashlib
@@ -24,15 +25,15 @@ MAX_BODY_BYTES = 64 * 1024
 
 
 class NotRunning(Exception):
-    """No stack answers in this state folder."""
+    """No stack responds on the control socket of this state directory."""
 
 
 class ControlError(Exception):
-    """The stack refused; the text says why."""
+    """The stack rejected a request; the message says why."""
 
 
 def socket_path(state_dir: Path) -> Path:
-    """Where the socket is; a folder with a very long name gets one in the temporary folder (the kernel's limit is 108 bytes)."""
+    """Return the socket's path; it is in the temporary folder if it would be too long (the limit is 108 bytes)."""
     path = state_dir.resolve() / "control.sock"
     if len(str(path)) <= MAX_SOCKET_PATH:
         return path
@@ -101,12 +102,12 @@ def _add_handler(faults: FaultControl) -> Handler:
 
 def _remove_handler(faults: FaultControl) -> Handler:
     async def handle(request: web.Request) -> web.StreamResponse:
-        identity = request.match_info["id"]
+        fault_id = request.match_info["id"]
         try:
-            removed_at = await faults.remove(identity)
+            removed_at = await faults.remove(fault_id)
         except KeyError:
-            return web.json_response({"error": f"no fault '{identity}' is in force"}, status=404)
-        return web.json_response({"id": identity, "removed_at": removed_at})
+            return web.json_response({"error": f"no fault '{fault_id}' is in force"}, status=404)
+        return web.json_response({"id": fault_id, "removed_at": removed_at})
 
     return handle
 
@@ -131,38 +132,38 @@ def _mitigate_handler(mitigations: Mitigations) -> Handler:
 
 
 def explain(error: Exception) -> str:
-    """What was wrong with a fault, in words."""
+    """Format an error, such as a failed validation of a fault, as a short message."""
     if isinstance(error, ValidationError):
         problems = (
             (".".join(str(part) for part in p["loc"]), p["msg"].removeprefix("Value error, ")) for p in error.errors()
         )
-        return "; ".join(f"{where}: {what}" if where else what for where, what in problems)
+        return "; ".join(f"{location}: {message}" if location else message for location, message in problems)
     return str(error)
 
 
 class ControlClient:
-    """The other end: talks to the stack of ``state_dir``."""
+    """Client for the control socket of the stack that uses ``state_dir``."""
 
     def __init__(self, state_dir: Path) -> None:
         self._path = socket_path(state_dir)
 
     async def state(self) -> dict[str, Any]:
-        """The stack's parts and addresses; raises :class:`NotRunning`."""
+        """Return the stack's processes and addresses; raise :class:`NotRunning` if there is no stack."""
         return await self._call("GET", "/state")
 
     async def faults(self) -> list[dict[str, Any]]:
-        """What is in force."""
+        """Return the active faults."""
         listed: list[dict[str, Any]] = (await self._call("GET", "/faults"))["faults"]
         return listed
 
     async def add(self, fault: Fault, lasts: float | None = None) -> dict[str, Any]:
-        """Put a fault in force; raises :class:`ControlError`."""
+        """Inject a fault, for ``lasts`` seconds if given; raise :class:`ControlError` if it is rejected."""
         body = {"fault": fault.model_dump(mode="json", by_alias=True, exclude_defaults=True), "lasts": lasts}
         return await self._call("POST", "/faults", body)
 
-    async def remove(self, identity: str) -> dict[str, Any]:
-        """Take a fault away; raises :class:`ControlError` when it is not there."""
-        return await self._call("DELETE", f"/faults/{identity}")
+    async def remove(self, fault_id: str) -> dict[str, Any]:
+        """Remove a fault; raise :class:`ControlError` if it is not active."""
+        return await self._call("DELETE", f"/faults/{fault_id}")
 
     async def _call(self, method: str, path: str, body: dict[str, Any] | None = None) -> dict[str, Any]:
         if not self._path.exists():
@@ -172,11 +173,11 @@ class ControlClient:
         try:
             async with (
                 aiohttp.ClientSession(connector=connector, timeout=timeout) as session,
-                session.request(method, f"http://control{path}", json=body) as answer,
+                session.request(method, f"http://control{path}", json=body) as response,
             ):
-                reply: dict[str, Any] = await answer.json()
+                reply: dict[str, Any] = await response.json()
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
             raise NotRunning("the stack of this folder does not answer; start it with 'fivenines up'") from error
-        if answer.status >= 400:
+        if response.status >= 400:
             raise ControlError(str(reply.get("error", reply)))
         return reply

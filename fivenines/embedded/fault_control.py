@@ -1,4 +1,7 @@
-"""Puts faults in force on the running stack, and takes them away again (shell)."""
+"""Inject faults into the running stack and remove them again (shell).
+
+Depending on the fault, the supervisor kills, freezes or restarts processes, or the fault is sent to their admin APIs.
+"""
 
 import asyncio
 import contextlib
@@ -21,7 +24,7 @@ logger = logging.getLogger("fivenines")
 
 @dataclass(frozen=True, slots=True)
 class ActiveFault:
-    """A fault in force. Times in UTC epoch seconds; ``until`` None means until somebody removes it."""
+    """An active fault. Times are UTC epoch seconds; if ``until`` is None, it lasts until it is removed."""
 
     id: str
     fault: Fault
@@ -30,13 +33,13 @@ class ActiveFault:
     until: float | None
 
     def to_json(self) -> dict[str, Any]:
-        """As ``fivenines fault list --json`` shows it."""
+        """Return the fault as ``fivenines fault list --json`` shows it."""
         fault = self.fault.model_dump(mode="json", by_alias=True, exclude_defaults=True)
         return {"id": self.id, "fault": fault, "in_force_at": self.in_force_at, "until": self.until}
 
 
 class FaultControl:
-    """The faults of one stack."""
+    """Applies, tracks and removes the faults of one stack."""
 
     def __init__(self, config: Config, topology: Topology, supervisor: Supervisor, admin_token: str | None) -> None:
         self._config = config
@@ -48,86 +51,86 @@ class FaultControl:
         self._ids = count(1)
 
     def active(self) -> list[ActiveFault]:
-        """What is in force, oldest first."""
+        """Return the active faults, oldest first."""
         return list(self._active.values())
 
     async def add(self, fault: Fault, lasts: float | None) -> ActiveFault:
-        """Put ``fault`` in force for ``lasts`` seconds; returns when it really is. Raises :class:`FaultRefused`."""
-        what = plan(fault, self._config, self._topology)
-        identity = f"f{next(self._ids)}"
-        await asyncio.gather(*(self._supervisor.hold_and_wait(name, identity) for name in what.kill))
-        for name in what.freeze:
+        """Inject ``fault`` for ``lasts`` seconds and return once it is in effect; raise :class:`FaultRefused`."""
+        fault_plan = plan(fault, self._config, self._topology)
+        fault_id = f"f{next(self._ids)}"
+        await asyncio.gather(*(self._supervisor.hold_and_wait(name, fault_id) for name in fault_plan.kill))
+        for name in fault_plan.freeze:
             self._supervisor.freeze(name)
-        await self._tell_all(identity, fault, what)
+        await self._tell_all(fault_id, fault, fault_plan)
         in_force_at = time.time()
-        restarts = [asyncio.create_task(self._supervisor.restart(name)) for name in what.restart]
+        restarts = [asyncio.create_task(self._supervisor.restart(name)) for name in fault_plan.restart]
         until = in_force_at + lasts if lasts is not None else None
-        active = ActiveFault(identity, fault, what, in_force_at, until)
-        if what.restart:
+        active = ActiveFault(fault_id, fault, fault_plan, in_force_at, until)
+        if fault_plan.restart:
             await asyncio.gather(*restarts)
             return active  # a restart is an event, not a state: there is nothing to remove
-        self._active[identity] = active
+        self._active[fault_id] = active
         if lasts is not None:
-            self._timers[identity] = asyncio.create_task(self._remove_after(identity, lasts))
-        logger.info("fault_added id=%s kind=%s", identity, fault.kind)
+            self._timers[fault_id] = asyncio.create_task(self._remove_after(fault_id, lasts))
+        logger.info("fault_added id=%s kind=%s", fault_id, fault.kind)
         return active
 
-    async def _remove_after(self, identity: str, seconds: float) -> None:
+    async def _remove_after(self, fault_id: str, seconds: float) -> None:
         await asyncio.sleep(seconds)
-        self._timers.pop(identity, None)
-        await self.remove(identity)
+        self._timers.pop(fault_id, None)
+        await self.remove(fault_id)
 
-    async def remove(self, identity: str) -> float:
-        """Take a fault away; returns when (UTC epoch seconds). Raises KeyError."""
-        active = self._active.pop(identity)
-        timer = self._timers.pop(identity, None)
+    async def remove(self, fault_id: str) -> float:
+        """Remove a fault and return the time (UTC epoch seconds); raise KeyError if it is not active."""
+        active = self._active.pop(fault_id)
+        timer = self._timers.pop(fault_id, None)
         if timer is not None:
             timer.cancel()
         for name in active.plan.freeze:
             self._supervisor.thaw(name)
-        await asyncio.gather(*(self._supervisor.release(name, identity) for name in active.plan.kill))
-        await asyncio.gather(*(self._untell(name, identity) for name in active.plan.tell))
-        logger.info("fault_removed id=%s kind=%s", identity, active.fault.kind)
+        await asyncio.gather(*(self._supervisor.release(name, fault_id) for name in active.plan.kill))
+        await asyncio.gather(*(self._untell(name, fault_id) for name in active.plan.tell))
+        logger.info("fault_removed id=%s kind=%s", fault_id, active.fault.kind)
         return time.time()
 
     async def tell_again(self, part: str) -> None:
-        """Tell a part that has just started which faults it is to carry out."""
+        """Send the active faults that concern it to a process that has just started."""
         for active in self.active():
             if part in active.plan.tell:
                 with contextlib.suppress(FaultRefused):
                     await self._tell(part, active.id, active.fault)
 
-    async def _tell_all(self, identity: str, fault: Fault, what: Plan) -> None:
+    async def _tell_all(self, fault_id: str, fault: Fault, what: Plan) -> None:
         running = [name for name in what.tell if self._supervisor.children[name].running]
         try:
-            await asyncio.gather(*(self._tell(name, identity, fault) for name in running))
+            await asyncio.gather(*(self._tell(name, fault_id, fault) for name in running))
         except FaultRefused:
-            await asyncio.gather(*(self._untell(name, identity) for name in running))
+            await asyncio.gather(*(self._untell(name, fault_id) for name in running))
             raise
 
     def _url(self, part: str) -> str:
         return self._supervisor.children[part].part.ready_url.removesuffix("/ready") + "/faults"
 
-    async def _tell(self, part: str, identity: str, fault: Fault) -> None:
-        body = {"id": identity, "fault": fault.as_told()}
+    async def _tell(self, part: str, fault_id: str, fault: Fault) -> None:
+        body = {"id": fault_id, "fault": fault.as_told()}
         try:
-            async with self._session() as session, session.post(self._url(part), json=body) as answer:
-                if answer.status >= 400:
-                    raise FaultRefused(f"{part} refused the fault: {(await answer.text())[:300]}")
+            async with self._session() as session, session.post(self._url(part), json=body) as response:
+                if response.status >= 400:
+                    raise FaultRefused(f"{part} refused the fault: {(await response.text())[:300]}")
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
             raise FaultRefused(f"{part} does not answer: {error or type(error).__name__}") from error
 
-    async def _untell(self, part: str, identity: str) -> None:
-        # A part that is down forgets its faults by itself.
+    async def _untell(self, part: str, fault_id: str) -> None:
+        # Errors can be ignored: a process that is down has lost its faults anyway.
         with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError):
-            async with self._session() as session, session.delete(f"{self._url(part)}/{identity}"):
+            async with self._session() as session, session.delete(f"{self._url(part)}/{fault_id}"):
                 pass
 
     def _session(self) -> aiohttp.ClientSession:
         return aiohttp.ClientSession(headers=self._headers, timeout=aiohttp.ClientTimeout(total=5.0))
 
     async def close(self) -> None:
-        """Forget the timers; faults end with the stack."""
+        """Cancel the expiry timers; the faults themselves end with the stack."""
         for timer in self._timers.values():
             timer.cancel()
         await asyncio.gather(*self._timers.values(), return_exceptions=True)

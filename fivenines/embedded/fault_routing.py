@@ -1,4 +1,4 @@
-"""Who carries out a fault: which processes are killed, stopped or told (pure)."""
+"""Decide which of the stack's processes a fault kills, freezes, restarts or is sent to (pure)."""
 
 from dataclasses import astuple, dataclass
 
@@ -9,18 +9,18 @@ from fivenines.config.regions import is_witness
 
 
 class FaultRefused(ValueError):
-    """A fault that cannot be put in force: its part is not built, or its place does not exist. The text says which."""
+    """A fault cannot be injected, for example because it is not implemented or its target does not exist."""
 
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What the supervisor does with a fault: kill (and keep down), freeze, restart parts, and tell admin URLs."""
+    """The names of the processes to kill (and keep down), freeze, restart or notify for one fault."""
 
     kill: tuple[str, ...] = ()
     freeze: tuple[str, ...] = ()
     restart: tuple[str, ...] = ()
     tell: tuple[str, ...] = ()
-    """Names of parts whose admin API takes the fault."""
+    """The processes that receive the fault through their admin API."""
 
 
 _TOLD_TO_ALL_ZONES = {FaultKind.TLS, FaultKind.ERROR}
@@ -28,16 +28,16 @@ _NETWORK = {FaultKind.PARTITION, FaultKind.DELAY, FaultKind.DROP}
 
 
 def plan(fault: Fault, config: Config, topology: Topology) -> Plan:
-    """Who carries out ``fault``; raises :class:`FaultRefused`."""
+    """Validate ``fault`` and return the plan for injecting it; raise :class:`FaultRefused` if it is invalid."""
     if fault.kind in NOT_BUILT_YET:
         raise FaultRefused(f"{fault.kind} is not built yet: the bundled store has no such part to break")
     _check_places(fault, config, topology)
-    found = _plan(fault, config, topology)
+    fault_plan = _plan(fault, config, topology)
     if is_witness(config):
-        found = Plan(*(tuple(name for name in names if name.startswith("zone-")) for names in astuple(found)))
-        if found == Plan():
+        fault_plan = Plan(*(tuple(name for name in names if name.startswith("zone-")) for names in astuple(fault_plan)))
+        if fault_plan == Plan():
             raise FaultRefused(f"{config.cluster.region} is the witness: it runs only the store's zones")
-    return found
+    return fault_plan
 
 
 def _plan(fault: Fault, config: Config, topology: Topology) -> Plan:
@@ -88,11 +88,11 @@ def _check_places(fault: Fault, config: Config, topology: Topology) -> None:
         "canary": hosts,
         "endpoint": {*topology.endpoint_hosts, "any"},
     }
-    for place, names in known.items():
-        given = getattr(fault, place)
-        if given is not None and given not in names:
-            raise FaultRefused(f"there is no {place} '{given}'; there is: {', '.join(sorted(names))}")
+    for field, names in known.items():
+        target = getattr(fault, field)
+        if target is not None and target not in names:
+            raise FaultRefused(f"there is no {field} '{target}'; there is: {', '.join(sorted(names))}")
     components = hosts | {name for zone in topology.zones for name in zone.components}
-    for given in (fault.source, fault.target):
-        if isinstance(given, str) and given not in components:
-            raise FaultRefused(f"there is no component '{given}'; there is: {', '.join(sorted(components))}")
+    for target in (fault.source, fault.target):
+        if isinstance(target, str) and target not in components:
+            raise FaultRefused(f"there is no component '{target}'; there is: {', '.join(sorted(components))}")

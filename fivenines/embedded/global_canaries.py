@@ -1,15 +1,19 @@
-"""The global tables that canaries of the bundled store probe beside their regional one, and their objective (pure)."""
+"""Derive the tables, endpoints and objectives for probing the bundled store's global tables (pure).
+
+A global table is replicated across regions. With several regions, canaries probe one per consistency mode, in addition
+to their regional table.
+"""
 
 from canary.config import EndpointConfig
 from cluster.config import ClusterConfig, TableConfig
 from fivenines.config.services import GLOBAL_OBJECTIVE
 
 SERVICES = {"eventual": "global", "strong": "global-strong"}
-"""By consistency mode. Each is a row of its own beside ``store``."""
+"""The service name for each consistency mode. Each is shown as a separate service next to ``store``."""
 
 
 def table_of(service: str) -> str:
-    """The canaries' own table: they never write to a customer's."""
+    """Return the name of the canaries' own table for a service; they never write to a customer's table."""
     return f"canary-{service}"
 
 
@@ -19,14 +23,21 @@ def _services(cluster: ClusterConfig) -> dict[str, str]:
 
 
 def tables(cluster: ClusterConfig) -> tuple[TableConfig, ...]:
-    """The configured tables, and the canaries' global ones."""
+    """Return the configured tables plus the canaries' global tables."""
     known = {table.name for table in cluster.tables}
     added = [{"name": table_of(service), "global": mode} for mode, service in _services(cluster).items()]
-    return (*cluster.tables, *(TableConfig.model_validate(one) for one in added if one["name"] not in known))
+    return (
+        *cluster.tables,
+        *(
+            TableConfig.model_validate(table_settings)
+            for table_settings in added
+            if table_settings["name"] not in known
+        ),
+    )
 
 
 def endpoints(cluster: ClusterConfig, regional: EndpointConfig) -> tuple[EndpointConfig, ...]:
-    """There is no global endpoint: canaries reach the global tables through one of their own region."""
+    """Return a copy of the regional endpoint for each global table, since there is no global endpoint."""
     shared = {
         "replicas": tuple(name for name in cluster.regions if name != cluster.witness),
         "signing_region": cluster.region,
@@ -39,11 +50,11 @@ def endpoints(cluster: ClusterConfig, regional: EndpointConfig) -> tuple[Endpoin
 
 
 def via(cluster: ClusterConfig) -> dict[str, str]:
-    """The regional endpoint behind each of :func:`endpoints`: when it fails, that is one incident."""
+    """Map each of :func:`endpoints` to the regional endpoint it uses, so that its failure opens one incident."""
     return dict.fromkeys(_services(cluster).values(), cluster.endpoints[0])
 
 
 def objectives(cluster: ClusterConfig) -> dict[str, float]:
-    """Of every global table, as servers and customers count it, and as canaries do."""
+    """Return the objective of every global table, under the names used by servers, customers and canaries."""
     probed = [name for service in _services(cluster).values() for name in (service, f"{service}/{table_of(service)}")]
     return dict.fromkeys([*probed, *(table.name for table in tables(cluster) if table.global_mode)], GLOBAL_OBJECTIVE)

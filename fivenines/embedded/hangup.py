@@ -1,4 +1,4 @@
-"""SIGHUP means "read the configuration again", unless it comes from a terminal that was closed (shell)."""
+"""Treat SIGHUP as a request to reload the configuration, unless it comes from a closed terminal (shell)."""
 
 import asyncio
 import os
@@ -6,22 +6,22 @@ import signal
 
 
 def hangups() -> asyncio.Event:
-    """An event that SIGHUP sets. If our terminal is gone, the process stops as with SIGTERM, except under ``nohup``."""
-    asked = asyncio.Event()
+    """Return an event that SIGHUP sets. If the terminal was closed, raise SIGTERM instead, except under ``nohup``."""
+    reload_requested = asyncio.Event()
     under_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
     attached = _has_terminal()
 
     def on_signal() -> None:
         nonlocal attached
         if not attached or _has_terminal():
-            asked.set()
+            reload_requested.set()
             return
         attached = False
         if not under_nohup:
             signal.raise_signal(signal.SIGTERM)
 
     asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, on_signal)
-    return asked
+    return reload_requested
 
 
 def _has_terminal() -> bool:

@@ -1,6 +1,7 @@
-"""What the embedded stack does for a mitigation: routers out of the DNS, a bad version rolled back, and back again (shell).
+"""Carry out the alarm engine's automatic mitigations on the bundled store (shell).
 
-The bundled store's own answer to the hooks of :mod:`cfa.deployments.mitigation.hooks`, on the control socket.
+The hooks of :mod:`cfa.deployments.mitigation.hooks` call this through the control socket. It withdraws routers from DNS
+and restores them, or rolls back a bad version.
 """
 
 import asyncio
@@ -17,7 +18,7 @@ HEALTH_SECONDS = 2.0
 
 
 class Order(BaseModel):
-    """The body of ``POST /mitigations``. What else the judgement says of the incident is for other hooks."""
+    """The body of ``POST /mitigations``. Further incident fields are meant for other hooks and are ignored."""
 
     model_config = ConfigDict(frozen=True, extra="ignore")
 
@@ -27,11 +28,11 @@ class Order(BaseModel):
 
 
 class MitigationRefused(ValueError):
-    """There is nothing here that could be done for this scope, or it was refused; the text says why."""
+    """No mitigation exists for this scope, or it failed; the message says why."""
 
 
 class Mitigations:
-    """Actions in force, by key. The set of withdrawn routers is always told to the DNS as a whole."""
+    """The active mitigations, by key. Each change sends the complete set of withdrawn routers to the name server."""
 
     def __init__(self, topology: Topology, faults: FaultControl, headers: dict[str, str]) -> None:
         self._topology, self._faults, self._headers = topology, faults, headers
@@ -39,22 +40,25 @@ class Mitigations:
         self._turn = asyncio.Lock()
 
     async def carry_out(self, order: Order) -> bool:
-        """True: done, or well again; False: not well yet. Raises :class:`MitigationRefused`."""
+        """Apply, check or undo a mitigation; raise :class:`MitigationRefused` if that is not possible.
+
+        Returns False only if a check finds the routers still unhealthy.
+        """
         if set(order.scope) == {"version"}:
             return await self._roll_back(order)
         routers = self._routers(order.scope)
         if order.verb == "check":
             return all(await asyncio.gather(*(self._is_well(router) for router in routers)))
         async with self._turn:
-            wanted = {key: names for key, names in self._out.items() if key != order.key}
+            withdrawn = {key: names for key, names in self._out.items() if key != order.key}
             if order.verb == "do":
-                wanted[order.key] = frozenset(router.name for router in routers)
-            await self._withdraw(frozenset().union(*wanted.values()))
-            self._out = wanted
+                withdrawn[order.key] = frozenset(router.name for router in routers)
+            await self._withdraw(frozenset().union(*withdrawn.values()))
+            self._out = withdrawn
         return True
 
     async def _roll_back(self, order: Order) -> bool:
-        """The version is taken off every router that runs it. Rolling forward again is for people."""
+        """Remove the version from every router that runs it. Deploying it again is left to an operator."""
         if order.verb == "do":
             for active in self._faults.active():
                 if active.fault.kind is FaultKind.VERSION and active.fault.version == order.scope["version"]:
@@ -62,26 +66,26 @@ class Mitigations:
         return True
 
     def _routers(self, scope: dict[str, str]) -> list[Router]:
-        found = [
+        routers = [
             router
             for router in self._topology.routers
             if (set(scope) == {"router"} and router.name == scope["router"])
             or (set(scope) == {"zone"} and router.zone == scope["zone"])
         ]
-        if not found:
+        if not routers:
             raise MitigationRefused(f"nothing can be done here about {scope}")
-        return found
+        return routers
 
     async def _is_well(self, router: Router) -> bool:
-        """Whether the router answers its ping, and its zone says that it can serve everything."""
+        """Return True if the router responds to a ping and its zone reports that it is ready."""
         zone = next(zone for zone in self._topology.zones if zone.name == router.zone)
         first = next(iter(router.http.values()))
         return all(await asyncio.gather(self._answers(f"http://{first}/"), self._answers(f"http://{zone.admin}/ready")))
 
     async def _answers(self, url: str) -> bool:
         try:
-            async with self._session() as session, session.get(url) as answer:
-                return answer.status == 200
+            async with self._session() as session, session.get(url) as response:
+                return response.status == 200
         except (aiohttp.ClientError, TimeoutError, OSError):
             return False
 
@@ -90,15 +94,15 @@ class Mitigations:
         try:
             async with (
                 self._session() as session,
-                session.put(url, json={"routers": sorted(routers)}, headers=self._headers) as answer,
+                session.put(url, json={"routers": sorted(routers)}, headers=self._headers) as response,
             ):
-                if answer.status != 200:
-                    raise MitigationRefused(f"the DNS server refused: {(await answer.text())[:300]}")
+                if response.status != 200:
+                    raise MitigationRefused(f"the DNS server refused: {(await response.text())[:300]}")
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
             raise MitigationRefused(f"the DNS server does not answer: {error or type(error).__name__}") from error
 
     def view(self) -> dict[str, Any]:
-        """Which routers are out, and by which action."""
+        """Return the withdrawn routers, by mitigation key."""
         return {key: sorted(names) for key, names in sorted(self._out.items())}
 
     def _session(self) -> aiohttp.ClientSession:

@@ -1,6 +1,7 @@
-"""One process of the stack, as the supervisor and the command line start it (shell).
+"""Run one component (a "part"), such as the collector or one zone's canaries, in this process (shell).
 
-``python -m fivenines.embedded.part canary --zone az1 --config FILE`` runs until it is told to stop, or until its supervisor is gone.
+The supervisor starts it as ``python -m fivenines.embedded.part canary --zone az1 --config FILE``. It runs until it gets
+SIGINT or SIGTERM, or until the supervisor exits. The command line uses the same functions.
 """
 
 import argparse
@@ -26,17 +27,17 @@ from fivenines_core.io.validation_errors import without_secrets
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
 REFUSED = "reload.refused"
-"""The supervisor keeps a file of this name in ``state_dir`` while its last reload was refused."""
+"""A file of this name exists in ``state_dir`` as long as the supervisor's latest reload was rejected."""
 
 
 def coroutine_of(kind: str, config: Config, zone: str | None, ready: asyncio.Event | None = None) -> Awaitable[None]:
-    """The coroutine that is the part. Rooms are imported here, so that a process loads only its own."""
-    needs_zone = zone or ""
+    """Return the main coroutine of a component. Imports are local, so that a process loads only what it runs."""
+    zone_name = zone or ""
     match kind:
         case "zone":
             from cluster.process import run as run_zone  # noqa: PLC0415
 
-            return run_zone(config.cluster, needs_zone, ready)
+            return run_zone(config.cluster, zone_name, ready)
         case "dns":
             from cluster.dns.server import run as run_dns  # noqa: PLC0415
 
@@ -44,7 +45,7 @@ def coroutine_of(kind: str, config: Config, zone: str | None, ready: asyncio.Eve
         case "canary":
             from canary.process import run as run_canary  # noqa: PLC0415
 
-            return run_canary(config.canary, needs_zone, ready)
+            return run_canary(config.canary, zone_name, ready)
         case "collector":
             from collector.process import run as run_collector  # noqa: PLC0415
 
@@ -67,23 +68,23 @@ def coroutine_of(kind: str, config: Config, zone: str | None, ready: asyncio.Eve
 
 
 async def until_stopped(make: Callable[[], Awaitable[None]], parent_pipe: int | None = None) -> None:
-    """Run what ``make`` makes until SIGINT, SIGTERM, or the end of the supervisor's pipe; then cancel it and wait for its end."""
+    """Run ``make()`` until SIGINT, SIGTERM or the closing of the supervisor's pipe, then cancel and await it."""
     loop = asyncio.get_running_loop()
-    work = asyncio.ensure_future(make())
-    for number in (signal.SIGINT, signal.SIGTERM):
-        loop.add_signal_handler(number, work.cancel)
+    task = asyncio.ensure_future(make())
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        loop.add_signal_handler(signal_number, task.cancel)
     if parent_pipe is not None:
-        # The supervisor holds the other end and never writes: readable means that it is gone.
-        loop.add_reader(parent_pipe, work.cancel)
+        # The supervisor holds the other end and never writes, so a readable pipe means that it has exited.
+        loop.add_reader(parent_pipe, task.cancel)
     with contextlib.suppress(asyncio.CancelledError):
-        await work
+        await task
 
 
 def settle() -> None:
-    """What has been imported stays: no garbage collection need walk over it again.
+    """Exempt everything imported so far from garbage collection, and collect less often.
 
-    A full one stood still for 54 ms, and a canary's probes with it (`make bench NAME=canary-cost`).
-    Young objects are looked at every 2,000 instead of every 700: most are gone by then.
+    A full collection paused the process, and so a canary's probes, for 54 ms (`make bench NAME=canary-cost`). Young
+    objects are collected every 2,000 allocations instead of every 700; most are freed by then.
     """
     gc.collect()
     gc.freeze()
@@ -91,20 +92,20 @@ def settle() -> None:
 
 
 def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None = None) -> None:
-    """Run a part in this process until it is stopped."""
+    """Run a component in this process until it is stopped."""
 
-    def made() -> Awaitable[None]:
-        work = coroutine_of(kind, config, zone)
+    def make_coroutine() -> Awaitable[None]:
+        coroutine = coroutine_of(kind, config, zone)
         settle()
-        return work
+        return coroutine
 
-    disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double what every part's /metrics shows
+    disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
 
-    run(until_stopped(made, parent_pipe))
+    run(until_stopped(make_coroutine, parent_pipe))
 
 
 def run(work: Coroutine[Any, Any, None]) -> None:
-    """Run ``work`` on the fastest loop that is installed."""
+    """Run ``work`` on uvloop if it is installed, otherwise on asyncio's default loop."""
     try:
         import uvloop  # noqa: PLC0415
     except ImportError:
@@ -114,14 +115,14 @@ def run(work: Coroutine[Any, Any, None]) -> None:
 
 
 class _WithoutSecrets(logging.Formatter):
-    """Addresses lose their login and query, also in tracebacks and in the lines of libraries."""
+    """A log formatter that strips credentials and queries from URLs, also in tracebacks and library messages."""
 
     def format(self, record: logging.LogRecord) -> str:
         return without_secrets(super().format(record))
 
 
 def configure_logging(handler: logging.Handler | None = None) -> None:
-    """One line an event, UTC, on standard error unless ``handler`` writes elsewhere."""
+    """Log one line per event with a UTC timestamp, to ``handler`` or else to standard error."""
     logging.Formatter.converter = time.gmtime
     handler = handler or logging.StreamHandler()
     handler.setFormatter(
@@ -131,7 +132,7 @@ def configure_logging(handler: logging.Handler | None = None) -> None:
 
 
 def main() -> int:
-    """Entry point of ``python -m fivenines.embedded.part``."""
+    """Parse the arguments of ``python -m fivenines.embedded.part`` and run the component."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("kind", choices=KINDS)
     parser.add_argument("--zone")

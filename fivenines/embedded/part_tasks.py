@@ -1,4 +1,4 @@
-"""Parts as tasks of this process, which can be stopped and started one by one (shell)."""
+"""Run components as asyncio tasks of this process, so that a reload can restart them one by one (shell)."""
 
 import asyncio
 import contextlib
@@ -13,7 +13,10 @@ PATIENCE_SECONDS = 10.0
 
 
 class PartTasks(Running):
-    """A part that fails while it starts raises in :meth:`start`; one that fails later ends :meth:`running`."""
+    """Base class that runs each component as a task.
+
+    A failure during startup is raised by :meth:`start`; a later failure ends the :meth:`running` block.
+    """
 
     def __init__(self) -> None:
         self._tasks: dict[str, asyncio.Task[None]] = {}
@@ -21,11 +24,11 @@ class PartTasks(Running):
 
     @abstractmethod
     async def run(self, part: Part, config: Config, ready: asyncio.Event) -> None:
-        """The part, until it is cancelled."""
+        """Run one component until it is cancelled, setting ``ready`` once it is ready."""
 
     @contextlib.asynccontextmanager
     async def running(self, reloader: Reloader) -> AsyncIterator[None]:
-        """All parts run while the block does. Their errors are raised in an ``ExceptionGroup``."""
+        """Run all components for the duration of the block; their errors are raised in an ``ExceptionGroup``."""
         config = self.resolve(reloader.config)
         async with self._group:
             try:
@@ -34,11 +37,14 @@ class PartTasks(Running):
                 async with reloader.serving(self):
                     yield
             finally:
-                for name in reversed(list(self._tasks)):  # canaries end before the collector
+                for name in reversed(list(self._tasks)):  # stop the canaries before the collector
                     await self._end(name)
 
     async def start(self, part: Part, config: Config) -> None:
-        """Until it is ready, or goes on trying: it may be waiting for the very outage that it has to report."""
+        """Start a component and wait a limited time for it to be ready.
+
+        A timeout is not an error: the component may be held up by the very outage that it has to report.
+        """
         ready = asyncio.Event()
         task = self._tasks[part.name] = asyncio.create_task(self.run(part, config, ready))
         task.add_done_callback(lambda _: ready.set())
@@ -50,7 +56,7 @@ class PartTasks(Running):
         self._group.create_task(_watch(task))
 
     async def stop(self, part: Part) -> None:
-        """Waits for its end, if it runs."""
+        """Stop a component, if it is running, and wait for it to finish."""
         await self._end(part.name)
 
     async def _end(self, name: str) -> None:

@@ -1,4 +1,4 @@
-"""The processes of the embedded stack: their names, what each needs to be ready, where it listens (pure)."""
+"""List the components of the stack, with their names, readiness URLs and listening addresses (pure)."""
 
 from dataclasses import dataclass
 
@@ -9,7 +9,11 @@ from fivenines.config.regions import is_witness
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """One process. ``kind`` and ``zone`` say what to run; ``ready_url`` answers 200 when it is ready; ``wave`` orders the start."""
+    """One component to run.
+
+    ``kind`` and ``zone`` select the program. ``ready_url`` returns 200 once it is ready. Components with a lower
+    ``wave`` start first.
+    """
 
     name: str
     kind: str
@@ -20,12 +24,12 @@ class Part:
 
     @property
     def section(self) -> str:
-        """The section of the configuration that it runs by."""
+        """The configuration section that this component uses."""
         return "cluster" if self.kind in ("zone", "dns") else self.kind
 
 
 def parts_of(config: Config, topology: Topology) -> tuple[Part, ...]:
-    """Every process of the stack: first the store and the judges, then those who ask."""
+    """Return every component of the stack: the store, the monitoring components and the sample traffic."""
     zones = tuple(_zone_part(topology, index) for index in range(len(topology.zones)))
     if is_witness(config):
         return zones
@@ -40,7 +44,7 @@ def parts_of(config: Config, topology: Topology) -> tuple[Part, ...]:
 
 
 def watchers(config: Config) -> tuple[Part, ...]:
-    """What it takes to watch something: those who judge, then those who ask."""
+    """Return the components needed for monitoring: collector, alarm engine and console, then the canaries."""
     collector = Address(config.collector.host, config.collector.port)
     cfa = Address(config.cfa.host, config.cfa.port)
     console = Address(config.console.host, config.console.port)
@@ -51,7 +55,10 @@ def watchers(config: Config) -> tuple[Part, ...]:
         Part("collector", "collector", None, f"http://{collector}/ready", 0, (collector,)),
         Part("cfa", "cfa", None, f"http://{cfa}/ready", 0, (cfa,)),
         Part("console", "console", None, f"http://{console}/api/health", 0, (console,)),
-        *(Part(f"canary-{zone}", "canary", zone, f"http://{a}/ready", 1, (a,)) for zone, a in canaries),
+        *(
+            Part(f"canary-{zone}", "canary", zone, f"http://{address}/ready", 1, (address,))
+            for zone, address in canaries
+        ),
     )
 
 

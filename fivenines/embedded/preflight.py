@@ -1,4 +1,4 @@
-"""What is in the way of a stack, found before anything starts (shell)."""
+"""Check, before the stack starts, that its state directory and ports are free and its data is compatible (shell)."""
 
 import contextlib
 import fcntl
@@ -15,12 +15,12 @@ from fivenines.embedded.parts import Part
 
 
 class InTheWay(Exception):
-    """Something else holds what the stack needs; the text says what, and what to do."""
+    """Something prevents the stack from starting; the message says what it is and how to fix it."""
 
 
 @contextlib.contextmanager
 def only_one(state_dir: Path, console_url: str) -> Iterator[None]:
-    """Hold the lock of ``state_dir``; raises :class:`InTheWay` when another stack has it."""
+    """Hold the lock of ``state_dir``; raise :class:`InTheWay` if another stack holds it."""
     state_dir.mkdir(parents=True, exist_ok=True)
     with (state_dir / "lock").open("a+", encoding="utf-8") as file:
         try:
@@ -47,7 +47,7 @@ def _already_up(state_dir: Path, lock: str) -> str:
 
 
 def check_state(data_dir: Path) -> None:
-    """Raise :class:`InTheWay` when the store's files are of another version."""
+    """Raise :class:`InTheWay` if the store's files have another format version."""
     try:
         check(data_dir)
     except OtherFormat as error:
@@ -55,7 +55,7 @@ def check_state(data_dir: Path) -> None:
 
 
 def check_ports(parts: tuple[Part, ...]) -> None:
-    """Raise :class:`InTheWay` naming every address that is taken, by whom as far as can be seen, and the part that needs it."""
+    """Raise :class:`InTheWay` listing each address in use, the component that needs it and, if known, its holder."""
     taken = [(part.name, address) for part in parts for address in part.listens if not _free(address)]
     if not taken:
         return
@@ -65,14 +65,14 @@ def check_ports(parts: tuple[Part, ...]) -> None:
 
 
 def check_new_ports(old: tuple[Part, ...], new: tuple[Part, ...]) -> None:
-    """As :func:`check_ports`, for the IPv4 ports that ``old`` does not hold itself."""
+    """Run :func:`check_ports` for the new IPv4 ports, leaving out those that ``old`` already listens on."""
     held = {address.port for part in old for address in part.listens}
     check_ports(tuple(part for part in new if all(a.port not in held and ":" not in a.host for a in part.listens)))
 
 
 def _free(address: Address) -> bool:
     with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
-        # As asyncio's servers do: a connection in TIME_WAIT is not in the way.
+        # Like asyncio's servers, so that a connection in TIME_WAIT does not count as a conflict.
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             probe.bind((address.host, address.port))
@@ -82,7 +82,7 @@ def _free(address: Address) -> bool:
 
 
 def _holder(address: Address) -> str:
-    """Who listens at ``address``, on Linux and for processes that we may look at."""
+    """Describe the process listening at ``address``; this works on Linux, for processes that we may inspect."""
     inode = _listening_inode(address)
     if inode is not None:
         for entry in Path("/proc").glob("[0-9]*/fd/*"):
@@ -96,10 +96,10 @@ def _holder(address: Address) -> str:
 
 def _listening_inode(address: Address) -> str | None:
     packed = socket.inet_aton(address.host)[::-1].hex().upper()
-    wanted = {f"{packed}:{address.port:04X}", f"00000000:{address.port:04X}"}
+    local_addresses = {f"{packed}:{address.port:04X}", f"00000000:{address.port:04X}"}
     with contextlib.suppress(OSError):
         for line in Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]:
             fields = line.split()
-            if fields[1] in wanted and fields[3] == "0A":
+            if fields[1] in local_addresses and fields[3] == "0A":
                 return fields[9]
     return None

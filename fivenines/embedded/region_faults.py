@@ -1,4 +1,4 @@
-"""Sends each fault to the stack of its region (shell)."""
+"""Route the requests of ``fivenines fault`` to the control socket of the right region's stack (shell)."""
 
 from typing import Any
 
@@ -9,26 +9,30 @@ from fivenines.embedded.control import ControlClient, ControlError
 
 
 class RegionFaults:
-    """A fault without ``region`` goes to the first region. Those of other regions have ids such as ``west/f1``."""
+    """Fault client for all regions. The first region is the default; ids in others have a prefix, as in ``west/f1``."""
 
     def __init__(self, config: Config) -> None:
         self._first = config.cluster.region
-        self._clients = {name: ControlClient(its.state_dir) for name, its in regions(config).items()}
+        self._clients = {
+            name: ControlClient(region_config.state_dir) for name, region_config in regions(config).items()
+        }
 
     async def add(self, fault: Fault, lasts: float | None = None) -> dict[str, Any]:
-        """See :class:`ControlClient`."""
+        """Inject a fault in its region, as :meth:`ControlClient.add` does."""
         region = fault.region or self._first
         return self._named(region, await self._client(region).add(fault, lasts))
 
-    async def remove(self, identity: str) -> dict[str, Any]:
-        """See :class:`ControlClient`."""
-        region, _, local = identity.rpartition("/")
+    async def remove(self, fault_id: str) -> dict[str, Any]:
+        """Remove a fault from the region that its id names."""
+        region, _, local_id = fault_id.rpartition("/")
         region = region or self._first
-        return self._named(region, await self._client(region).remove(local))
+        return self._named(region, await self._client(region).remove(local_id))
 
     async def faults(self) -> list[dict[str, Any]]:
-        """Those of all regions."""
-        return [self._named(region, one) for region, client in self._clients.items() for one in await client.faults()]
+        """Return the active faults of all regions."""
+        return [
+            self._named(region, fault) for region, client in self._clients.items() for fault in await client.faults()
+        ]
 
     def _client(self, region: str) -> ControlClient:
         if region not in self._clients:

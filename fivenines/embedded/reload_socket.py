@@ -1,6 +1,7 @@
-"""How ``fivenines config reload`` reaches running processes: a Unix socket each, in ``<state_dir>/reload`` (shell).
+"""Server and client of the Unix sockets through which ``fivenines config reload`` reaches running processes (shell).
 
-A request and its answer are one line of JSON each. Only the owner of the folder can connect.
+Each process has one socket in ``<state_dir>/reload``. A request and its response are one line of JSON each. Only the
+owner of the folder can connect.
 """
 
 import asyncio
@@ -16,19 +17,19 @@ import msgspec
 
 logger = logging.getLogger("fivenines")
 MAX_PATH_BYTES = 100
-"""The kernel takes 108 on Linux and 104 on macOS."""
+"""The kernel's limit is 108 bytes on Linux and 104 on macOS."""
 PATIENCE_SECONDS = 180.0
 
 
 class Request(msgspec.Struct, frozen=True):
-    """``apply`` false: only check. ``file``: only a process that runs by this file is meant."""
+    """A request to reload. Without ``apply``, only validate. With ``file``, only processes using that file respond."""
 
     apply: bool = True
     file: str | None = None
 
 
 class Outcome(msgspec.Struct, frozen=True):
-    """What one process made of the file. With ``problems``, its old settings still run."""
+    """The result of a reload in one process. If there are ``problems``, it has kept its old settings."""
 
     process: str
     pid: int
@@ -48,9 +49,9 @@ class Outcome(msgspec.Struct, frozen=True):
 async def served(
     state_dir: Path, name: str, answer: Callable[[Request], Awaitable[Outcome | None]]
 ) -> AsyncIterator[None]:
-    """Answer requests while the block runs. A folder that cannot be written is no reason not to run."""
+    """Serve reload requests for the duration of the block. If the socket cannot be created, only log a warning."""
 
-    async def talk(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def handle_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer), contextlib.suppress(ValueError, OSError, asyncio.CancelledError):
             request = msgspec.json.decode(await reader.readline(), type=Request)
             writer.write(msgspec.json.encode(await answer(request)) + b"\n")
@@ -59,7 +60,7 @@ async def served(
     path = state_dir.absolute() / "reload" / f"{name}.{os.getpid()}.sock"  # noqa: ASYNC240 -- no I/O
     with contextlib.ExitStack() as stack:
         try:
-            server = await asyncio.start_unix_server(talk, _prepared(path, stack))
+            server = await asyncio.start_unix_server(handle_connection, _prepared(path, stack))
             stack.callback(server.close)
         except OSError as error:
             logger.warning("`fivenines config reload` cannot reach this process, SIGHUP can: %s", error)
@@ -67,7 +68,7 @@ async def served(
 
 
 def _prepared(path: Path, stack: contextlib.ExitStack) -> str:
-    """Where to listen; a path that is too long becomes a link to a short one."""
+    """Create the socket's folder and return the path to bind; a path that is too long is linked to a short one."""
     for folder in (path.parent.parent, path.parent):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     path.unlink(missing_ok=True)
@@ -78,7 +79,7 @@ def _prepared(path: Path, stack: contextlib.ExitStack) -> str:
 
 
 def sockets(state_dir: Path, pid: int | None) -> list[Path]:
-    """Those of all processes, canaries first, or that of one."""
+    """Return the sockets of all processes, canaries first, or only that of ``pid``."""
     try:
         return sorted(path for path in (state_dir / "reload").iterdir() if path.match(f"*.{pid or '*'}.sock"))
     except FileNotFoundError:
@@ -86,18 +87,18 @@ def sockets(state_dir: Path, pid: int | None) -> list[Path]:
 
 
 def ask(path: Path, request: Request) -> Outcome | None:
-    """None if the process is gone or is not meant. Raises ``OSError`` if it does not answer."""
-    with socket.socket(socket.AF_UNIX) as line:
-        line.settimeout(PATIENCE_SECONDS)
+    """Return the outcome, or None if the process is gone or uses another file; raise ``OSError`` on no response."""
+    with socket.socket(socket.AF_UNIX) as connection:
+        connection.settimeout(PATIENCE_SECONDS)
         try:
-            line.connect(str(path.resolve()))
+            connection.connect(str(path.resolve()))
         except (ConnectionRefusedError, FileNotFoundError):
             path.unlink(missing_ok=True)
             return None
-        line.sendall(msgspec.json.encode(request) + b"\n")
-        with line.makefile("rb") as answers:
-            answer = answers.readline()
-    if not answer:
+        connection.sendall(msgspec.json.encode(request) + b"\n")
+        with connection.makefile("rb") as stream:
+            response = stream.readline()
+    if not response:
         raise ConnectionError(f"{path.stem} ended before it answered; see its log")
-    outcome: Outcome | None = msgspec.json.decode(answer, type=Outcome | None)
+    outcome: Outcome | None = msgspec.json.decode(response, type=Outcome | None)
     return outcome

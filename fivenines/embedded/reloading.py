@@ -1,6 +1,7 @@
-"""Takes up a changed configuration, all or nothing: check it, restart the parts that it changes, go back if one fails (shell).
+"""Apply a changed configuration file to running components, completely or not at all (shell).
 
-Parts keep their state on disk, so a restart loses no result and repeats no page.
+A reload validates the file, restarts the components whose settings changed, and rolls back if one fails to start.
+Components keep their state on disk, so a restart loses no result and repeats no page.
 """
 
 import asyncio
@@ -28,48 +29,51 @@ logger = logging.getLogger("fivenines")
 
 
 class Refused(Exception):
-    """The new settings cannot run; the text has a line for each reason."""
+    """The new settings cannot be applied; the message has one line per reason."""
 
 
 @cache
 def last_reload() -> Gauge:
-    """The process' one gauge, made when it is first needed."""
-    meaning = "0 while the last reload of the configuration was refused and older settings run; else 1."
-    return Gauge("fivenines_config_last_reload_successful", meaning, registry=PROCESS)
+    """Return the process's gauge for the success of the last reload, creating it on first use."""
+    help_text = "0 while the last reload of the configuration was refused and older settings run; else 1."
+    return Gauge("fivenines_config_last_reload_successful", help_text, registry=PROCESS)
 
 
 class Running(ABC):
-    """The parts that one command runs. ``fixed``: the settings that it cannot change."""
+    """Starts and stops the components of one command for a :class:`Reloader`. ``fixed`` keys need a full restart."""
 
     name = "up"
     fixed: tuple[str, ...] = FIXED
 
     @abstractmethod
     def resolve(self, given: Config) -> Config:
-        """What the parts would run by; raises :class:`Refused`."""
+        """Return ``config`` with the derived values filled in; raise :class:`Refused` if it cannot be used."""
 
     @abstractmethod
     def parts(self, config: Config) -> tuple[Part, ...]:
-        """In the order of their start."""
+        """Return the components to run, in startup order."""
 
     @abstractmethod
     async def start(self, part: Part, config: Config, /) -> None:
-        """Raises whatever keeps the part from starting."""
+        """Start a component; raise whatever prevents it from starting."""
 
     @abstractmethod
     async def stop(self, part: Part) -> None:
-        """Waits for its end, if it runs."""
+        """Stop a component, if it is running, and wait for it to finish."""
 
-    def save(self, given: Config, resolved: Config) -> None:  # noqa: B027 -- a single part has nothing to save
-        """Write the settings down for other processes."""
+    def save(self, given: Config, resolved: Config) -> None:  # noqa: B027 -- a single component saves nothing
+        """Save the user's and the resolved configuration for other processes to read."""
 
     def report(self, *, successful: bool) -> None:
-        """Set the metric."""
+        """Publish the success or failure of the last reload as a metric."""
         last_reload().set(successful)
 
 
 class Reloader:
-    """``config`` is what runs now; ``amend`` adds to the file what the command line said."""
+    """Reloads the configuration file on request.
+
+    ``config`` is the configuration in effect. ``amend`` applies command-line overrides to each newly loaded file.
+    """
 
     def __init__(
         self,
@@ -85,16 +89,16 @@ class Reloader:
         self._turn = asyncio.Lock()
 
     def catch_sighup(self) -> None:
-        """Call it before the parts start: a SIGHUP that comes meanwhile waits."""
+        """Install the SIGHUP handler. Call this before the components start, so that an early SIGHUP is kept."""
         self._hangup = hangups()
 
     @contextlib.asynccontextmanager
     async def serving(self, running: Running) -> AsyncIterator[None]:
-        """Reload ``running`` on SIGHUP and on request. If the old settings do not start again, their error ends the block."""
+        """Reload ``running`` on SIGHUP and on request. If a rollback fails to start, its error ends the block."""
         running.report(successful=True)
         tasks: set[asyncio.Task[Outcome | None]] = set()
 
-        async def answer(request: Request) -> Outcome | None:
+        async def handle_request(request: Request) -> Outcome | None:
             task = group.create_task(self._answer(running, request))
             tasks.add(task)
             task.add_done_callback(tasks.discard)
@@ -105,7 +109,7 @@ class Reloader:
                 self._hangup.clear()
                 await self._answer(running, Request())
 
-        async with asyncio.TaskGroup() as group, served(self.config.state_dir, running.name, answer):
+        async with asyncio.TaskGroup() as group, served(self.config.state_dir, running.name, handle_request):
             tasks.add(group.create_task(on_sighup()))
             yield
             for task in tasks:
@@ -117,8 +121,8 @@ class Reloader:
         async with self._turn:
             try:
                 outcome = await self._reload(running, apply=request.apply)
-            except Refused as refusal:
-                outcome = Outcome(running.name, os.getpid(), problems=str(refusal).splitlines())
+            except Refused as rejection:
+                outcome = Outcome(running.name, os.getpid(), problems=str(rejection).splitlines())
         if request.apply or outcome.problems:
             logger.log(logging.ERROR if outcome.problems else logging.INFO, "%s", outcome)
             with contextlib.suppress(OSError):  # a full disk or a closed terminal must not end the monitoring
@@ -129,50 +133,52 @@ class Reloader:
 
     async def _reload(self, running: Running, *, apply: bool) -> Outcome:
         try:
-            given, keys, sections = await asyncio.to_thread(self._checked, running)
-        except Exception as error:  # whatever is wrong with the new file, the old settings go on
+            new_config, keys, sections = await asyncio.to_thread(self._checked, running)
+        except Exception as error:  # whatever is wrong with the new file, keep the old settings
             raise Refused(_reason(error)) from error
         if not apply:
             return Outcome(running.name, os.getpid(), keys)
         try:
-            restarted = await _switch(running, self.config, given, sections)
-        except Exception as error:  # noqa: BLE001 -- as above
+            restarted = await _switch(running, self.config, new_config, sections)
+        except Exception as error:  # noqa: BLE001 -- any failure must lead to a rollback
             reason = f"cannot start with the new settings: {_reason(error)}"
         else:
-            self.config, self._settings = given, settings(given)
+            self.config, self._settings = new_config, settings(new_config)
             return Outcome(running.name, os.getpid(), keys, restarted)
-        gc.collect()  # closes the files and locks of a part that was half built
-        await _switch(running, given, self.config, sections, back=True)
+        gc.collect()  # closes the files and locks of a partly constructed component
+        await _switch(running, new_config, self.config, sections, back=True)
         raise Refused(reason)
 
     def _checked(self, running: Running) -> tuple[Config, list[str], set[str]]:
-        """The file, its changed keys that matter here, and the sections whose parts must restart."""
-        from fivenines.embedded.config_files import mistakes  # noqa: PLC0415 -- it loads the canary
+        """Validate the file; return its configuration, the relevant changed keys, and the sections to restart."""
+        from fivenines.embedded.config_files import mistakes  # noqa: PLC0415 -- imports the canary package
 
         text, name = text_of(self._path), str(self._path)
-        given = self._amend(parse(text, name))
+        new_config = self._amend(parse(text, name))
         if not text.strip():
             raise ConfigError(f"{self._path} is empty; is it still being written?")
-        old, new = running.resolve(self.config), running.resolve(given)
-        ours = {part.section for part in (*running.parts(old), *running.parts(new))}
-        keys = within(changed(self._settings, settings(given)), {"state_dir", "services", "notify", *ours})
+        old, new = running.resolve(self.config), running.resolve(new_config)
+        own_sections = {part.section for part in (*running.parts(old), *running.parts(new))}
+        keys = within(changed(self._settings, settings(new_config)), {"state_dir", "services", "notify", *own_sections})
         problems = [f"{key} cannot change while running; restart for it" for key in within(keys, running.fixed)]
-        problems += renumbered(old, new) if "cfa" in ours else []
+        problems += renumbered(old, new) if "cfa" in own_sections else []
         if problems:
             raise Refused("\n".join(problems))
-        sections = {key.partition(".")[0] for key in (*keys, *changed(old.model_dump(), new.model_dump()))} & ours
-        if "cfa" in ours and watched(old) != watched(new):  # it ends the incidents of what is removed
+        sections = {
+            key.partition(".")[0] for key in (*keys, *changed(old.model_dump(), new.model_dump()))
+        } & own_sections
+        if "cfa" in own_sections and watched(old) != watched(new):  # the engine must close their incidents
             keys, sections = keys or ["canary"], sections | {"cfa"}
-        if problems := list(mistakes(given, document(text, name), sections)):
+        if problems := list(mistakes(new_config, document(text, name), sections)):
             raise Refused("\n".join(problems))
         preflight.check_new_ports(running.parts(old), running.parts(new))
-        return given, keys if sections else [], sections
+        return new_config, keys if sections else [], sections
 
 
 async def _switch(running: Running, old: Config, new: Config, sections: set[str], *, back: bool = False) -> list[str]:
-    """Stop the parts of ``sections``, and start them by ``new``; their names."""
+    """Stop the components of ``sections``, start them with the configuration ``new``, and return their names."""
     resolved = running.resolve(new)
-    with contextlib.suppress(*([OSError] if back else [])):  # a full disk may be why we go back
+    with contextlib.suppress(*([OSError] if back else [])):  # a full disk may be the reason for the rollback
         running.save(new, resolved)
     starting = [part for part in running.parts(resolved) if part.section in sections]
     stopping = [part for part in running.parts(running.resolve(old)) if part.section in sections]

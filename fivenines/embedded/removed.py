@@ -1,4 +1,4 @@
-"""Remembers which services and checks the configuration has named, so that the alarm engine learns of their removal (shell)."""
+"""Detect services and checks that were removed from the configuration, so their incidents can be closed (shell)."""
 
 import contextlib
 import time
@@ -11,7 +11,10 @@ from fivenines.config.changes import watched
 
 
 def with_removed(config: Config) -> CfaConfig:
-    """The alarm engine's settings, with ``removed`` filled in from ``watched.json`` in its folder."""
+    """Return the alarm engine's settings with ``removed`` filled in, and update its ``watched.json``.
+
+    That file lists every name ever configured, with the time of its removal if it is gone.
+    """
     path = config.cfa.data_dir / "watched.json"
     names = watched(config)
     known: dict[str, float | None] = {}

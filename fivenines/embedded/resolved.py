@@ -1,4 +1,7 @@
-"""The configuration that ``fivenines up`` has filled in, for its parts and for commands in the same folder (shell)."""
+"""Save and load the resolved configuration: the user's settings plus the values ``fivenines up`` filled in (shell).
+
+It is kept in the state directory, where child processes and other commands read it to find addresses and secrets.
+"""
 
 import os
 import tempfile
@@ -12,13 +15,13 @@ UNFOLDED = set(Watched.model_fields)
 
 
 def save(state_dir: Path, given: Config, resolved: Config) -> None:
-    """Write ``resolved`` down, and the settings that it was made of; what was unfolded already is left out."""
+    """Save ``resolved``, without the already expanded shorthand sections, and the settings it was derived from."""
     _write_private(state_dir / RESOLVED, resolved.model_dump_json(indent=1, exclude=UNFOLDED))
     _write_private(state_dir / GIVEN, _settings(given))
 
 
 def _write_private(path: Path, text: str) -> None:
-    """Settings may hold secrets. A new file with mode 0600 replaces the old one, whatever mode that had."""
+    """Replace ``path`` with a new file of mode 0600, whatever its old mode, because settings may hold secrets."""
     handle, draft = tempfile.mkstemp(dir=path.parent, prefix=path.name)
     try:
         with os.fdopen(handle, "w", encoding="utf-8") as file:
@@ -29,10 +32,10 @@ def _write_private(path: Path, text: str) -> None:
 
 
 def read(given: Config) -> Config:
-    """What was made of ``given`` in its ``state_dir``; ``given`` itself where nothing was, or of other settings."""
+    """Return the saved resolved configuration if it was derived from ``config``, otherwise ``config`` itself."""
     try:
         same = (given.state_dir / GIVEN).read_text(encoding="utf-8") == _settings(given)
-    except (FileNotFoundError, PermissionError):  # none, or another user's
+    except (FileNotFoundError, PermissionError):  # missing, or owned by another user
         return given
     return load(given.state_dir / RESOLVED) if same else given
 

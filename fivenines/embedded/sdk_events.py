@@ -1,7 +1,7 @@
-"""How the two sample applications report their calls: one like an SDK with client-side monitoring on, one by the hook (shell).
+"""Report the sample applications' requests to the collector, in the two ways that real customers can (shell).
 
-The first sends the datagrams that botocore sends with ``AWS_CSM_ENABLED=true``, the second counts with the hook's recorder: the
-embedded stack needs no SDK installed, and both ways into the ledger are in use for real.
+One sends the UDP datagrams that botocore sends with ``AWS_CSM_ENABLED=true`` (client-side monitoring). The other uses
+the recorder of our botocore hook. Both paths into the ledger are thus exercised without an SDK being installed.
 """
 
 import contextlib
@@ -20,7 +20,10 @@ REGION = "local"
 
 @dataclass(slots=True, kw_only=True)
 class Asked:
-    """An attempt, or a call with its last attempt's end. ``at``: UTC epoch seconds of its start; ``exception`` in the SDK's words."""
+    """One attempt, or a whole call with the result of its last attempt.
+
+    ``at`` is the start in UTC epoch seconds; ``exception`` is the name that the SDK gives the error.
+    """
 
     api: str
     table: str
@@ -35,30 +38,30 @@ class Asked:
 
 
 class EventSink(Protocol):
-    """Takes what an application saw to the collector."""
+    """Reports an application's request results to the collector."""
 
     def attempt(self, asked: Asked) -> None:
-        """One attempt has ended."""
+        """Report a finished attempt."""
         ...
 
     def call(self, asked: Asked) -> None:
-        """One call has ended, retries and all."""
+        """Report a finished call, which includes all its retries."""
         ...
 
     def close(self) -> None:
-        """Send what still waits, within two seconds."""
+        """Send any pending results, within two seconds."""
         ...
 
 
 class Datagrams(Protocol):
-    """What is used of a UDP socket."""
+    """The subset of a UDP socket's interface that :class:`SdkMonitor` uses."""
 
     def sendto(self, data: bytes, address: tuple[str, int], /) -> int:
-        """Send one; raises OSError."""
+        """Send one datagram; may raise OSError."""
         ...
 
     def close(self) -> None:
-        """Let go of it."""
+        """Close the socket."""
         ...
 
 
@@ -69,23 +72,23 @@ def _udp() -> socket.socket:
 
 
 class SdkMonitor:
-    """Datagrams of client-side monitoring, as botocore makes them (``botocore/monitoring.py``)."""
+    """Sends client-side monitoring datagrams in botocore's format (``botocore/monitoring.py``)."""
 
     def __init__(self, client_id: str, address: tuple[str, int], sock: Datagrams | None = None) -> None:
         self._client_id, self._address = client_id, address
         self._socket = sock or _udp()
 
     def attempt(self, asked: Asked) -> None:
-        """An ``ApiCallAttempt``."""
-        more = {"Fqdn": asked.host, "AttemptLatency": int(asked.latency_ms), "XAmznRequestId": asked.request_id}
-        self._send("ApiCallAttempt", asked, more, "")
+        """Send an ``ApiCallAttempt`` event."""
+        extra_fields = {"Fqdn": asked.host, "AttemptLatency": int(asked.latency_ms), "XAmznRequestId": asked.request_id}
+        self._send("ApiCallAttempt", asked, extra_fields, "")
 
     def call(self, asked: Asked) -> None:
-        """An ``ApiCall``."""
+        """Send an ``ApiCall`` event."""
         self._send("ApiCall", asked, {"Latency": int(asked.latency_ms)}, "Final")
 
     def close(self) -> None:
-        """Nothing waits here."""
+        """Close the socket; nothing is buffered."""
         self._socket.close()
 
     def _send(self, kind: str, asked: Asked, more: dict[str, Any], prefix: str) -> None:
@@ -102,27 +105,27 @@ class SdkMonitor:
             f"{prefix}SdkException": asked.exception,
             **more,
         }
-        known = {name: value for name, value in event.items() if value is not None}
-        with contextlib.suppress(OSError):  # an SDK does not suffer when nobody listens
-            self._socket.sendto(json.dumps(known, separators=(",", ":")).encode(), self._address)
+        fields = {name: value for name, value in event.items() if value is not None}
+        with contextlib.suppress(OSError):  # like an SDK, carry on if nothing is listening
+            self._socket.sendto(json.dumps(fields, separators=(",", ":")).encode(), self._address)
 
 
 class HookMonitor:
-    """Counts with the recorder of the botocore hook."""
+    """Counts results with the botocore hook's recorder, which posts them within a second."""
 
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
 
     def attempt(self, asked: Asked) -> None:
-        """Counted now, posted within a second."""
+        """Count a finished attempt."""
         self._count(asked, Level.ATTEMPT)
 
     def call(self, asked: Asked) -> None:
-        """Counted now, posted within a second."""
+        """Count a finished call."""
         self._count(asked, Level.CALL)
 
     def close(self) -> None:
-        """Post the rest."""
+        """Post the remaining counts."""
         self._recorder.close()
 
     def _count(self, asked: Asked, level: Level) -> None:
@@ -147,6 +150,6 @@ class HookMonitor:
 
 
 def ended(asked: Asked, began: float) -> Asked:
-    """``asked`` with the time since ``began`` (monotonic)."""
+    """Set the request's latency to the time since ``began`` (monotonic), and return the request."""
     asked.latency_ms = (time.monotonic() - began) * 1000
     return asked

@@ -1,4 +1,4 @@
-"""The embedded stack's own secrets: random, made once, readable by their owner only (shell)."""
+"""Generate and read the local stack's tokens and store key: random, created once, private to the owner (shell)."""
 
 import os
 import secrets
@@ -11,7 +11,7 @@ NAMES = ("admin_token", "transport_token", "collector_token", "operator_token", 
 
 
 def ensure(state_dir: Path) -> None:
-    """Make every secret that is not there yet."""
+    """Generate each secret that does not exist yet."""
     folder = secrets_dir(state_dir)
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)
     for name in NAMES:
@@ -24,7 +24,7 @@ def ensure(state_dir: Path) -> None:
 
 
 def share(state_dir: Path, other: Path) -> None:
-    """Let the region in ``other`` use the secrets of ``state_dir``: one key signs everywhere, and gateways prove one token."""
+    """Link another region's state directory to these secrets, so that one key and token work in all regions."""
     ensure(state_dir)
     other.mkdir(parents=True, exist_ok=True, mode=0o700)
     if not secrets_dir(other).exists():
@@ -32,5 +32,5 @@ def share(state_dir: Path, other: Path) -> None:
 
 
 def read(path: Path | None) -> str | None:
-    """The secret in ``path``, or None when none is configured."""
+    """Return the secret in ``path``, or None if no path is configured."""
     return token_in(path) if path else None

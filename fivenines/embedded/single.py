@@ -1,4 +1,4 @@
-"""One part alone in its process, as ``fivenines … run`` deploys it (shell)."""
+"""Run one component alone in its process, with reload support, for ``fivenines COMPONENT run`` (shell)."""
 
 import asyncio
 
@@ -27,18 +27,18 @@ class _Single(PartTasks):
     async def run(self, part: Part, config: Config, ready: asyncio.Event) -> None:
         if self._region is not None:
             config = config.model_copy(update={"cluster": config.cluster.in_region(self._region)})
-        work = coroutine_of(part.kind, config, part.zone, ready)
+        coroutine = coroutine_of(part.kind, config, part.zone, ready)
         settle()
-        await work
+        await coroutine
 
 
 def serve(kind: str, reloader: Reloader, zone: str | None, region: str | None = None) -> None:
-    """Run the part until it is stopped; its error is raised in an ``ExceptionGroup``."""
+    """Run the component until it is stopped; its error is raised in an ``ExceptionGroup``."""
 
-    async def work() -> None:
+    async def main() -> None:
         reloader.catch_sighup()
         async with _Single(kind, zone, region).running(reloader):
             await asyncio.Event().wait()
 
-    disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double what every part's /metrics shows
-    run(until_stopped(work))
+    disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
+    run(until_stopped(main))

@@ -1,4 +1,7 @@
-"""The embedded stack: everything on this machine, from nothing (shell)."""
+"""Start and stop the stack: the bundled store and its monitoring, as child processes on this machine (shell).
+
+``fivenines demo`` and drills use this. It needs no setup: secrets, certificates and settings are generated.
+"""
 
 import asyncio
 import os
@@ -26,7 +29,7 @@ READY_PATIENCE_SECONDS = 60.0
 
 
 class StackFailed(Exception):
-    """The stack did not become ready; the text says which part, and where its log is."""
+    """The stack did not become ready; the message names the component and its log file."""
 
 
 class Stack:
@@ -48,7 +51,7 @@ class Stack:
         self.started_at = time.time()
 
     def state(self) -> dict[str, Any]:
-        """What runs, and where: the body of the control socket's ``/state``."""
+        """Return the processes and addresses of the stack, as the body of the control socket's ``/state``."""
         parts = [
             {
                 "name": name,
@@ -64,7 +67,10 @@ class Stack:
         return {"started_at": self.started_at, "pid": os.getpid(), "console": console, "cfa": cfa, "parts": parts}
 
     async def until_ready(self, progress: Progress, patience: float = READY_PATIENCE_SECONDS) -> None:
-        """Wait for every part, the judges first, then for the first answer of every cell; raises :class:`StackFailed`."""
+        """Wait for the store and collector, start the canaries, and wait for a first result from every probe.
+
+        Raises :class:`StackFailed` if a component fails, and TimeoutError if the time runs out.
+        """
         started = time.monotonic()
         async with asyncio.timeout(patience):
             await self._first_wave(progress)
@@ -104,7 +110,7 @@ class Stack:
 
 
 def prepare(config: Config) -> tuple[Config, Topology]:
-    """Secrets, certificates and the resolved configuration on disk."""
+    """Write the secrets, certificates and resolved configuration to disk; return the latter and the topology."""
     state_dir = config.state_dir.resolve()
     state_dir.mkdir(parents=True, exist_ok=True, mode=0o700)
     secrets.ensure(state_dir)
@@ -116,9 +122,9 @@ def prepare(config: Config) -> tuple[Config, Topology]:
 
 
 def with_hooks(config: Config) -> Config:
-    """What the embedded store can do for itself, unless the user has hooks: its answer is on the control socket."""
-    given = config.cfa.mitigation
-    if given.hooks:
+    """Add mitigation hooks that call the stack's own control socket, unless the user has configured hooks."""
+    mitigation = config.cfa.mitigation
+    if mitigation.hooks:
         return config
     url, socket = "http://control/mitigations", control.socket_path(config.state_dir)
     kinds: tuple[tuple[str, ScopeKind], ...] = (
@@ -127,13 +133,13 @@ def with_hooks(config: Config) -> Config:
         ("roll-back", "version"),
     )
     hooks = tuple(Hook(name=name, on=on, url=url, socket=socket, undo=on != "version") for name, on in kinds)
-    cfa = config.cfa.model_copy(update={"mitigation": given.model_copy(update={"hooks": hooks})})
+    cfa = config.cfa.model_copy(update={"mitigation": mitigation.model_copy(update={"hooks": hooks})})
     return config.model_copy(update={"cfa": cfa})
 
 
 @asynccontextmanager
 async def running(config: Config, progress: Progress) -> AsyncIterator[Stack]:
-    """A stack that is ready, for as long as the block runs; nothing of it is left afterwards.
+    """Start a stack, yield it once it is ready, and stop all its processes when the block ends.
 
     Raises :class:`~fivenines.embedded.preflight.InTheWay` before anything starts, and :class:`StackFailed`.
     """
@@ -155,7 +161,7 @@ async def running(config: Config, progress: Progress) -> AsyncIterator[Stack]:
 
 @asynccontextmanager
 async def running_regions(config: Config, progress: Progress) -> AsyncIterator[list[Stack]]:
-    """As :func:`running`, with a stack for each region. They start together: a strong table needs two."""
+    """Run one stack per region, like :func:`running`. They start together: strong consistency needs two regions."""
     cluster = config.cluster
     if cluster.region != cluster.region_names[0] or is_witness(config):
         raise StackFailed(
@@ -167,15 +173,15 @@ async def running_regions(config: Config, progress: Progress) -> AsyncIterator[l
             yield [await stacks.enter_async_context(running(first, progress))]
             return
 
-        async def start(its: Config) -> Stack:
+        async def start(region_config: Config) -> Stack:
             return await stacks.enter_async_context(
-                running(its, lambda line: progress(f"{its.cluster.region}: {line}"))
+                running(region_config, lambda line: progress(f"{region_config.cluster.region}: {line}"))
             )
 
         for other in others:
             secrets.share(first.state_dir, other.state_dir)
         async with asyncio.TaskGroup() as group:
-            started = [group.create_task(start(its)) for its in (first, *others)]
+            started = [group.create_task(start(region_config)) for region_config in (first, *others)]
         yield [task.result() for task in started]
 
 
@@ -187,23 +193,23 @@ def _assemble(config: Config, topology: Topology) -> Stack:
     stack = Stack(config, topology, supervisor, faults, Mitigations(topology, faults, headers))
     tasks: set[asyncio.Task[None]] = set()
 
-    def tell_again(name: str) -> None:
+    def resend_faults(name: str) -> None:
         task = asyncio.create_task(faults.tell_again(name))
         tasks.add(task)
         task.add_done_callback(tasks.discard)
 
-    supervisor.on_ready = tell_again
+    supervisor.on_ready = resend_faults
     return stack
 
 
 async def _start(stack: Stack, progress: Progress) -> None:
     children = stack.supervisor.children
-    patience = READY_PATIENCE_SECONDS * len(stack.config.cluster.region_names)
+    timeout_seconds = READY_PATIENCE_SECONDS * len(stack.config.cluster.region_names)
     await asyncio.gather(*(stack.supervisor.start(name) for name, child in children.items() if child.part.wave == 0))
     try:
-        await stack.until_ready(progress, patience)
+        await stack.until_ready(progress, timeout_seconds)
     except TimeoutError as error:
-        raise StackFailed(_why_not_ready(stack.supervisor, patience)) from error
+        raise StackFailed(_why_not_ready(stack.supervisor, timeout_seconds)) from error
 
 
 def _why_not_ready(supervisor: Supervisor, patience: float) -> str:

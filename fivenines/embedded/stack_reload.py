@@ -1,4 +1,4 @@
-"""The stack with the bundled store takes up a changed configuration: its supervisor restarts the processes (shell)."""
+"""Apply a configuration reload to the stack with the bundled store, by restarting its child processes (shell)."""
 
 import asyncio
 import contextlib
@@ -17,12 +17,12 @@ from fivenines.embedded.wiring import resolve
 
 HOLDER = "reload"
 FOR_FAULTS = ("canary.admin_host", "canary.admin_ports", "traffic.admin_host", "traffic.admin_port")
-"""Faults that are in force are lifted at these addresses."""
+"""These cannot be reloaded, because active faults must be removed through these addresses."""
 
 
 @contextlib.asynccontextmanager
 async def reloadable(reloader: Reloader, progress: Progress) -> AsyncIterator[Stack]:
-    """As :func:`~fivenines.embedded.stack.running_regions`; yields the first region's stack."""
+    """Run the stacks of all regions with reload support, and yield the first region's stack."""
     async with running_regions(reloader.config, progress) as stacks, reloader.serving(_Supervised(stacks)):
         yield stacks[0]
 
@@ -33,7 +33,7 @@ class _Supervised(Running):
     def __init__(self, stacks: list[Stack]) -> None:
         self._stack = stacks[0]
         self._watched = [stack for stack in stacks if not is_witness(stack.config)]
-        """They have the same parts, and a part restarts in all of them."""
+        """These stacks have the same components, and a reload restarts a component in all of them."""
 
     def resolve(self, given: Config) -> Config:
         if given.services:
@@ -47,9 +47,9 @@ class _Supervised(Running):
         save(resolved.state_dir, given, resolved)
         self._stack.config = resolved
         for stack in self._watched[1:]:
-            its = regions(given)[stack.config.cluster.region]
-            stack.config = _resolved(its, stack)
-            save(stack.config.state_dir, its, stack.config)
+            region_config = regions(given)[stack.config.cluster.region]
+            stack.config = _resolved(region_config, stack)
+            save(stack.config.state_dir, region_config, stack.config)
 
     def report(self, *, successful: bool) -> None:
         marker = self._stack.config.state_dir / REFUSED
@@ -64,7 +64,10 @@ class _Supervised(Running):
     async def start(self, part: Part, _config: Config) -> None:
         await _start(self._stack, part)
         for stack in self._watched[1:]:
-            await _start(stack, next(its for its in parts_of(stack.config, stack.topology) if its.name == part.name))
+            await _start(
+                stack,
+                next(candidate for candidate in parts_of(stack.config, stack.topology) if candidate.name == part.name),
+            )
 
 
 def _resolved(given: Config, stack: Stack) -> Config:
@@ -72,7 +75,10 @@ def _resolved(given: Config, stack: Stack) -> Config:
 
 
 async def _start(stack: Stack, part: Part) -> None:
-    """Until it listens: during an outage it may never be ready. A part that a fault holds down stays down."""
+    """Start a component and wait until it listens, not until it is ready, which an outage may prevent.
+
+    A component that a fault keeps down stays down.
+    """
     supervisor = stack.supervisor
     child = supervisor.children[part.name]
     child.part, restarts = part, child.restarts

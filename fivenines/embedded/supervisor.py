@@ -1,4 +1,4 @@
-"""The processes of the embedded stack: start, watch, hold down, freeze, restart, stop (shell)."""
+"""Supervise the stack's child processes: start them, restart them on exit, kill or freeze them for faults (shell)."""
 
 import asyncio
 import contextlib
@@ -25,9 +25,11 @@ DISK_REFUSES = 507
 
 @dataclass(slots=True)
 class Child:
-    """A part and its process. ``holders`` are the faults that keep it down; ``ready_at`` is UTC epoch seconds.
+    """A component and the state of its process.
 
-    ``refused``: its disk keeps it from getting ready; ``log_start``: where in its log the process began to write.
+    ``holders`` are the faults or reloads that keep it down. ``ready_at`` is in UTC epoch seconds. ``refused`` means
+    that a disk problem keeps it from becoming ready. ``log_start`` is the log offset at which this process began
+    writing.
     """
 
     part: Part
@@ -40,17 +42,17 @@ class Child:
 
     @property
     def running(self) -> bool:
-        """Whether it has a process that has not ended."""
+        """True if its process has started and not exited."""
         return self.process is not None and self.process.returncode is None
 
     @property
     def failed(self) -> bool:
-        """Whether it has ended by itself, or will not get ready by waiting."""
+        """True if it has exited unexpectedly, or cannot become ready by waiting."""
         return self.restarts > 0 or self.refused
 
 
 class Supervisor:
-    """Keeps every part running that no fault holds down."""
+    """Keeps each component's process running, unless a fault or reload keeps it down."""
 
     def __init__(self, parts: tuple[Part, ...], config_file: Path, logs_dir: Path) -> None:
         self.children = {part.name: Child(part) for part in parts}
@@ -62,7 +64,7 @@ class Supervisor:
         self._stopping = False
 
     async def start(self, name: str) -> None:
-        """Start a part and watch it: it is started again when it ends by itself."""
+        """Start a component's process, and restart it whenever it exits unexpectedly."""
         child = self.children[name]
         if self._stopping or child.running or child.holders:
             return
@@ -80,14 +82,14 @@ class Supervisor:
                 stderr=log,
                 pass_fds=(self._pipe_read,),
                 env=_environment(),
-                start_new_session=True,  # a Ctrl-C in the terminal is ours to pass on
+                start_new_session=True,  # the supervisor, not the terminal, handles Ctrl-C
             )
         self._keep(self._watch(child, child.process))
         self._keep(self._report_ready(child, child.process))
 
     @contextlib.contextmanager
     def _log_of(self, name: str) -> Iterator[int]:
-        """A handle to append to the part's log; one older log is kept."""
+        """Yield a descriptor for appending to the component's log; a large log is rotated, keeping one old file."""
         self._logs_dir.mkdir(parents=True, exist_ok=True)
         path = self._logs_dir / f"{name}.log"
         if path.exists() and path.stat().st_size > MAX_LOG_BYTES:
@@ -100,13 +102,13 @@ class Supervisor:
             os.close(handle)
 
     def last_words(self, name: str) -> str:
-        """The part with what its process said last that matters, and where the rest is."""
+        """Return the component's name, the last errors that its process logged, and the path of the log."""
         path = self._logs_dir / f"{name}.log"
-        said = b""
+        output = b""
         with contextlib.suppress(OSError):
-            said = path.read_bytes()[self.children[name].log_start :]
-        words = last_words(said.decode(errors="replace")) or ["it said nothing"]
-        return "\n    ".join([f"  {name}:", *words, f"(all of it: {path})"])
+            output = path.read_bytes()[self.children[name].log_start :]
+        errors = last_words(output.decode(errors="replace")) or ["it said nothing"]
+        return "\n    ".join([f"  {name}:", *errors, f"(all of it: {path})"])
 
     async def _watch(self, child: Child, process: asyncio.subprocess.Process) -> None:
         code = await process.wait()
@@ -130,39 +132,39 @@ class Supervisor:
             await asyncio.sleep(READY_POLL_SECONDS)
 
     def hold(self, name: str, holder: str) -> None:
-        """Kill -9 now and keep it down until :meth:`release`."""
+        """Kill the process with SIGKILL and keep it down until :meth:`release`."""
         child = self.children[name]
         child.holders.add(holder)
         _signal(child, signal.SIGKILL)
 
     async def hold_and_wait(self, name: str, holder: str) -> None:
-        """As :meth:`hold`, and wait until the kernel says that the process is gone."""
+        """Call :meth:`hold`, and wait until the process has exited."""
         self.hold(name, holder)
         process = self.children[name].process
         if process is not None:
             await process.wait()
 
     async def release(self, name: str, holder: str) -> None:
-        """Let the part run again when nothing else holds it down."""
+        """Drop one hold on a component, and start it if no other remains."""
         self.children[name].holders.discard(holder)
         await self.start(name)
 
     def freeze(self, name: str) -> None:
-        """Stop the process where it stands (SIGSTOP)."""
+        """Pause the process with SIGSTOP."""
         _signal(self.children[name], signal.SIGSTOP)
 
     def thaw(self, name: str) -> None:
-        """Let a frozen process go on."""
+        """Resume a paused process with SIGCONT."""
         _signal(self.children[name], signal.SIGCONT)
 
     async def restart(self, name: str) -> None:
-        """A planned restart: SIGTERM, wait for its end, start."""
+        """Restart gracefully: send SIGTERM, wait for the exit, and start again."""
         holder = f"restart-{time.monotonic_ns()}"
         await self.shut_down(name, holder)
         await self.release(name, holder)
 
     async def shut_down(self, name: str, holder: str) -> None:
-        """SIGTERM, wait for its end, and keep it down until :meth:`release`."""
+        """Send SIGTERM, wait for the exit, and keep the process down until :meth:`release`."""
         self.children[name].holders.add(holder)
         await self._end(self.children[name])
 
@@ -180,7 +182,7 @@ class Supervisor:
             await process.wait()
 
     async def stop(self) -> None:
-        """End every process, and wait until they are gone."""
+        """Terminate all processes and wait until they have exited."""
         self._stopping = True
         await asyncio.gather(*(self._end(child) for child in self.children.values()))
         for task in list(self._tasks):
@@ -197,11 +199,11 @@ class Supervisor:
 
 
 async def status_of(url: str) -> int | None:
-    """The status that ``url`` answers with; None when it does not within a second."""
+    """Return the HTTP status of a GET of ``url``, or None if there is no response within a second."""
     timeout = aiohttp.ClientTimeout(total=1.0)
     try:
-        async with aiohttp.ClientSession(timeout=timeout) as session, session.get(url) as answer:
-            return answer.status
+        async with aiohttp.ClientSession(timeout=timeout) as session, session.get(url) as response:
+            return response.status
     except (aiohttp.ClientError, TimeoutError, OSError):
         return None
 
@@ -213,6 +215,6 @@ def _signal(child: Child, number: int) -> None:
 
 
 def _environment() -> dict[str, str]:
-    """Ours, without proxies: parts talk to loopback, and a canary must not ask through a middleman."""
+    """Return our environment without proxy variables: components use loopback, and probes must be direct."""
     proxies = {"http_proxy", "https_proxy", "all_proxy"}
     return {name: value for name, value in os.environ.items() if name.lower() not in proxies}

@@ -1,7 +1,7 @@
-"""Sample traffic: two make-believe applications that use the store lightly, and the ``load`` fault (shell).
+"""Generate light sample traffic against the bundled store, and implement the ``load`` fault (shell).
 
-They retry as an SDK does (three attempts, the next router each time): they are customers, not probes, and are heard as
-such: :mod:`fivenines.embedded.sdk_events`.
+Two sample applications act as customers, not as probes. They retry like an SDK (three attempts, each at the next
+router) and report their results through :mod:`fivenines.embedded.sdk_events`.
 """
 
 import asyncio
@@ -35,7 +35,7 @@ MAX_LOAD_IN_FLIGHT = 200
 
 
 class Application:
-    """One customer of one table: asks the store, counts what came of it, and tells the collector as its SDK would."""
+    """A sample customer of one table: sends requests, counts the outcomes, and reports them as an SDK would."""
 
     def __init__(
         self, table: str, config: TrafficConfig, session: aiohttp.ClientSession, events: EventSink | None, seed: int
@@ -52,26 +52,26 @@ class Application:
     async def call(
         self, api: str, parameters: dict[str, Any], attempts: int = ATTEMPTS, *, reported: bool = True
     ) -> None:
-        """One call with the retries of an SDK; the ``load`` fault is not ``reported``: it is no customer."""
+        """Make one call, retrying like an SDK. The ``load`` fault is not a customer, so it turns ``reported`` off."""
         body = json.dumps(parameters).encode()
         events = self._events if reported else None
         at, began = time.time(), time.monotonic()
         for _ in range(attempts):
-            asked = Asked(
+            request = Asked(
                 api=api, table=parameters["TableName"], strong=parameters.get("ConsistentRead", False), host="", at=0.0
             )
-            await self._attempt(asked, body)
+            await self._attempt(request, body)
             if events is not None:
-                events.attempt(asked)
-            outcome, _reason = outcome_of(asked.status, asked.code, asked.exception)
+                events.attempt(request)
+            outcome, _reason = outcome_of(request.status, request.code, request.exception)
             if not outcome.is_bad:
                 break
         self.calls[
             "ok" if outcome is Outcome.SUCCESS else "throttled" if outcome is Outcome.THROTTLED else "failed"
         ] += 1
         if events is not None:
-            asked.at = at
-            events.call(ended(asked, began))
+            request.at = at
+            events.call(ended(request, began))
 
     async def _attempt(self, asked: Asked, body: bytes) -> None:
         url = next(self._routers)
@@ -87,8 +87,8 @@ class Application:
             "Authorization": authorization,
         }
         try:
-            async with self._session.post(url, data=body, headers=headers) as answer:
-                reply = await answer.read()
+            async with self._session.post(url, data=body, headers=headers) as response:
+                reply = await response.read()
         except TimeoutError:
             asked.exception = "ReadTimeoutError"
         except aiohttp.ClientConnectorError:
@@ -96,12 +96,12 @@ class Application:
         except (aiohttp.ClientError, OSError):
             asked.exception = "ConnectionClosedError"
         else:
-            asked.status, asked.request_id = answer.status, answer.headers.get("x-amzn-RequestId")
-            asked.code = _code(reply) if answer.status >= 400 else None
+            asked.status, asked.request_id = response.status, response.headers.get("x-amzn-RequestId")
+            asked.code = _code(reply) if response.status >= 400 else None
         ended(asked, began)
 
     async def one(self) -> None:
-        """One call of a customer: three reads for a write."""
+        """Make one call for a random key, with three reads for every write on average."""
         key = {"pk": {"S": f"{self.table}-{self._random.randrange(KEYS)}"}, "sk": {"S": "current"}}
         if self._random.random() < 0.75:
             strong = self._random.random() < 0.5
@@ -112,7 +112,7 @@ class Application:
 
 
 def _code(reply: bytes) -> str | None:
-    """The error's code in an answer of the store."""
+    """Return the error code in a response body from the store, if there is one."""
     try:
         return str(json.loads(reply)["__type"]).rpartition("#")[2] or None
     except (ValueError, KeyError, TypeError):
@@ -120,7 +120,7 @@ def _code(reply: bytes) -> str | None:
 
 
 def event_sink(table: str, index: int, config: TrafficConfig) -> EventSink | None:
-    """In turn: an SDK with monitoring on, and the hook."""
+    """Return the reporter for an application: alternately client-side monitoring and the botocore hook."""
     name = f"{table}-service"
     if index % 2 == 0:
         return SdkMonitor(f"{name}/{table}", (config.csm_host, config.csm_port)) if config.csm_port else None
@@ -130,7 +130,7 @@ def event_sink(table: str, index: int, config: TrafficConfig) -> EventSink | Non
 
 
 async def steady(config: TrafficConfig, applications: list[Application]) -> None:
-    """Open loop: a slow store does not slow its customers."""
+    """Start calls at a fixed rate without waiting for responses, so that a slow store does not reduce the load."""
     if config.requests_per_second <= 0 or not applications:
         return
     async with asyncio.TaskGroup() as group:
@@ -140,7 +140,7 @@ async def steady(config: TrafficConfig, applications: list[Application]) -> None
 
 
 async def load(application: Application, fault: dict[str, Any]) -> None:
-    """The ``load`` fault: writes to one key at a rate, each a single attempt."""
+    """Run the ``load`` fault: write to one key at the fault's rate, without retries."""
     size = 400 + 1024 * ((fault.get("units") or 1) - 1)
     item = {"pk": {"S": fault["key"]}, "sk": {"S": "current"}, "note": {"S": "y" * size}}
     parameters = {"TableName": fault["table"], "Item": item}
@@ -152,11 +152,13 @@ async def load(application: Application, fault: dict[str, Any]) -> None:
             task = asyncio.create_task(application.call("PutItem", parameters, attempts=1, reported=False))
             in_flight.add(task)
             task.add_done_callback(in_flight.discard)
-        sent = due  # what could not be in flight in time is not made up for: the machine is the limit
+        sent = due  # writes over the in-flight limit are dropped, not sent later
         await asyncio.sleep(0.02)
 
 
 class _Admin:
+    """The admin API of the traffic process: readiness, and starting and stopping ``load`` faults."""
+
     def __init__(self, access: Access, applications: list[Application], loader: Application) -> None:
         self._access = access
         self._applications = applications
@@ -175,7 +177,9 @@ class _Admin:
         return application
 
     async def _ready(self, _request: web.Request) -> web.StreamResponse:
-        return web.json_response({"ready": True, "calls": {one.table: one.calls for one in self._applications}})
+        return web.json_response(
+            {"ready": True, "calls": {application.table: application.calls for application in self._applications}}
+        )
 
     async def _add(self, request: web.Request) -> web.StreamResponse:
         try:

@@ -1,4 +1,7 @@
-"""Collector, alarm engine, console and canaries in this one process: what it takes to watch services (shell)."""
+"""Run the collector, alarm engine, console and canaries together in this process (shell).
+
+This is how ``fivenines up`` and ``fivenines watch`` monitor the user's own services, without the bundled store.
+"""
 
 import asyncio
 import contextlib
@@ -24,16 +27,16 @@ PROGRAMS = ("canary.process", "cfa.process", "collector.process", "dashboards.co
 
 
 def log_file(state_dir: Path) -> Path:
-    """Where all parts write their log; one older one is kept beside it."""
+    """Return the log file shared by all components; one rotated log is kept next to it."""
     return state_dir / "logs" / "fivenines.log"
 
 
 @contextlib.asynccontextmanager
 async def watching(reloader: Reloader) -> AsyncIterator[Config]:
-    """Everything runs while the block does; the resolved configuration.
+    """Run all monitoring components for the duration of the block, and yield the resolved configuration.
 
-    Raises :class:`~fivenines.embedded.preflight.InTheWay` before anything starts. A part that ends by itself ends the block,
-    and its error is raised in an ``ExceptionGroup``.
+    Raises :class:`~fivenines.embedded.preflight.InTheWay` before anything starts. If a component fails, the block ends
+    and the error is raised in an ``ExceptionGroup``.
     """
     config = reloader.config
     state_dir = config.state_dir.resolve()
@@ -45,9 +48,9 @@ async def watching(reloader: Reloader) -> AsyncIterator[Config]:
         log = log_file(state_dir)
         log.parent.mkdir(exist_ok=True)
         configure_logging(RotatingFileHandler(log, maxBytes=LOG_BYTES, backupCount=1, encoding="utf-8"))
-        for program in PROGRAMS:  # only now, because most commands need none of them
+        for program in PROGRAMS:  # imported late, because most commands need none of them
             import_module(program)
-        disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double what every part's /metrics shows
+        disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
         settle()
         async with _Watchers().running(reloader):
             yield resolved
@@ -67,8 +70,8 @@ class _Watchers(PartTasks):
         save(resolved.state_dir, given, resolved)
 
     async def run(self, part: Part, config: Config, ready: asyncio.Event) -> None:
-        async def work(started: asyncio.Event) -> None:
+        async def run_component(started: asyncio.Event) -> None:
             await coroutine_of(part.kind, config, part.zone, started)
 
-        # The alarm engine may compute for longer than a canary can stand still and still believe itself.
-        await (apart(work, ready) if part.kind == "canary" else work(ready))
+        # A canary that is stalled distrusts its own results, and the alarm engine can block the loop for that long.
+        await (apart(run_component, ready) if part.kind == "canary" else run_component(ready))

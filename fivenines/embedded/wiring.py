@@ -1,4 +1,7 @@
-"""How the parts on one machine are joined: one resolved configuration from the user's (pure)."""
+"""Fill in the addresses, directories and secret files that connect the components on one machine (pure).
+
+The result is the "resolved" configuration. Only settings that still have their default value are filled in.
+"""
 
 from collections.abc import Collection
 from pathlib import Path
@@ -22,19 +25,20 @@ Section = TypeVar("Section", bound=BaseModel)
 ACCESS_KEY_ID = "fivenines"
 """The access key of the embedded store; its secret is in ``<state_dir>/secrets/store_key``."""
 FRESH_CADENCE_SECONDS = 6.0
-"""One machine pays for both ends of every TLS handshake, and must have room for the extra probes of an outage.
+"""The interval between probes on a fresh connection, longer than usual to save CPU.
 
-With three quick operations, each host still opens a connection to each endpoint every two seconds.
+One machine pays for both ends of every TLS handshake, and needs headroom for the extra probes during an outage. With
+three frequent operations, each host still opens a connection to each endpoint every two seconds.
 """
 
 
 def secrets_dir(state_dir: Path) -> Path:
-    """Where the embedded stack keeps its generated secrets (0700)."""
+    """Return the directory (mode 0700) of the stack's generated secrets."""
     return state_dir / "secrets"
 
 
 def store_config(config: Config, state_dir: Path) -> ClusterConfig:
-    """The store's section, with places for data, certificates and secrets filled in."""
+    """Return the ``cluster`` section with the paths for data, certificates and secrets filled in."""
     secrets = secrets_dir(state_dir)
     filled: dict[str, Any] = {
         "data_dir": state_dir / "cluster",
@@ -47,59 +51,59 @@ def store_config(config: Config, state_dir: Path) -> ClusterConfig:
 
 
 def joined(config: Config, state_dir: Path) -> Config:
-    """Collector, canaries, alarm engine and console know each other; what the user has set stays."""
+    """Connect the collector, canaries, alarm engine and console to each other, keeping the user's own settings."""
     secrets = secrets_dir(state_dir)
     collector = _fill(
         config.collector, {"data_dir": state_dir / "collector", "token_file": secrets / "collector_token"}
     )
-    at = f"http://{collector.host}:{collector.port}"
+    collector_url = f"http://{collector.host}:{collector.port}"
     canary = _fill(
         config.canary,
         {
-            "collectors": (at,),
+            "collectors": (collector_url,),
             "collector_token_file": collector.token_file,
             "spool": _fill(config.canary.spool, {"dir": state_dir / "canary"}),
             "admin_token_file": secrets / "admin_token",
         },
     )
-    seldom = _seldom(canary)
+    rare_operations = _seldom(canary)
     cfa = _fill(
         config.cfa,
         {
-            "matrix_cells": _awaited(canary, seldom) if config.services else 0,
-            "collector": at,
+            "matrix_cells": _awaited(canary, rare_operations) if config.services else 0,
+            "collector": collector_url,
             "collector_token_file": collector.token_file,
             "operator_token_file": secrets / "operator_token",
             "data_dir": state_dir / "cfa",
-            "seldom_asked_seconds": seldom,
+            "seldom_asked_seconds": rare_operations,
             "console_url": f"http://{config.console.host}:{config.console.port}",
             "destinations": (Destination(kind="log"),),
         },
     )
     console = _fill(config.console, {"cfa": f"http://{cfa.host}:{cfa.port}", "cfa_token_file": cfa.read_token_file})
-    rooms = {"collector": collector, "canary": canary, "cfa": cfa, "console": console}
-    return config.model_copy(update={"state_dir": state_dir, **rooms})
+    sections = {"collector": collector, "canary": canary, "cfa": cfa, "console": console}
+    return config.model_copy(update={"state_dir": state_dir, **sections})
 
 
 def _awaited(canary: CanaryConfig, seldom: Collection[str]) -> int:
-    """How many cells must have answered before the alarm engine calls itself ready: all but those that are asked seldom."""
+    """Count the probes (cells) that must have a result before the alarm engine is ready: all but the rare ones."""
     return len(canary.zones) * sum(cell.operation.value not in seldom for cell in cells(canary))
 
 
 def _seldom(canary: CanaryConfig) -> dict[str, float]:
-    """Operations with a cadence of their own; of checks, that of the slowest."""
+    """Return the probe interval of each operation that has its own; for checks, the longest interval."""
     slowest = max((check.cadence_seconds or 0.0 for check in canary.checks), default=0.0)
-    seldom: dict[str, float] = dict(canary.operation_cadence_seconds.items())
-    return seldom | ({"check": slowest} if slowest > canary.cadence_seconds else {})
+    cadences: dict[str, float] = dict(canary.operation_cadence_seconds.items())
+    return cadences | ({"check": slowest} if slowest > canary.cadence_seconds else {})
 
 
 def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
-    """The stack with its store: everything filled in that follows from the topology; what the user has set stays."""
+    """Resolve the configuration of the stack with the bundled store from its topology, keeping the user's settings."""
     cluster = store_config(config, state_dir)
     canary = _canary(config, topology, state_dir)
     collector = _fill(config.collector, {"scrape": _scrape(topology)})
     collector = collector.model_copy(update={"customers": _customers(config, topology)})
-    # The stack is up when its own store answers; an endpoint of the user's may be down, and that is to be told.
+    # Readiness waits only for the bundled store: a user's endpoint may be down, which must be reported.
     cells = 0 if config.canary.endpoints else len(canary.zones) * quick_cells(canary)
     region = {
         "region": cluster.region,
@@ -109,13 +113,13 @@ def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
         "matrix_cells": cells,
         "sla": "dynamodb",
     }
-    given = config.cfa.objectives
-    objectives = given.model_copy(update={"tables": global_canaries.objectives(cluster) | given.tables})
+    configured = config.cfa.objectives
+    objectives = configured.model_copy(update={"tables": global_canaries.objectives(cluster) | configured.tables})
     cfa = _fill(config.cfa, region).model_copy(update={"objectives": objectives})
     console = _fill(config.console, {"region": cluster.region, "regions": consoles(config)} if cluster.regions else {})
-    rooms = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": cfa, "console": console}
-    watching = joined(config.model_copy(update=rooms), state_dir)
-    return watching.model_copy(update={"traffic": _traffic(watching, topology)})
+    sections = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": cfa, "console": console}
+    connected = joined(config.model_copy(update=sections), state_dir)
+    return connected.model_copy(update={"traffic": _traffic(connected, topology)})
 
 
 def _traffic(config: Config, topology: Topology) -> TrafficConfig:
@@ -135,7 +139,7 @@ def _traffic(config: Config, topology: Topology) -> TrafficConfig:
 
 
 def _canary(config: Config, topology: Topology, state_dir: Path) -> CanaryConfig:
-    """The bundled name server knows the bundled names and no others, so it is asked for these alone."""
+    """Return the ``canary`` section, using the bundled name server only for the bundled store's domain."""
     canary = _fill(config.canary, _canary_values(config, topology, state_dir))
     domain_resolvers = {config.cluster.domain: str(topology.dns), **canary.domain_resolvers}
     return canary.model_copy(update={"domain_resolvers": domain_resolvers})
@@ -149,9 +153,9 @@ def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[
     )
     regional = [EndpointConfig(name=name, host=host, port=port) for name, host in topology.endpoint_hosts.items()]
     canary_table = next((table for table in cluster.tables if table.name == config.canary.table), None)
-    as_usual = not config.canary.endpoints and config.canary.cadence_seconds == CanaryConfig().cadence_seconds
+    uses_defaults = not config.canary.endpoints and config.canary.cadence_seconds == CanaryConfig().cadence_seconds
     return {
-        "fresh_cadence_seconds": FRESH_CADENCE_SECONDS if as_usual else None,
+        "fresh_cadence_seconds": FRESH_CADENCE_SECONDS if uses_defaults else None,
         "region": cluster.region,
         "zones": cluster.zones,
         "endpoints": (*regional, *global_canaries.endpoints(cluster, regional[0])),
@@ -164,7 +168,7 @@ def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[
 
 
 def _customers(config: Config, topology: Topology) -> CustomersConfig:
-    """SDK events are heard where SDKs send them; the addresses of the store have their endpoints' names."""
+    """Listen for SDK events on the SDKs' default port, and map the store's addresses to endpoint names."""
     endpoints = {str(address): name for router in topology.routers for name, address in router.http.items()}
     endpoints |= {host: name for name, host in topology.endpoint_hosts.items()}
     return _fill(config.collector.customers, {"csm_port": CSM_PORT, "endpoints": endpoints})
@@ -177,7 +181,7 @@ def _scrape(topology: Topology) -> tuple[ScrapeTarget, ...]:
 
 
 def _fill(section: Section, values: dict[str, Any]) -> Section:
-    """``section`` with ``values`` where it still says the default; checked again as a whole."""
+    """Return ``section``, validated again, with ``values`` applied to the fields that still have their default."""
     fields = type(section).model_fields
     default = {name: field.get_default(call_default_factory=True) for name, field in fields.items()}
     current = {name: getattr(section, name) for name in fields}

@@ -1,4 +1,7 @@
-"""What the zones of the embedded store say of themselves: their groups, and a scrub of all that they lead (shell)."""
+"""Query the bundled store's zones for their state and metrics, and run scrubs through their admin APIs (shell).
+
+A scrub compares the replicas of each replication group with each other and with the archive.
+"""
 
 import asyncio
 import contextlib
@@ -19,13 +22,13 @@ METRICS_SECONDS = 0.9
 
 
 def admin_headers(config: Config) -> dict[str, str]:
-    """What a request to the zones' admin APIs of this folder's stack shows."""
+    """Return the authorization header for the admin APIs of the local stack's zones."""
     token = secrets.read(secrets_dir(config.state_dir) / "admin_token")
     return {"Authorization": f"Bearer {token}"} if token else {}
 
 
 def scrub_verdict(groups: dict[str, Any]) -> str:
-    """What ``POST /scrub`` of all zones says, in a word, or in as many as are needed."""
+    """Summarize the scrub results of all groups: ``clean``, or a list of differences and incomplete scrubs."""
     wrong = [
         f"{name}: {view['mismatches']} differ, {view['repaired']} repaired, {view['undecided']} undecided"
         for name, view in sorted(groups.items())
@@ -36,7 +39,7 @@ def scrub_verdict(groups: dict[str, Any]) -> str:
 
 
 class ZoneStates:
-    """The admin APIs of all zones."""
+    """Client for the admin APIs and metrics pages of all zones."""
 
     def __init__(self, topology: Topology, headers: dict[str, str]) -> None:
         self._urls = [f"http://{zone.admin}" for zone in topology.zones]
@@ -47,54 +50,56 @@ class ZoneStates:
         self.count = len(self._urls)
 
     async def states(self) -> list[dict[str, Any] | None]:
-        """``GET /state`` of every zone; None of one that does not answer."""
+        """Return ``GET /state`` of every zone, with None for a zone that does not respond."""
         timeout = aiohttp.ClientTimeout(total=3.0)
         async with aiohttp.ClientSession(headers=self._headers, timeout=timeout) as http:
 
-            async def one(url: str) -> dict[str, Any] | None:
+            async def fetch_state(url: str) -> dict[str, Any] | None:
                 try:
-                    async with http.get(f"{url}/state") as answer:
-                        body: dict[str, Any] = await answer.json()
-                        return body if answer.status == 200 else None
+                    async with http.get(f"{url}/state") as response:
+                        body: dict[str, Any] = await response.json()
+                        return body if response.status == 200 else None
                 except (aiohttp.ClientError, TimeoutError, OSError):
                     return None
 
-            return await asyncio.gather(*(one(url) for url in self._urls))
+            return await asyncio.gather(*(fetch_state(url) for url in self._urls))
 
     async def metrics(self, names: tuple[str, ...]) -> dict[str, list[Metric]]:
-        """The samples of these names, from every router, storage node and zone that answers."""
+        """Return the metrics with these names from every router, storage node and zone that responds."""
         pages: dict[str, list[Metric]] = {}
-        wanted = ("# TYPE", *names)
+        prefixes = ("# TYPE", *names)
         async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=METRICS_SECONDS)) as http:
 
-            async def one(server: str, url: str) -> None:
+            async def fetch_metrics(server: str, url: str) -> None:
                 with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError):
-                    async with http.get(url, raise_for_status=True) as answer:
-                        lines = [line for line in (await answer.text()).split("\n") if line.startswith(wanted)]
+                    async with http.get(url, raise_for_status=True) as response:
+                        lines = [line for line in (await response.text()).split("\n") if line.startswith(prefixes)]
                     pages[server] = list(text_string_to_metric_families("\n".join(lines)))
 
-            await asyncio.gather(*(one(server, url) for server, url in self._pages.items()))
+            await asyncio.gather(*(fetch_metrics(server, url) for server, url in self._pages.items()))
         return pages
 
     async def scrub(self) -> str:
-        """``clean`` when every zone has compared all replicas that it leads, with the archive, and nothing differs; or what does."""
+        """Have each zone scrub the groups that it leads; return ``clean``, or a description of what is wrong."""
         try:
-            answers = await self._scrubs("/scrub")
+            responses = await self._scrubs("/scrub")
         except ControlError as error:
             return str(error)
-        return scrub_verdict({name: view for answer in answers for name, view in answer["groups"].items()})
+        return scrub_verdict({name: view for response in responses for name, view in response["groups"].items()})
 
     async def scrub_regions(self) -> list[dict[str, Any]]:
-        """The comparisons of all global tables with the other regions, now. Raises :class:`ControlError`."""
-        return [one for answer in await self._scrubs("/scrub/regions") for one in answer["comparisons"]]
+        """Compare all global tables with the other regions and return the results; raise :class:`ControlError`."""
+        return [
+            comparison for response in await self._scrubs("/scrub/regions") for comparison in response["comparisons"]
+        ]
 
     async def _scrubs(self, path: str) -> list[dict[str, Any]]:
-        timeout, answers = aiohttp.ClientTimeout(total=SCRUB_SECONDS), []
+        timeout, results = aiohttp.ClientTimeout(total=SCRUB_SECONDS), []
         async with aiohttp.ClientSession(headers=self._headers, timeout=timeout) as http:
             for url in self._urls:
                 try:
-                    async with http.post(url + path, raise_for_status=True) as answer:
-                        answers.append(await answer.json())
+                    async with http.post(url + path, raise_for_status=True) as response:
+                        results.append(await response.json())
                 except (aiohttp.ClientError, TimeoutError, OSError) as error:
                     raise ControlError(f"{url} did not scrub: {str(error) or type(error).__name__}") from error
-        return answers
+        return results
