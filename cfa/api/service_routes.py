@@ -94,9 +94,13 @@ class ServicesApi:
         text, service = request.query.get("q", ""), request.query.get("service", "").strip()
         severity, page_slice = choice(request, "severity", SEVERITY_ORDER), page(request)
 
-        def matches(one: Incident) -> bool:
-            is_kind = state in ("all", one.state) and severity in (None, one.severity)
-            return is_kind and (not service or service in self.catalogue.services_of(one)) and mentions(one, text)
+        def matches(incident: Incident) -> bool:
+            is_kind = state in ("all", incident.state) and severity in (None, incident.severity)
+            return (
+                is_kind
+                and (not service or service in self.catalogue.services_of(incident))
+                and mentions(incident, text)
+            )
 
         results = await self.incidents(since, matches)
         return json_answer({"incidents": await self._shown(results[page_slice]), "total": len(results)})

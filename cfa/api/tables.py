@@ -40,11 +40,11 @@ class TablesApi:
         """Show one table, once for each source (server or customer) that counts its requests."""
         name = request.match_info["name"]
 
-        def view(fleet: Fleet) -> dict[str, object]:
-            subjects = [s for vantage in VANTAGES if (s := fleet.roster.subject(vantage, name)) is not None]
+        def view(counters: Fleet) -> dict[str, object]:
+            subjects = [s for vantage in VANTAGES if (s := counters.roster.subject(vantage, name)) is not None]
             if not subjects:
                 raise web.HTTPNotFound(text=f"no counters of a table {name}")
-            return {"at": fleet.at, "views": [table_view(fleet, subject) for subject in subjects]}
+            return {"at": counters.at, "views": [table_view(counters, subject) for subject in subjects]}
 
         return await self._answer(view)
 

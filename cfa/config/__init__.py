@@ -1,4 +1,4 @@
-"""The judgement's section of ``fivenines.yaml``."""
+"""Settings of the alarm engine: pydantic models for the ``cfa`` section of ``fivenines.yaml``."""
 
 from functools import cached_property
 from pathlib import Path
@@ -22,17 +22,17 @@ BUILTIN_BURN_RATES = Path(__file__).with_name("burn_rates.yaml")
 
 
 class Objectives(Frozen):
-    """Availability objectives as ratios; a table may have its own, and one of how fast it answers."""
+    """Availability objectives as ratios. A table may have its own, and also a latency objective."""
 
     default: float = Field(0.9999, gt=0, lt=1, description="99.99 % for regional tables, 0.99999 for global ones")
     tables: dict[str, Annotated[float, Field(gt=0, le=1)]] = Field(
-        {}, description="objectives of tables that have one of their own"
+        {}, description="availability objectives of individual tables"
     )
     slow: dict[str, SlowObjective] = Field(
-        {}, description="by table or service: the share of good answers that come within a limit; a budget of its own"
+        {}, description="latency objectives by table or service; each has its own error budget"
     )
     openslo: tuple[Path, ...] = Field(
-        (), description="OpenSLO v1 files that name objectives, too; what is written here wins over them"
+        (), description="OpenSLO v1 files with further objectives; the settings here take precedence"
     )
 
     @model_validator(mode="before")
@@ -41,15 +41,15 @@ class Objectives(Frozen):
         files = given.get("openslo") if isinstance(given, dict) else None
         if not files or not isinstance(files, list | tuple):
             return given
-        found = targets((str(name), text_in(Path(str(name)))) for name in files)
-        default = {} if found.default is None else {"default": found.default}
-        own = {key: given.get(key) or {} for key in ("tables", "slow")}
-        both = {key: getattr(found, key) | its for key, its in own.items() if isinstance(its, dict)}
-        return default | given | both
+        imported = targets((str(name), text_in(Path(str(name)))) for name in files)
+        default = {} if imported.default is None else {"default": imported.default}
+        explicit = {key: given.get(key) or {} for key in ("tables", "slow")}
+        merged = {key: getattr(imported, key) | values for key, values in explicit.items() if isinstance(values, dict)}
+        return default | given | merged
 
 
 def rules_of(name: str) -> tuple[Rule, ...]:
-    """``none``, ``builtin`` or a file; ``ValueError`` says what is wrong with it."""
+    """Load the rules named by ``none``, ``builtin`` or a file path. Raises ``ValueError`` if they are invalid."""
     if name == "none":
         return ()
     path = BUILTIN_BURN_RATES if name == "builtin" else Path(name)
@@ -57,22 +57,25 @@ def rules_of(name: str) -> tuple[Rule, ...]:
 
 
 class DurabilityConfig(Frozen):
-    """When what is stored is in danger, though no customer notices: the archive does not take the log."""
+    """Alert thresholds for a stalled log archive, which puts stored data at risk before any customer notices."""
 
     unarchived_seconds: float = Field(
-        60.0, gt=0, description="a ticket when an entry has waited so long for the archive; 600 in production"
+        60.0, gt=0, description="open a ticket when a log entry has waited this long for the archive; 600 in production"
     )
     wal_budget_ratio: float = Field(
-        0.5, gt=0, le=1, description="a page when so much of a node's log budget is spent; at 0.95 it refuses writes"
+        0.5,
+        gt=0,
+        le=1,
+        description="page when this fraction of a node's log budget is used; at 0.95 the node rejects writes",
     )
 
 
 class CollectorTlsConfig(Frozen):
-    """How collectors at https addresses are known, and how the alarm engine shows who it is."""
+    """TLS settings for collectors at https addresses: how they are verified, and the engine's client certificate."""
 
-    ca_file: Path | None = Field(None, description="certificate authority of the collectors; none: the machine's own")
-    certificate_file: Path | None = Field(None, description="our certificate, where collectors ask for one")
-    key_file: Path | None = Field(None, description="the certificate's key")
+    ca_file: Path | None = Field(None, description="CA certificate for the collectors; default: the system's")
+    certificate_file: Path | None = Field(None, description="client certificate, if the collectors require one")
+    key_file: Path | None = Field(None, description="private key of the client certificate")
 
     @model_validator(mode="after")
     def _is_whole(self) -> Self:
@@ -82,13 +85,13 @@ class CollectorTlsConfig(Frozen):
 
 
 class CfaConfig(Frozen):
-    """What is judged, how rarely a page may be false, and where pages go."""
+    """Settings of the alarm engine: its collectors, objectives, tolerated rate of false pages, and destinations."""
 
     region: str = "local"
     zones: tuple[str, ...] = ("az1", "az2", "az3")
     endpoints: tuple[str, ...] = ("standard", "fips", "dualstack", "account")
     endpoint_via: dict[str, str] = Field(
-        {}, description="canaries' endpoint → the one whose host it asks; its attempts count for both"
+        {}, description="canary endpoint → the endpoint whose host it probes; its attempts count for both"
     )
     host: str = "127.0.0.1"
     port: int = Field(8082, ge=1, le=65535)
@@ -96,69 +99,76 @@ class CfaConfig(Frozen):
     collector_token_file: Path | None = None
     collector_tls: CollectorTlsConfig = CollectorTlsConfig()
     more_ledgers: tuple[str, ...] = Field(
-        (), description="URLs of more collectors whose ledgers the report adds to that of collector; same token"
+        (), description="URLs of further collectors whose ledgers are added up in reports; they use the same token"
     )
     feeds: tuple[str, ...] = Field(
-        (), description="URLs of the collectors whose feeds are judged together; none: collector and more_ledgers"
+        (), description="URLs of the collectors whose feeds are evaluated; default: collector and more_ledgers"
     )
     data_dir: Path = Path(".fivenines/cfa")
     objectives: Objectives = Objectives()
     sla: Literal["dynamodb"] | None = Field(
         None,
-        description="an agreement whose letter the report follows as well, with its service credits; none: what customers had",
+        description="an SLA whose terms and service credits the report also applies; default: measured availability only",
     )
     false_pages_per_year: float = Field(
-        1.0, gt=0, description="for the whole fleet; the evidence threshold is derived from it"
+        1.0, gt=0, description="tolerated false pages for everything monitored; sets the evidence threshold"
     )
     counters_feed: str | None = Field(
         None,
-        description="URL of the collector whose counters of single tables are judged; none: no tables (docs/dynamodb/tables.md)",
+        description="URL of the collector whose per-table counters are evaluated; default: off (docs/dynamodb/tables.md)",
     )
     table_groups: str | None = Field(
         None,
-        description="a regular expression whose first group, found in a table's name, is the group it is added up in",
+        description="regular expression searched in a table's name; its first group names the table's group",
     )
     shared_bursts: bool = Field(
         False,
-        description="the healthy store has bursts of failures that every host sees: then hosts are not independent witnesses",
+        description="set if the healthy store has bursts of failures that all hosts see, so that hosts are not independent",
     )
     burn_rate_rules: str = Field(
         "none",
-        description="multi-window burn-rate rules beside the detector: none, builtin, or a file like cfa/config/burn_rates.yaml",
+        description="additional multi-window burn-rate rules: none, builtin, or a file like cfa/config/burn_rates.yaml",
     )
     durability: DurabilityConfig = DurabilityConfig()
     destinations: tuple[Destination, ...] = ()
     dedup_prefix: str = Field(
         "",
         pattern="^[!-~]{0,64}$",
-        description="put before PagerDuty's dedup_key and a webhook's Idempotency-Key, where regions share a receiver",
+        description="prefix for PagerDuty's dedup_key and a webhook's Idempotency-Key, if regions share a receiver",
     )
-    routes: tuple[Route, ...] = Field((), description="which incidents go where; none: pages to all that want pages")
-    escalations: tuple[Escalation, ...] = Field((), description="who is told of a page that nobody acknowledges")
-    fire_drill: FireDrill | None = Field(None, description="a test page on a schedule; none: only when somebody asks")
+    routes: tuple[Route, ...] = Field(
+        (), description="routing rules; default: every destination gets the severities that it accepts"
+    )
+    escalations: tuple[Escalation, ...] = Field(
+        (), description="destinations to notify when nobody acknowledges a page"
+    )
+    fire_drill: FireDrill | None = Field(None, description="scheduled test pages; default: only on request")
     report: ReportConfig | None = Field(None, description="the weekly report; the top-level report fills this in")
     heartbeat: Heartbeat | None = None
-    pair: Pair | None = Field(None, description="the second alarm engine beside this one; none: this is the only one")
+    pair: Pair | None = Field(None, description="the other alarm engine of an active/standby pair; default: no pair")
     mitigation: MitigationConfig = MitigationConfig()
-    read_token_file: Path | None = Field(None, description="token for reading; none: everyone may read")
-    operator_token_file: Path | None = Field(
-        None, description="who shows this token may acknowledge, resolve, silence; none: programs on this machine only"
+    read_token_file: Path | None = Field(
+        None, description="file with the token for reading; default: everyone may read"
     )
-    console_url: str = Field("http://127.0.0.1:8080", description="links in pages start with it")
+    operator_token_file: Path | None = Field(
+        None,
+        description="file with the token to acknowledge, resolve and silence; default: only programs on this machine may",
+    )
+    console_url: str = Field("http://127.0.0.1:8080", description="base URL of the links in pages")
     matrix_cells: int = Field(
         0,
         ge=0,
-        description="how many (zone, endpoint, operation, connection) cells must have answered before /ready; 0: any",
+        description="number of (zone, endpoint, operation, connection) cells that must respond before /ready; 0: any",
     )
     services: dict[str, float] = Field(
-        {}, description="service → seconds between two of its probes; fivenines fills this in from services"
+        {}, description="service → its probe interval in seconds; fivenines fills this in from services"
     )
     removed: dict[str, float] = Field(
         {}, description="service=NAME or endpoint=NAME → when it left the configuration; fivenines fills this in"
     )
     seldom_asked_seconds: dict[str, float] = Field(
         {},
-        description="operations that canaries ask seldom, and how often: their cells are not missed before their turn",
+        description="rarely probed operation → its interval; its cells do not count as missing between probes",
     )
 
     @model_validator(mode="after")
@@ -174,12 +184,12 @@ class CfaConfig(Frozen):
 
     @property
     def false_pages_each(self) -> float:
-        """The part of those who may page falsely by themselves: canaries, counters, counters in columns, and slow answers."""
+        """The yearly false-page budget of each detector: canaries, counters, bulk counters and slow responses."""
         return self.false_pages_per_year / (2 + (self.counters_feed is not None) + bool(self.objectives.slow))
 
     @cached_property
     def burn_rates(self) -> tuple[Rule, ...]:
-        """The burn-rate rules that are wanted beside the detector; none by default."""
+        """The burn-rate rules that are evaluated in addition to the detector; none by default."""
         return rules_of(self.burn_rate_rules)
 
     @property
@@ -189,16 +199,16 @@ class CfaConfig(Frozen):
 
     @property
     def reports_dir(self) -> Path:
-        """Where weekly reports are kept, each in a folder of its own."""
+        """The folder that holds the weekly reports, one subfolder each."""
         return self.data_dir / "reports"
 
     @property
     def feed_urls(self) -> tuple[str, ...]:
-        """The collectors whose feeds are judged."""
+        """The URLs of the collectors whose feeds are evaluated."""
         return tuple(dict.fromkeys(self.feeds or self.ledger_urls))
 
     @property
     def ledger_urls(self) -> tuple[str, ...]:
-        """The collectors whose ledgers are reported together."""
-        known = (self.collector, *self.more_ledgers) if self.more_ledgers or not self.feeds else self.feeds
-        return tuple(dict.fromkeys(known))
+        """The URLs of the collectors whose ledgers are summed in reports."""
+        urls = (self.collector, *self.more_ledgers) if self.more_ledgers or not self.feeds else self.feeds
+        return tuple(dict.fromkeys(urls))

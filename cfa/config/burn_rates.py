@@ -1,4 +1,8 @@
-"""The file of multi-window burn-rate rules, for those who want them beside the detector (pure)."""
+"""Parse a YAML file of multi-window burn-rate rules, which can alert in addition to the default detector (pure).
+
+A burn rate is how many times faster than allowed the error budget is being spent. ``burn_rates.yaml`` holds the
+built-in rules.
+"""
 
 from typing import Annotated, Literal
 
@@ -16,7 +20,7 @@ Window = Annotated[int, BeforeValidator(seconds_of)]
 
 
 class Rule(Frozen):
-    """One row: the severity of ``burn_rate`` or more over both windows."""
+    """A rule that alerts with ``severity`` when both the long and the short window reach ``burn_rate``."""
 
     severity: Literal["page", "ticket"]
     burn_rate: float = Field(gt=0)
@@ -33,13 +37,13 @@ class Rule(Frozen):
 
 
 class Rules(Frozen):
-    """The file."""
+    """The contents of a burn-rate rules file."""
 
     rules: tuple[Rule, ...] = Field(min_length=1, max_length=32)
 
 
 def parse(text: str, file: str = "rules") -> tuple[Rule, ...]:
-    """The rules of a file; raises ``ValueError`` that names what is wrong."""
+    """Parse the text of a rules file. Raises ``ValueError`` with a description of the problem."""
     tree, shape = document(text, file), shape_of(Rules)
     try:
         return Rules.model_validate(values_of(tree, shape)).rules

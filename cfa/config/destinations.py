@@ -1,7 +1,7 @@
-"""Where notifications go and which go where: the delivery part of the judgement's section.
+"""Settings for notifications: destinations, routes, escalations, the heartbeat and the standby engine.
 
-A secret is never in the file itself, only the name of the file that holds it. An address with a user and a password in it
-is refused, because addresses are shown in logs and in the console.
+The configuration never holds a secret, only the path of the file that does. A URL with a user name or password is
+rejected, because URLs are shown in logs and in the console.
 """
 
 import ipaddress
@@ -41,17 +41,17 @@ _MAY: dict[Kind, tuple[str, ...]] = {
 }
 _ADDRESSES = (*_ACCESS, "url", "url_file", "secret_file", "routing_key_file", "smtp")
 GATHERS: frozenset[Kind] = frozenset({"slack", "smtp", "apprise"})
-"""Kinds that can tell several incidents in one message. The others have an identity for each incident."""
+"""Kinds that can report several incidents in one message. The others track each incident by its own id."""
 
 
 class Frozen(BaseModel):
-    """Configuration is read once and never changed."""
+    """Base class of settings models: immutable, and rejecting unknown keys."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 def checked_url(url: str) -> str:
-    """An http(s) address without user and password; raises ``ValueError`` that does not repeat them."""
+    """Return the URL if it is http(s) without credentials. Otherwise raise ``ValueError``, without echoing them."""
     parts = urlsplit(url)
     if parts.username is not None or parts.password is not None:
         raise ValueError("an address must not hold a user or a password; put the secret into a file (token_file)")
@@ -61,7 +61,7 @@ def checked_url(url: str) -> str:
 
 
 def is_loopback(host: str) -> bool:
-    """Whether this name or address never leaves the machine."""
+    """Return whether a host name or address refers to this machine's loopback interface."""
     try:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:
@@ -69,7 +69,7 @@ def is_loopback(host: str) -> bool:
 
 
 def is_mail_address(text: str) -> bool:
-    """Whether it is one address, without a name."""
+    """Return whether the text is a single mail address without a display name."""
     return bool(re.fullmatch(r"[^@ ,;:]+@[^@ ,;]+", text)) and text.isprintable()
 
 
@@ -78,10 +78,14 @@ class SmtpConfig(Frozen):
 
     host: str = "127.0.0.1"
     port: int | None = Field(
-        None, ge=1, le=65535, description="none: 587 with starttls, 465 with tls, 25 with plain", validate_default=True
+        None,
+        ge=1,
+        le=65535,
+        description="default: 587 with starttls, 465 with tls, 25 with plain",
+        validate_default=True,
     )
     security: Literal["starttls", "tls", "plain"] = "starttls"
-    ca_file: Path | None = Field(None, description="certificate authority of the server; none: the machine's own")
+    ca_file: Path | None = Field(None, description="CA certificate for the server; default: the system's")
     username: str | None = None
     password_file: Path | None = None
     sender: str = Field(description="the From address")
@@ -90,7 +94,9 @@ class SmtpConfig(Frozen):
     @field_validator("recipients")
     @classmethod
     def _one_by_one(cls, given: tuple[str, ...]) -> tuple[str, ...]:
-        return tuple(dict.fromkeys(one.strip() for some in given for one in re.split("[,;]", some.strip(",; "))))
+        return tuple(
+            dict.fromkeys(address.strip() for entry in given for address in re.split("[,;]", entry.strip(",; ")))
+        )
 
     @model_validator(mode="after")
     def _is_safe(self) -> Self:
@@ -105,15 +111,15 @@ class SmtpConfig(Frozen):
 
 
 class Access(Frozen):
-    """How a receiver over HTTP knows us, and we it."""
+    """Credentials and TLS settings for an HTTP receiver."""
 
     token_file: Path | None = Field(None, description="file with a bearer token")
-    username: str | None = Field(None, description="for a receiver that asks for a user and a password")
+    username: str | None = Field(None, description="user name for HTTP basic authentication")
     password_file: Path | None = None
-    ca_file: Path | None = Field(None, description="certificate authority of the address; none: the machine's own")
-    certificate_file: Path | None = Field(None, description="our certificate, for a receiver that asks for one")
+    ca_file: Path | None = Field(None, description="CA certificate for the receiver; default: the system's")
+    certificate_file: Path | None = Field(None, description="client certificate, if the receiver requires one")
     key_file: Path | None = None
-    tenant: str = Field("", pattern=r"^[!-~]*$", description="of Mimir or Cortex; sent as X-Scope-OrgID")
+    tenant: str = Field("", pattern=r"^[!-~]*$", description="Mimir or Cortex tenant; sent as X-Scope-OrgID")
 
     @model_validator(mode="after")
     def _is_whole(self) -> Self:
@@ -127,35 +133,42 @@ class Access(Frozen):
 
 
 OPEN = Access()
-"""For a receiver that asks for nothing."""
+"""Access settings for a receiver that needs no authentication."""
 
 
 class Destination(Access):
-    """Where notices go. ``log`` always exists beside these, and is told of everything."""
+    """A destination for notifications. The ``log`` destination always exists as well, and receives everything."""
 
     kind: Kind
     name: str = Field(
-        "", pattern=r"^[A-Za-z0-9_.-]{0,64}$", description="how routes and metrics call it; none: its kind"
+        "", pattern=r"^[A-Za-z0-9_.-]{0,64}$", description="name used in routes and metrics; default: the kind"
     )
     url: str = ""
-    url_file: Path | None = Field(
-        None, description="file with the address, where the address is a secret (Slack, Apprise)"
-    )
+    url_file: Path | None = Field(None, description="file with the URL, if the URL is a secret (Slack, Apprise)")
     secret_file: Path | None = Field(None, description="file with the secret that signs a webhook")
     routing_key_file: Path | None = Field(None, description="file with PagerDuty's integration key")
     smtp: SmtpConfig | None = None
-    severities: tuple[Told, ...] = Field((), description="what it is told of; none: pages (the log: pages and tickets)")
-    fallback: str | None = Field(None, description="destination that is told when this one does not take a page")
-    fallback_after_seconds: float = Field(60.0, gt=0, description="how long this one may not take a page")
-    fallback_after_attempts: int = Field(8, ge=1, description="or how often; a refusal for good is enough at once")
+    severities: tuple[Told, ...] = Field(
+        (), description="severities to send; default: pages (for the log: pages and tickets)"
+    )
+    fallback: str | None = Field(None, description="destination to notify if this one does not accept a page")
+    fallback_after_seconds: float = Field(
+        60.0, gt=0, description="use the fallback after a page has been undelivered this long"
+    )
+    fallback_after_attempts: int = Field(
+        8, ge=1, description="use the fallback after this many failed attempts, or at once on a permanent rejection"
+    )
     group_seconds: float = Field(
-        0.0, ge=0, le=3600, description="what follows a page within this time is told in one message; 0: each by itself"
+        0.0,
+        ge=0,
+        le=3600,
+        description="combine the notifications within this time after a page into one message; 0: no grouping",
     )
     most_per_minute: int | None = Field(
-        None, ge=1, description="more than this waits and is told together; none: no limit"
+        None, ge=1, description="maximum messages per minute; the rest wait and are sent together; default: no limit"
     )
     broken_after_seconds: float = Field(
-        60.0, gt=0, description="a page that is not taken for so long is an incident of its own"
+        60.0, gt=0, description="open an incident about this destination when a page is undelivered this long"
     )
 
     @field_validator("url")
@@ -165,14 +178,14 @@ class Destination(Access):
 
     @model_validator(mode="after")
     def _fits_its_kind(self) -> Self:
-        given = {name for name in _ADDRESSES if getattr(self, name) not in ("", None)}
+        present = {name for name in _ADDRESSES if getattr(self, name) not in ("", None)}
         needed = _NEEDS[self.kind]
         for group in needed:
-            if len(given & set(group)) != 1:
+            if len(present & set(group)) != 1:
                 raise ValueError(f"a destination of kind {self.kind} needs {' or '.join(group)}")
-        strange = given - {name for group in needed for name in group} - set(_MAY[self.kind])
-        if strange:
-            raise ValueError(f"a destination of kind {self.kind} has no {', '.join(sorted(strange))}")
+        unexpected = present - {name for group in needed for name in group} - set(_MAY[self.kind])
+        if unexpected:
+            raise ValueError(f"a destination of kind {self.kind} has no {', '.join(sorted(unexpected))}")
         if self.kind != "log" and self.url:
             checked_url(self.url)
         if self.group_seconds and self.kind not in GATHERS:
@@ -183,38 +196,38 @@ class Destination(Access):
 
     @property
     def wants(self) -> frozenset[Told]:
-        """The severities that it is told of."""
+        """The severities that this destination is notified of."""
         return frozenset(self.severities or (("page", "ticket") if self.kind == "log" else ("page",)))
 
 
 class Route(Frozen):
-    """Incidents that fit all of the given go to ``to``. What is not given fits everything."""
+    """A rule that sends the incidents matching all its conditions to ``to``. An omitted condition matches all."""
 
     severities: tuple[Told, ...] = ()
     scope: dict[str, tuple[str, ...]] = Field(
-        {}, description='parts of the scope and their values, e.g. zone: [az1, az2]; ["*"]: any value'
+        {}, description='scope keys and the values to match, e.g. zone: [az1, az2]; ["*"]: any value'
     )
-    tables: tuple[str, ...] = Field((), description="one of them is in the incident's scope or blast radius")
+    tables: tuple[str, ...] = Field((), description="match if one of these is in the incident's scope or blast radius")
     categories: tuple[str, ...] = Field((), description="availability, latency, durability, monitoring")
     to: tuple[str, ...] = Field(min_length=1, description="names of destinations")
 
 
 class Escalation(Frozen):
-    """Who is told when nobody has acknowledged a page."""
+    """Further destinations to notify when nobody has acknowledged a page in time."""
 
-    after_seconds: float = Field(gt=0, description="since the page was raised, without an acknowledgement")
+    after_seconds: float = Field(gt=0, description="time since the page without an acknowledgement")
     to: tuple[str, ...] = Field(min_length=1)
 
 
 class Heartbeat(Access):
-    """A sign of life to a dead-man's switch outside: sent only while the alarm engine is fed and judges."""
+    """A heartbeat to an external dead man's switch, sent only while the alarm engine is evaluating results."""
 
     url: str = ""
-    url_file: Path | None = Field(None, description="file with the address, where the address is a secret")
+    url_file: Path | None = Field(None, description="file with the URL, if the URL is a secret")
     every_seconds: float = Field(60.0, ge=1)
     kind: Literal["ping", "alertmanager"] = Field(
         "ping",
-        description="ping: a POST without a body, as healthchecks.io takes it; alertmanager: an alert that always fires",
+        description="ping: an empty POST, as healthchecks.io expects; alertmanager: an alert that always fires",
     )
 
     @model_validator(mode="after")
@@ -227,15 +240,17 @@ class Heartbeat(Access):
 
 
 class Pair(Frozen):
-    """A second alarm engine beside this one: one is active, the other follows and takes over."""
+    """An active/standby pair of alarm engines: the standby replicates the active one and takes over if it fails."""
 
-    name: str = Field(pattern=r"^[A-Za-z0-9_.-]{1,64}$", description="who this one is; different at the two")
-    peer: str = Field(description="the other's API, e.g. https://cfa-2.example:8082")
-    token_file: Path = Field(description="file with the secret that both share")
-    lease_seconds: float = Field(
-        6.0, ge=2, le=15, description="after so long without a sign of the active one the other takes over"
+    name: str = Field(
+        pattern=r"^[A-Za-z0-9_.-]{1,64}$", description="name of this engine; must differ from the other's"
     )
-    ca_file: Path | None = Field(None, description="certificate authority of the other; none: the machine's own")
+    peer: str = Field(description="URL of the other engine's API, e.g. https://cfa-2.example:8082")
+    token_file: Path = Field(description="file with the secret that both engines share")
+    lease_seconds: float = Field(
+        6.0, ge=2, le=15, description="the standby takes over after the active engine has been silent this long"
+    )
+    ca_file: Path | None = Field(None, description="CA certificate for the other engine; default: the system's")
 
     @field_validator("peer")
     @classmethod
@@ -244,30 +259,32 @@ class Pair(Frozen):
 
 
 def named(destinations: Iterable[Destination]) -> dict[str, Destination]:
-    """Every destination by its name, the log first; a second one of a kind without a name is ``webhook-2``.
+    """Return the destinations by name, the log first. A second unnamed one of a kind is called like ``webhook-2``.
 
     Raises ``ValueError`` when two have the same name.
     """
-    found: dict[str, Destination] = {LOG_NAME: Destination(kind="log")}
+    by_name: dict[str, Destination] = {LOG_NAME: Destination(kind="log")}
     numbers: dict[str, int] = {}
-    for one in destinations:
-        if one.kind == "log":
-            found[LOG_NAME] = one
+    for destination in destinations:
+        if destination.kind == "log":
+            by_name[LOG_NAME] = destination
             continue
-        numbers[one.kind] = numbers.get(one.kind, 0) + 1
-        name = one.name or (one.kind if numbers[one.kind] == 1 else f"{one.kind}-{numbers[one.kind]}")
-        if name in found:
+        numbers[destination.kind] = numbers.get(destination.kind, 0) + 1
+        name = destination.name or (
+            destination.kind if numbers[destination.kind] == 1 else f"{destination.kind}-{numbers[destination.kind]}"
+        )
+        if name in by_name:
             raise ValueError(f"two destinations are called {name}")
-        found[name] = one
-    return found
+        by_name[name] = destination
+    return by_name
 
 
 def check_names(
     destinations: Iterable[Destination], routes: Iterable[Route], escalations: Iterable[Escalation]
 ) -> None:
-    """Every name that is used is that of a destination; raises ``ValueError`` that lists those there are."""
+    """Raise ``ValueError``, listing the valid names, if a fallback, route or escalation names no destination."""
     known = named(destinations)
-    used = {one.fallback for one in known.values() if one.fallback}
+    used = {destination.fallback for destination in known.values() if destination.fallback}
     used |= {name for route in routes for name in route.to} | {name for step in escalations for name in step.to}
     if unknown := sorted(used - set(known)):
         raise ValueError(f"no destination is called {', '.join(unknown)}; there are {', '.join(known)}")

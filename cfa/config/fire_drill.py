@@ -1,4 +1,4 @@
-"""When the page path is tried, and how fast it must be."""
+"""Settings for fire drills: scheduled test pages that check that paging works and is fast enough."""
 
 from typing import Literal
 
@@ -11,16 +11,16 @@ DAYS: tuple[Day, ...] = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 
 
 class FireDrill(Frozen):
-    """A test page on a schedule, by the same routes, outbox and destinations as a real one."""
+    """A scheduled test page that takes the same routes, outbox and destinations as a real one."""
 
     at: str = Field("10:00", pattern=r"^([01]\d|2[0-3]):[0-5]\d$", description="time of day, UTC")
     days: tuple[Day, ...] = Field(("tue",), min_length=1, description="mon, tue, wed, thu, fri, sat, sun")
     scopes: tuple[dict[str, str], ...] = Field(
         (),
-        description="routes are asked as for an incident there, e.g. {zone: az1}; several: each drill takes the next; none: the region",
+        description="scopes to route the test page by, e.g. {zone: az1}; drills take them in turn; default: the region",
     )
     objective_seconds: float = Field(
-        30.0, gt=0, description="each destination must have the page after so long, else there is a ticket"
+        30.0, gt=0, description="time within which each destination must have the page, or a ticket is opened"
     )
     open_seconds: float = Field(
         120.0, gt=0, le=3600, description="how long the test stays open unless somebody acknowledges it"

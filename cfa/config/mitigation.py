@@ -1,4 +1,4 @@
-"""What may be done about an incident by itself: the ``mitigation`` section of the judgement's configuration (pure)."""
+"""Settings for automatic mitigation: the hooks to call for an incident, and the limits on calling them (pure)."""
 
 from pathlib import Path
 from typing import Literal, Self
@@ -9,10 +9,11 @@ ScopeKind = Literal["zone", "router", "version", "endpoint", "zone_endpoint", "n
 
 
 class Hook(BaseModel):
-    """One action: a command or a URL, for incidents of one kind of scope.
+    """A mitigation action, either a command or a URL, for incidents with one kind of scope.
 
-    A command is a list of arguments and never a line for a shell. Both get one JSON object (standard input, or the body):
-    ``verb`` (``do``, ``check``, ``undo``), ``key`` (the same at every repetition), ``scope`` and the ``incident``.
+    A command is a list of arguments and is never run through a shell. Both receive one JSON object, on standard input
+    or as the request body: ``verb`` (``do``, ``check``, ``undo``), ``key`` (the same on every retry), ``scope`` and
+    ``incident``.
     """
 
     model_config = ConfigDict(frozen=True, extra="forbid")
@@ -21,10 +22,10 @@ class Hook(BaseModel):
     on: ScopeKind
     command: tuple[str, ...] = ()
     url: str = ""
-    socket: Path | None = Field(None, description="url: asked over this Unix socket")
-    token_file: Path | None = Field(None, description="url: bearer token")
+    socket: Path | None = Field(None, description="with url: connect through this Unix socket")
+    token_file: Path | None = Field(None, description="with url: file with a bearer token")
     timeout_seconds: float = Field(10.0, gt=0, le=120)
-    undo: bool = Field(True, description="taken back when the incident is over and 'check' says that it is well")
+    undo: bool = Field(True, description="undo the action once the incident is over and 'check' reports healthy")
 
     @model_validator(mode="after")
     def _is_one_of_both(self) -> Self:
@@ -36,18 +37,20 @@ class Hook(BaseModel):
 
 
 class MitigationConfig(BaseModel):
-    """When hooks are called. ``dry_run`` decides everything, says what it would do, and does nothing."""
+    """The mitigation hooks and their limits. In ``dry_run`` mode decisions are reported but no hook is called."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     mode: Literal["off", "dry_run", "act"] = "dry_run"
     hooks: tuple[Hook, ...] = Field((), max_length=32)
     after_seconds: float = Field(
-        3.0, ge=0, description="an incident is so old at least: what heals itself is left alone"
+        3.0, ge=0, description="minimum age of an incident, so that one that ends by itself is left alone"
     )
-    most_per_hour: int = Field(3, ge=1, le=100, description="actions, all hooks together")
-    zones_out_at_most: int = Field(1, ge=1, description="zones that may be without traffic at one time by our doing")
-    undo_after_seconds: float = Field(30.0, ge=0, description="so long after the incident is over it may be taken back")
+    most_per_hour: int = Field(3, ge=1, le=100, description="maximum actions per hour, over all hooks")
+    zones_out_at_most: int = Field(1, ge=1, description="maximum zones that mitigation may take out of service at once")
+    undo_after_seconds: float = Field(
+        30.0, ge=0, description="delay after the incident ends before the action may be undone"
+    )
 
     @model_validator(mode="after")
     def _names_differ(self) -> Self:

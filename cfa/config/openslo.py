@@ -1,8 +1,10 @@
-"""Objectives from OpenSLO v1 and v1alpha files: ``kind: SLO`` with one target, for availability or for answers within a limit (pure).
+"""Read availability and latency objectives from OpenSLO v1 and v1alpha files (pure).
 
-The label ``fivenines/table`` says which table an SLO is for; without it the SLO is the default of all tables. Whatever
-cannot be kept as it is written is refused with file, line and remedy: an objective that is silently something else is
-worse than none. Documents of other kinds (``Service``, ``AlertPolicy`` …) are passed over, an ``SLI`` unless an SLO refers to it.
+Each ``kind: SLO`` document must have one target. The label ``fivenines/table`` names the table that it applies to;
+without the label it is the default for all tables. Anything that cannot be honoured as written is rejected with file,
+line and remedy, because a silently altered objective is worse than none. Documents of other kinds (``Service``,
+``AlertPolicy`` …) are skipped, as is an ``SLI`` that no SLO refers to.
+
 Source: github.com/OpenSLO/OpenSLO, specification v1.
 """
 
@@ -18,9 +20,9 @@ from fivenines_core.io.yaml_tree import Node, documents
 TABLE_LABEL = "fivenines/table"
 MEASURES_LABEL = "fivenines/measures"
 PERIODS = ("30d", "4w2d", "720h", "43200m", "1M", "30 Day", "1 Month")
-"""Budgets are for 30 days; a calendar month is taken for the same."""
+"""Accepted budget periods. Budgets are for 30 days, and a calendar month is treated as the same."""
 _BUCKET = re.compile(r"""\ble\s*=~?\s*["']([^"']+)""")
-"""Prometheus counts the answers up to a limit in a bucket of this label."""
+"""Matches the ``le`` label of a Prometheus histogram bucket, which holds a latency limit."""
 _UNITS = {"_seconds": 1000, "_ms": 1, "milliseconds": 1}
 _UNIT = re.compile(rf"({'|'.join(_UNITS)})(?![a-z0-9])")
 _SPEED = re.compile(
@@ -31,7 +33,7 @@ _STATISTIC = re.compile(r"quantile|percentile|average|(?<![a-z])(avg|p\d\d)(?![a
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Targets:
-    """Objectives as ratios; ``default`` None when no file names one. ``slow``: those of answers within a limit."""
+    """The objectives read, as ratios. ``default`` is None if no file sets one; ``slow`` holds latency objectives."""
 
     default: float | None
     tables: Mapping[str, float]
@@ -39,31 +41,31 @@ class Targets:
 
 
 def targets(files: Iterable[tuple[str, str]]) -> Targets:
-    """The objectives of (name, text) files; raises ``FileError``."""
-    shares: dict[str | None, float] = {}
+    """Parse the objectives in ``(name, text)`` pairs of files. Raises ``FileError``."""
+    ratios: dict[str | None, float] = {}
     slow: dict[str, SlowObjective] = {}
-    objects = [(_kind(one), one) for name, text in files for one in _objects(text, name)]
+    objects = [(_kind(document), document) for name, text in files for document in _objects(text, name)]
     indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
-    for slo in (place for kind, place in objects if kind == "SLO"):
-        table, share, limit = _table(slo), *_objective(slo, indicators)
-        if table in (shares if limit is None else slow):
-            what = "a default" if table is None else f"an objective of table {table}"
-            raise slo.refuse(f"there is {what} already", f"keep one, or label this one {TABLE_LABEL}")
+    for slo in (document for kind, document in objects if kind == "SLO"):
+        table, ratio, limit = _table(slo), *_objective(slo, indicators)
+        if table in (ratios if limit is None else slow):
+            duplicate = "a default" if table is None else f"an objective of table {table}"
+            raise slo.refuse(f"there is {duplicate} already", f"keep one, or label this one {TABLE_LABEL}")
         if limit is None:
-            shares[table] = share
+            ratios[table] = ratio
         elif table is None:
             raise slo.refuse("a limit for all tables", f"label it {TABLE_LABEL}: each table has a limit of its own")
         else:
-            slow[table] = SlowObjective(limit_ms=limit, objective=share)
-    if objects and not shares and not slow:
+            slow[table] = SlowObjective(limit_ms=limit, objective=ratio)
+    if objects and not ratios and not slow:
         raise objects[0][1].refuse("no kind: SLO in these files", "name the file that has the objectives as well")
-    tables = {table: share for table, share in shares.items() if table is not None}
-    return Targets(default=shares.get(None), tables=tables, slow=slow)
+    tables = {table: ratio for table, ratio in ratios.items() if table is not None}
+    return Targets(default=ratios.get(None), tables=tables, slow=slow)
 
 
 def _objects(text: str, file: str) -> list[Node]:
-    if found := [one for some in documents(text, file) for one in some.several()]:
-        return found
+    if objects := [node for document in documents(text, file) for node in document.several()]:
+        return objects
     raise FileError(file, 1, "the file is empty; write an SLO into it")
 
 
@@ -89,7 +91,7 @@ def _words(*nodes: Node | None) -> str:
 
 
 def _objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, float | None]:
-    """The share that must be good, and within how many milliseconds answers must come for it; None: it is one of availability."""
+    """Return an SLO's target ratio and its latency limit in milliseconds, which is None for availability."""
     spec = slo.get("spec")
     if spec is None:
         raise slo.refuse("no spec", "write spec with objectives")
@@ -102,14 +104,14 @@ def _objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, float 
     _check_budget(spec)
     indicator = _indicator(objective, indicators) or _indicator(spec, indicators)
     ratio = objective.get("ratioMetrics") or (indicator and indicator.get("ratioMetric"))
-    share, limit = _ratio(objective), _limit(objective, indicator, ratio)
+    target, limit = _ratio(objective), _limit(objective, indicator, ratio)
     name, label = slo.get("metadata", "name"), slo.get("metadata", "labels", MEASURES_LABEL)
     speed = _SPEED.search(_words(name, spec.get("indicatorRef"), ratio))
     if limit is None and speed and "availability" not in _words(name, label):
         raise slo.refuse(
             f"'{speed[0]}' suggests an objective of speed", f"if not, label it {MEASURES_LABEL}: availability"
         )
-    return share, limit
+    return target, limit
 
 
 def _check_budget(spec: Node) -> None:
@@ -132,15 +134,15 @@ def _indicator(owner: Node, indicators: Mapping[str, Node]) -> Node | None:
 
 
 def _limit(objective: Node, indicator: Node | None, ratio: Node | None) -> float | None:
-    """An objective of latency must not become one of availability."""
+    """Return the latency limit in milliseconds, or None. Rejects what could be mistaken for availability."""
     threshold = indicator and indicator.get("thresholdMetric")
     op, value = objective.get("op"), objective.get("value")
     if threshold:
         if op is None or value is None or op.text() not in ("lte", "lt"):
             raise (op or objective).refuse("a thresholdMetric without an upper limit", "write op: lte and a value")
         return _milliseconds(value, value.text(), _words(threshold))
-    if (given := op or value) and not objective.get("ratioMetrics"):  # v1alpha has a value beside each ratio
-        raise given.refuse("an objective with a threshold", "write a target alone, or a thresholdMetric")
+    if (bound := op or value) and not objective.get("ratioMetrics"):  # v1alpha has a value beside each ratio
+        raise bound.refuse("an objective with a threshold", "write a target alone, or a thresholdMetric")
     if indicator and not ratio:
         raise indicator.refuse("an indicator without metric", "write a ratioMetric or a thresholdMetric")
     if ratio and (bounds := set(_BUCKET.findall(_words(ratio))) - {"+Inf"}):
@@ -149,7 +151,7 @@ def _limit(objective: Node, indicator: Node | None, ratio: Node | None) -> float
 
 
 def _milliseconds(place: Node, limit: str, metric: str) -> float:
-    """The limit, in the unit that the metric's name tells."""
+    """Convert a limit to milliseconds, taking its unit from the metric's name."""
     if _STATISTIC.search(metric):
         raise place.refuse(
             "a limit for a statistic", "count answers: a ratioMetric with a bucket le, or each one's time"
@@ -169,13 +171,13 @@ def _milliseconds(place: Node, limit: str, metric: str) -> float:
 
 def _ratio(objective: Node) -> float:
     target, percent = objective.get("target"), objective.get("targetPercent")
-    given = target or percent
-    if given is None:
+    node = target or percent
+    if node is None:
         raise objective.refuse("an objective without target", "write target: 0.9999")
     try:
-        value = share_of(given.text() if target else given.text().removesuffix("%") + "%")
+        value = share_of(node.text() if target else node.text().removesuffix("%") + "%")
     except ValueError as error:
-        raise given.refuse(f"{given.text()!r} is no number", "write target: 0.9999") from error
+        raise node.refuse(f"{node.text()!r} is no number", "write target: 0.9999") from error
     if not 0 < value < 1:
-        raise given.refuse(f"a target of {value:g}", "write a ratio above 0 and below 1, like 0.9999")
+        raise node.refuse(f"a target of {value:g}", "write a ratio above 0 and below 1, like 0.9999")
     return value

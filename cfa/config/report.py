@@ -1,4 +1,4 @@
-"""When the weekly report is made, and who gets it."""
+"""Settings for the weekly availability report: its schedule, formats and receivers."""
 
 import datetime as dt
 import difflib
@@ -19,7 +19,7 @@ _EVERY = re.compile(r"([a-z]{3,}?)s?\.?,?(?:\s+(?:at\s+)?(\d\d?)(?:[:.]([0-5]\d)
 
 
 def weekday_and_time(text: str) -> tuple[int, dt.time]:
-    """``monday 08:00``, ``Fri at 5 pm``; Monday is 0. Raises ``ValueError``."""
+    """Parse ``monday 08:00`` or ``Fri at 5 pm`` into a weekday (Monday is 0) and a time. Raises ``ValueError``."""
     if match := _EVERY.fullmatch(text.strip().lower()):
         days, hour = [n for n, name in enumerate(WEEKDAYS) if name.startswith(match[1])], int(match[2] or 8)
         if days and hour <= (12 if match[4] else 23):
@@ -29,24 +29,24 @@ def weekday_and_time(text: str) -> tuple[int, dt.time]:
 
 def _words(given: Any) -> Any:
     texts = given if isinstance(given, list | tuple) else [given]
-    return [word for text in texts for word in re.split(r"[,;\s]+", str(text)) if word]
+    return [item for text in texts for item in re.split(r"[,;\s]+", str(text)) if item]
 
 
 def _formats(given: Any) -> Any:
-    return [word.lower() for word in _words(given)]
+    return [item.lower() for item in _words(given)]
 
 
 class Receiver(Frozen):
-    """One place that the report goes to."""
+    """One receiver of the report: mail addresses, a mail server, a folder or an S3 bucket."""
 
     addresses: Annotated[tuple[str, ...], BeforeValidator(_words)] = Field(
-        (), description="mail through the server of the first mail destination, else through this machine's"
+        (), description="mail addresses; sent through the first mail destination's server, or else this machine's"
     )
-    smtp: SmtpConfig | None = Field(None, description="mail through a server of its own")
+    smtp: SmtpConfig | None = Field(None, description="send by mail through a separate server")
     folder: Path | None = None
     bucket: str | None = Field(None, pattern=r"^s3://[^/@?\s]+(/.*)?$", description="s3://BUCKET/PREFIX")
-    endpoint_url: str | None = Field(None, description="of a bucket that is not at AWS")
-    region: str | None = Field(None, description="of the bucket")
+    endpoint_url: str | None = Field(None, description="S3 endpoint, for a bucket that is not at AWS")
+    region: str | None = Field(None, description="region of the bucket")
 
     @model_validator(mode="after")
     def _is_one_place(self) -> Self:
@@ -63,12 +63,14 @@ class Receiver(Frozen):
 
 
 class Schedule(Frozen):
-    """When the report of the last week is made, and in which formats."""
+    """The time at which last week's report is written, and its formats."""
 
     every: str = Field("monday 08:00", description="a weekday and a time")
-    time_zone: str = Field("UTC", description="of that time, and of the report's weeks and days: Europe/Berlin")
+    time_zone: str = Field(
+        "UTC", description="time zone of the schedule and of the report's weeks and days, e.g. Europe/Berlin"
+    )
     formats: Annotated[tuple[Format, ...], BeforeValidator(_formats, json_schema_input_type=str | list[str])] = Field(
-        (), description="written beside html; none: xlsx, csv, json, and pdf where it is installed"
+        (), description="formats written in addition to html; default: xlsx, csv, json, and pdf if it is installed"
     )
 
     @field_validator("every")
@@ -84,9 +86,11 @@ class Schedule(Frozen):
         typed = given.strip().lower().replace(" ", "_")
         if typed in known:
             return known[typed]
-        near = [name for name in known if name.endswith(f"/{typed}")] or difflib.get_close_matches(typed, known, 1, 0.8)
+        suggestions = [name for name in known if name.endswith(f"/{typed}")] or difflib.get_close_matches(
+            typed, known, 1, 0.8
+        )
         raise ValueError(
-            f"{given!r} is no time zone; write a name such as {known[near[0]] if near else 'Europe/Berlin'}"
+            f"{given!r} is no time zone; write a name such as {known[suggestions[0]] if suggestions else 'Europe/Berlin'}"
         )
 
     @field_validator("formats")
@@ -101,4 +105,6 @@ class ReportConfig(Schedule):
     """The weekly report. The console lists it whether or not it has receivers."""
 
     to: tuple[Receiver, ...] = ()
-    services: tuple[str, ...] = Field((), description="listed even when nobody watched them; fivenines fills this in")
+    services: tuple[str, ...] = Field(
+        (), description="services to list even if they have no data; fivenines fills this in"
+    )

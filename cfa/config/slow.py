@@ -1,4 +1,7 @@
-"""What is slow: an objective for the share of good answers that come within a limit, apart from availability (pure)."""
+"""Settings for a latency objective: the fraction of successful responses that must arrive within a limit (pure).
+
+It is evaluated separately from availability.
+"""
 
 from bisect import bisect
 from typing import Annotated
@@ -10,16 +13,16 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 
 def counted(limit_ms: float) -> float:
-    """The limit, if answers are counted by it; raises ``ValueError`` with the two nearest that are."""
+    """Return the limit if it is a latency bucket bound; otherwise raise ``ValueError`` naming the nearest two."""
     if limit_ms not in LATENCY_BOUNDS_MS:
-        place = min(max(bisect(LATENCY_BOUNDS_MS, limit_ms), 1), len(LATENCY_BOUNDS_MS) - 1)
-        below, above = LATENCY_BOUNDS_MS[place - 1 : place + 1]
+        index = min(max(bisect(LATENCY_BOUNDS_MS, limit_ms), 1), len(LATENCY_BOUNDS_MS) - 1)
+        below, above = LATENCY_BOUNDS_MS[index - 1 : index + 1]
         raise ValueError(f"answers are not counted by {limit_ms:g} ms; take {below:g} ms or {above:g} ms")
     return limit_ms
 
 
 class SlowObjective(Frozen):
-    """So many of the good answers come within the limit."""
+    """A latency objective: the fraction of successful responses that must arrive within the limit."""
 
     limit_ms: Annotated[float, AfterValidator(counted)] = Field(description="1, 2, 5, 10, 20, 50 … 5000")
-    objective: float = Field(0.99, gt=0, lt=1, description="the share of good answers that come within the limit")
+    objective: float = Field(0.99, gt=0, lt=1, description="fraction of successful responses that must meet the limit")

@@ -1,1 +1,1 @@
-"""Pages on their way to people: planned, written down, delivered until they are taken."""
+"""Notification delivery: plan the messages for each incident event, store them in an outbox, and send with retries."""

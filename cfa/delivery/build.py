@@ -1,11 +1,11 @@
-"""The configured destinations, ready to be sent to (shell)."""
+"""Build a client and a rate limiter for each notification destination in the configuration (shell)."""
 
 from pathlib import Path
 from typing import TypeVar
 
 from cfa.config import CfaConfig
 from cfa.config.destinations import GATHERS, LOG_NAME, named
-from cfa.config.destinations import Destination as Configured
+from cfa.config.destinations import Destination as DestinationConfig
 from cfa.delivery.destinations.alertmanager import AlertmanagerDestination
 from cfa.delivery.destinations.by_apprise import AppriseDestination
 from cfa.delivery.destinations.log import LogDestination
@@ -22,20 +22,24 @@ T = TypeVar("T")
 
 
 def destinations(config: CfaConfig) -> list[Destination]:
-    """The log first, then what is configured; raises ``RuntimeError`` when a package is missing."""
-    return [_made(name, one, config) for name, one in named(config.destinations).items()]
+    """Build the log destination and then the configured ones. Raises ``RuntimeError`` if a package is missing."""
+    return [_made(name, settings, config) for name, settings in named(config.destinations).items()]
 
 
 def paces(config: CfaConfig) -> dict[str, Pace]:
-    """How each destination is paced."""
+    """Build the grouping and rate limit of each destination except the log."""
     return {
-        name: Pace(gathers=one.kind in GATHERS, group_seconds=one.group_seconds, most_per_minute=one.most_per_minute)
-        for name, one in named(config.destinations).items()
+        name: Pace(
+            gathers=settings.kind in GATHERS,
+            group_seconds=settings.group_seconds,
+            most_per_minute=settings.most_per_minute,
+        )
+        for name, settings in named(config.destinations).items()
         if name != LOG_NAME
     }
 
 
-def _made(name: str, one: Configured, config: CfaConfig) -> Destination:
+def _made(name: str, one: DestinationConfig, config: CfaConfig) -> Destination:
     console, prefix = config.console_url, config.dedup_prefix
     match one.kind:
         case "log":
@@ -58,6 +62,6 @@ def _made(name: str, one: Configured, config: CfaConfig) -> Destination:
 
 
 def _given(value: T | None) -> T:
-    """What the configuration's check has made sure of."""
+    """Return a setting that validation has already shown not to be None."""
     assert value is not None
     return value

@@ -1,8 +1,8 @@
-"""The one place where incidents are committed: with their notifications and all that must be durable with them (shell).
+"""Write incident events to the database in one transaction with their notifications and related state (shell).
 
-One transaction, tried again while the disk is full. There are three committers, one for each ordered input: the collectors' feed, the
-counters of tables, and our own machinery. Each plans its notifications by itself, so that a replay of one input after kill -9 plans
-what it planned before, whatever the others do.
+This is the only place where incidents are committed. The transaction is retried while the disk is full. Each ordered
+input has its own committer: the collectors' feed, the table counters, and the engine's self-monitoring. Each plans its
+notifications independently, so replaying one input after kill -9 gives the same plan as before, whatever the others do.
 """
 
 import asyncio
@@ -28,7 +28,7 @@ Decide = Callable[[list[Incident]], list[IncidentEvent]]
 
 
 class Committer:
-    """``plan`` turns an event into notifications; ``wake`` is called when there are new ones."""
+    """A writer of incident events. ``plan`` turns an event into notifications; ``wake`` signals new ones."""
 
     def __init__(
         self,
@@ -40,34 +40,34 @@ class Committer:
         self.plan, self.wake = plan, wake
         self._store, self._clock = store, clock
         self.error: str | None = None
-        """Why the commit in hand cannot be written."""
+        """The error that is blocking the current commit, if any."""
 
     async def commit(self, events: Sequence[IncidentEvent], durable: Callable[[], Commit] = Commit) -> int:
-        """Writes events down, and what must be ``durable`` with them; the number of new notifications.
+        """Commit events together with the state that ``durable`` returns; return the number of new notifications.
 
-        That is asked for after the notifications are planned: a snapshot in it knows of them.
+        ``durable`` is called after the notifications are planned, so that a snapshot in it includes them.
         """
         commit = self._with(events, durable)
         return await self._write(lambda: self._store.apply(commit, self._clock()))
 
     async def decide(self, decide: Decide, *, since: float | None = None) -> int:
-        """Writes down what ``decide`` makes of the open incidents (``since``: and of those that ended later).
+        """Commit the events that ``decide`` derives from the open incidents, plus those closed after ``since``.
 
-        In one go with reading them: no operator's action comes between.
+        Reading and writing are one step on the database thread, so no operator action can come between them.
         """
         return await self._write(partial(self._decided, decide, since))
 
     def _decided(self, decide: Decide, since: float | None) -> int:
-        known = self._store.open_incidents() if since is None else self._store.incidents(since)
-        events = decide(known)
+        incidents = self._store.open_incidents() if since is None else self._store.incidents(since)
+        events = decide(incidents)
         return self._store.apply(self._with(events, Commit), self._clock()) if events else 0
 
     def _with(self, events: Sequence[IncidentEvent], durable: Callable[[], Commit]) -> Commit:
         for event in events:
-            is_ours = event.incident.is_our_own and event.incident.state == "open"
-            level = logging.ERROR if is_ours else logging.INFO
-            said = event.incident.summary if is_ours else event.reason
-            logger.log(level, "%s %s: %s (%s)", event.incident.id, event.event, event.incident.severity, said)
+            is_internal = event.incident.is_our_own and event.incident.state == "open"
+            level = logging.ERROR if is_internal else logging.INFO
+            message = event.incident.summary if is_internal else event.reason
+            logger.log(level, "%s %s: %s (%s)", event.incident.id, event.event, event.incident.severity, message)
         notifications = tuple(notification for event in events for notification in self.plan(event))
         return replace(
             durable(), incidents=tuple((event.at, event.incident) for event in events), notifications=notifications
@@ -79,7 +79,7 @@ class Committer:
                 new = await self._store.run(work)
                 self.error = None
                 break
-            except sqlite3.OperationalError as error:  # a full disk: what is so is kept until it fits
+            except sqlite3.OperationalError as error:  # a full disk: keep the commit and retry until it fits
                 self.error = f"the alarm engine cannot save, and pages nobody until it can: {error}"
                 logger.error(self.error)  # noqa: TRY400 -- the reason is enough, once a second
                 await asyncio.sleep(RETRY_SECONDS)
@@ -89,12 +89,12 @@ class Committer:
 
 
 def machinery_plan(routes: Routes, region: str) -> Plan:
-    """Of our own machinery: it remembers nothing, as what is open is read from the store."""
+    """Return the planner for incidents about the engine itself. It is stateless: the database knows what is open."""
     return partial(_told_of_machinery, routes, region)
 
 
 def _told_of_machinery(routes: Routes, region: str, event: IncidentEvent) -> list[Notification]:
-    """Everybody who is told of such a page or ticket, except the destination that it is about."""
+    """Plan a notification for every routed destination, except the one that the incident is about."""
     incident = event.incident
     kind: Kind | None = "ticket" if incident.severity == "ticket" else event.notify
     if kind is None:

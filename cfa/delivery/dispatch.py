@@ -1,4 +1,8 @@
-"""Watches over the deliveries: second routes, escalations, and the alarm about a destination that takes nothing (shell)."""
+"""Monitor the outbox: add fallback and escalation notifications, and alert when a destination is broken (shell).
+
+The outbox is the database table of notifications that :mod:`cfa.delivery.outbox` sends. This module also computes the
+``delivery`` section of the status.
+"""
 
 import asyncio
 import logging
@@ -25,14 +29,14 @@ logger = logging.getLogger("cfa.delivery.dispatch")
 LOOK_SECONDS = 1.0
 VIEW_SECONDS = 5.0
 FOLLOW_SECONDS = 30 * 86400.0
-"""Whoever was told by a second route is followed up so long."""
+"""Time for which a destination that was paged by fallback or escalation keeps getting the follow-ups."""
 RESOLVED_SECONDS = 2 * ABANDON_AFTER_SECONDS
-"""A page that waits has waited for a day at most."""
+"""Look-back for manually resolved incidents about a destination. A pending page is at most a day old."""
 SLI_SECONDS = 30 * 86400.0
 
 
 class Dispatch:
-    """Looks at the outbox once a second; all that it adds is durable and idempotent."""
+    """A background task that checks the outbox once a second. Everything it adds is durable and idempotent."""
 
     def __init__(
         self, config: CfaConfig, store: StateStore, outbox: Outbox, *, clock: Callable[[], float] = time.time
@@ -47,12 +51,12 @@ class Dispatch:
         self._sli_at = float("-inf")
         self._sli: dict[str, Any] = summary(())
         self.added = Counter(dict.fromkeys(("fallback", "escalation", "follow", "pager_path"), 0))
-        """Notifications that were added, by ``fallback``, ``escalation``, ``follow`` or ``pager_path``."""
+        """The number of notifications added, by origin: ``fallback``, ``escalation``, ``follow`` or ``pager_path``."""
         self.view: dict[str, Any] = {"destinations": [], "time_to_page": self._sli}
-        """The ``delivery`` part of the status."""
+        """The ``delivery`` section of the status."""
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Poll until cancelled."""
         while True:
             try:
                 await self.look()
@@ -61,11 +65,11 @@ class Dispatch:
             await asyncio.sleep(LOOK_SECONDS)
 
     async def look(self) -> None:
-        """One look: adds what is due, in one transaction each."""
+        """Add the notifications that are due, in one transaction for each origin."""
         store, now, before = self._store, self._clock(), self.added.total()
         waiting = await store.run(store.triggers_waiting)
-        saved = rescued(waiting, self._configured, self._outbox.refused_for_good, now)
-        await self._add("fallback", saved)
+        fallbacks = rescued(waiting, self._configured, self._outbox.refused_for_good, now)
+        await self._add("fallback", fallbacks)
         if self._config.escalations:
             pages = await store.run(store.open_pages)
             await self._add("escalation", escalated(pages, self._config.escalations, now))
@@ -83,10 +87,10 @@ class Dispatch:
 
     async def _watch_paths(self, now: float) -> None:
         store = self._store
-        standings = await store.run(store.standings)
-        ill = broken(standings, self._configured, now)
-        look_back = now - RESOLVED_SECONDS if ill else None
-        self.added["pager_path"] += await self._own.decide(partial(self._judge_paths, ill, now), since=look_back)
+        failing = await store.run(store.standings)
+        unhealthy = broken(failing, self._configured, now)
+        look_back = now - RESOLVED_SECONDS if unhealthy else None
+        self.added["pager_path"] += await self._own.decide(partial(self._judge_paths, unhealthy, now), since=look_back)
         pending = await store.run(store.pending_counts)
         if now - self._sli_at >= VIEW_SECONDS:
             self._sli_at = now
@@ -96,10 +100,10 @@ class Dispatch:
                 {
                     "name": name,
                     "pending": pending.get(name, 0),
-                    "page_waits_seconds": round(now - standings[name].waits_since, 3) if name in standings else 0.0,
-                    "last_error": standings[name].error if name in standings else self._outbox.remarks.get(name),
+                    "page_waits_seconds": round(now - failing[name].waits_since, 3) if name in failing else 0.0,
+                    "last_error": failing[name].error if name in failing else self._outbox.remarks.get(name),
                     "taken_at": self._outbox.taken_at.get(name),
-                    "broken": name in ill,
+                    "broken": name in unhealthy,
                 }
                 for name in self._configured
             ],

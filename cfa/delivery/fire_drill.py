@@ -1,4 +1,8 @@
-"""A fire drill from its schedule to its verdict (pure)."""
+"""The rules of fire drills: when a test page is due, when it ends, and whether it arrived in time (pure).
+
+A fire drill sends a test page along the same path as a real one. :mod:`cfa.delivery.fire_drill_runner` applies these
+rules.
+"""
 
 import datetime as dt
 from collections.abc import Collection, Iterable, Sequence
@@ -11,36 +15,36 @@ from cfa.incidents.lifecycle import Details, Detection, Signal, begun, ended, ma
 from cfa.incidents.notification import Told
 
 LATE_MOST_SECONDS = 3600.0
-"""A drill that could not begin for so long, because of a real page or because nobody judged, waits for its next day."""
+"""A drill delayed longer than this, by a real page or by engine downtime, waits for its next scheduled day."""
 
 TEST, OVER, ANSWERED, REAL_PAGE = "fire_drill", "fire_drill_over", "acknowledged", "a_real_page_goes_first"
 LATE, IN_TIME = "fire_drill_late", "fire_drill_in_time"
 
 
 def moments(config: FireDrill, now: float) -> tuple[float, float]:
-    """The newest scheduled moment until ``now``, and the next one after it."""
+    """Return the latest scheduled time up to ``now``, and the next one after it."""
     hour, minute = map(int, config.at.split(":"))
     today = dt.datetime.fromtimestamp(now, tz=dt.UTC).replace(hour=hour, minute=minute, second=0, microsecond=0)
     days = [today + dt.timedelta(days=offset) for offset in range(-7, 8)]
-    found = [day.timestamp() for day in days if DAYS[day.weekday()] in config.days]
-    return max(at for at in found if at <= now), min(at for at in found if at > now)
+    times = [day.timestamp() for day in days if DAYS[day.weekday()] in config.days]
+    return max(at for at in times if at <= now), min(at for at in times if at > now)
 
 
 def is_due(config: FireDrill, last_at: float | None, now: float) -> bool:
-    """Whether a drill should begin now; one that somebody began since its moment will do."""
+    """Return whether a drill should start now. One started manually since the scheduled time counts as done."""
     moment, _ = moments(config, now)
     return now - moment <= LATE_MOST_SECONDS and (last_at is None or last_at < moment)
 
 
 def next_scope(config: FireDrill, region: str, last: Incident | None) -> dict[str, str]:
-    """The scope after that of the last drill, so that every route has its turn."""
+    """Return the scope that follows the last drill's, so that every route is tested in turn."""
     scopes = config.scopes or ({"region": region},)
     before = scopes.index(last.scope) if last is not None and last.scope in scopes else -1
     return dict(scopes[(before + 1) % len(scopes)])
 
 
 def page_of_test(scope: dict[str, str], by: str, now: float) -> list[IncidentEvent]:
-    """The test page. Its id begins with ``t``, unlike that of anything real."""
+    """Return the events that open a test page. Its id begins with ``t``, unlike that of any real incident."""
     summary = (
         f"TEST, nobody is hurt: a fire drill of the page path, begun by {by}; acknowledge it as you would a real page"
     )
@@ -49,7 +53,7 @@ def page_of_test(scope: dict[str, str], by: str, now: float) -> list[IncidentEve
 
 
 def over(config: FireDrill, drill: Incident, real_pages: Collection[Incident], now: float) -> IncidentEvent | None:
-    """The end of an open drill: a real page has come, somebody has answered, or its time is over."""
+    """Return the event that closes a drill if a real page is open, it was acknowledged, or its time is up."""
     if real_pages:
         return ended(drill, now, REAL_PAGE)
     if drill.acknowledged_at is not None:
@@ -58,12 +62,12 @@ def over(config: FireDrill, drill: Incident, real_pages: Collection[Incident], n
 
 
 def seconds_to(drill: Incident, told: Told) -> float | None:
-    """Time to page: from the drill's begin until the destination had taken it."""
+    """Return the seconds from the drill's start until the destination accepted the page, or None if it has not."""
     return None if told.delivered_at is None else max(0.0, told.delivered_at - drill.opened_at)
 
 
 def in_time(config: FireDrill, drill: Incident, told: Told, now: float) -> bool | None:
-    """Whether a destination had the page in time; None while that is open, or when the drill ended before it could be said."""
+    """Return whether a destination got the page in time; None if undecided, or if the drill ended too early to say."""
     seconds = seconds_to(drill, told)
     if seconds is not None:
         return seconds <= config.objective_seconds
@@ -74,21 +78,24 @@ def in_time(config: FireDrill, drill: Incident, told: Told, now: float) -> bool 
 def tickets(
     config: FireDrill, drill: Incident, told: Sequence[Told], known: Iterable[Incident], now: float
 ) -> list[IncidentEvent]:
-    """A ticket for each destination that was late in the newest drill; it ends with a drill that is in time.
+    """Open a ticket for each destination that was late in the newest drill, and close it after a punctual drill.
 
-    ``known``: open incidents and those that ended since the drill began. What somebody resolved by hand is over for this drill.
+    ``known`` holds the open incidents and those closed since the drill began. A manually resolved ticket is not opened
+    again for the same drill.
     """
-    own = [one for one in known if "fire_drill" in one.scope]
-    late = {one.scope["fire_drill"]: one for one in own if one.state == "open"}
+    drill_tickets = [incident for incident in known if "fire_drill" in incident.scope]
+    late = {incident.scope["fire_drill"]: incident for incident in drill_tickets if incident.state == "open"}
     late_at = drill.opened_at + config.objective_seconds
-    answered = {
-        one.scope["fire_drill"] for one in own if one.closed_reason == RESOLVED and (one.closed_at or 0.0) >= late_at
+    resolved = {
+        incident.scope["fire_drill"]
+        for incident in drill_tickets
+        if incident.closed_reason == RESOLVED and (incident.closed_at or 0.0) >= late_at
     }
     events = []
-    for one in told:
-        verdict, ticket = in_time(config, drill, one, now), late.get(one.destination)
-        if verdict is False and ticket is None and one.destination not in answered:
-            events += _late(config, drill, one, now)
+    for delivery in told:
+        verdict, ticket = in_time(config, drill, delivery, now), late.get(delivery.destination)
+        if verdict is False and ticket is None and delivery.destination not in resolved:
+            events += _late(config, drill, delivery, now)
         elif verdict is True and ticket is not None and ticket.opened_at < drill.opened_at:
             events.append(ended(ticket, now, IN_TIME))
     return events
@@ -96,25 +103,25 @@ def tickets(
 
 def _late(config: FireDrill, drill: Incident, told: Told, now: float) -> list[IncidentEvent]:
     seconds = seconds_to(drill, told)
-    came = "has not come" if seconds is None else f"came after {seconds:.0f} s"
-    said = f" ({told.error})" if told.error else ""
-    summary = f"the test page {came} to {told.destination}{said}; {config.objective_seconds:g} s are allowed: a real page would be as late"
+    arrival = "has not come" if seconds is None else f"came after {seconds:.0f} s"
+    error = f" ({told.error})" if told.error else ""
+    summary = f"the test page {arrival} to {told.destination}{error}; {config.objective_seconds:g} s are allowed: a real page would be as late"
     details = machinery({"fire_drill": told.destination}, drill.opened_at, summary)
     return begun(Detection(Signal.TICKET, LATE, now, details))
 
 
 def view(config: FireDrill, drill: Incident, told: Sequence[Told], now: float) -> dict[str, Any]:
-    """One drill of ``GET /v1/fire-drills``."""
-    places = [
+    """Return one drill as JSON for ``GET /v1/fire-drills``."""
+    destinations = [
         {
-            "name": one.destination,
-            "seconds": None if (seconds := seconds_to(drill, one)) is None else round(seconds, 3),
-            "in_time": in_time(config, drill, one, now),
-            "error": one.error,
+            "name": delivery.destination,
+            "seconds": None if (seconds := seconds_to(drill, delivery)) is None else round(seconds, 3),
+            "in_time": in_time(config, drill, delivery, now),
+            "error": delivery.error,
         }
-        for one in told
+        for delivery in told
     ]
-    verdicts = [place["in_time"] for place in places]
+    verdicts = [destination["in_time"] for destination in destinations]
     return {
         "id": drill.id,
         "scope": drill.scope,
@@ -124,5 +131,5 @@ def view(config: FireDrill, drill: Incident, told: Sequence[Told], now: float) -
         "acknowledged_at": drill.acknowledged_at,
         "acknowledged_by": drill.acknowledged_by,
         "passed": False if False in verdicts else None if None in verdicts else True,
-        "destinations": places,
+        "destinations": destinations,
     }

@@ -1,4 +1,7 @@
-"""Carries fire drills out: on their schedule or when somebody asks, never beside a real page (shell)."""
+"""Run fire drills (test pages) on their schedule or on request, and serve ``/v1/fire-drills`` (shell).
+
+A drill never runs while a real page is open. The rules are in :mod:`cfa.delivery.fire_drill`.
+"""
 
 import asyncio
 import time
@@ -20,19 +23,19 @@ from fivenines_core.io.responses import Refused, json_answer, json_body
 
 LOOK_SECONDS = 1.0
 SETTLED_SECONDS = 60.0
-"""So long after a drill's end what is known of it may still change."""
+"""Time after a drill's end in which its delivery results may still change."""
 SHOWN = 50
 BY = "schedule"
 
 
 class Begin(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The body of a request for a drill now."""
+    """The body of a request to start a drill now."""
 
     by: str
 
 
 class FireDrills(Collector):
-    """``config`` None: no schedule, and drills only when somebody asks."""
+    """The background task, routes and metrics of fire drills. With ``config`` None, drills run only on request."""
 
     def __init__(
         self,
@@ -48,16 +51,16 @@ class FireDrills(Collector):
         self._last: dict[str, Any] | None = None
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Poll until cancelled."""
         while True:
             await self.look()
             await asyncio.sleep(LOOK_SECONDS)
 
     async def look(self) -> None:
-        """One look: begins what is due, ends what is over, and says who was told too late."""
+        """Start a drill that is due, end one that is over, and open tickets for late destinations."""
         now, real = self._clock(), await self._real_pages()
-        found = await self._store.run(self._store.fire_drills)
-        drill, told = found[0] if found else (None, [])
+        latest = await self._store.run(self._store.fire_drills)
+        drill, deliveries = latest[0] if latest else (None, [])
         if drill is not None and drill.state == "open":
             end = over(self._config, drill, real, now)
             if end is not None:
@@ -68,37 +71,37 @@ class FireDrills(Collector):
             await self._store.run(self._store.give_up_tests, now)
             if now - (drill.closed_at or now) < SETTLED_SECONDS:
                 await self._own.decide(
-                    lambda known: tickets(self._config, drill, told, known, now), since=drill.opened_at
+                    lambda incidents: tickets(self._config, drill, deliveries, incidents, now), since=drill.opened_at
                 )
-            self._last = view(self._config, drill, told, now)
+            self._last = view(self._config, drill, deliveries, now)
 
     async def _real_pages(self) -> list[Incident]:
-        return [one for one, _ in await self._store.run(self._store.open_pages) if not one.is_test]
+        return [incident for incident, _ in await self._store.run(self._store.open_pages) if not incident.is_test]
 
-    # --- what people ask ------------------------------------------------------------------------------------------------
+    # --- HTTP endpoints ---
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Adds both routes."""
+        """Add the fire drill routes to ``router``."""
         router.add_get("/v1/fire-drills", self.answer)
         router.add_post("/v1/fire-drills", self.begin)
 
     async def answer(self, _: web.Request) -> web.Response:
-        """``GET /v1/fire-drills``: the schedule, and the drills, newest first."""
+        """Serve ``GET /v1/fire-drills``: the schedule and the drills, newest first."""
         now = self._clock()
         drills = await self._store.run(self._store.fire_drills, SHOWN)
-        shown = [view(self._config, drill, told, now) for drill, told in drills]
+        shown = [view(self._config, drill, deliveries, now) for drill, deliveries in drills]
         return json_answer({**self.view(), "drills": shown})
 
     async def begin(self, request: web.Request) -> web.Response:
-        """``POST /v1/fire-drills`` ``{"by"}``: one now, unless a real page is open or a drill is on."""
+        """Serve ``POST /v1/fire-drills``: start a drill now, unless a real page or another drill is open."""
         by = (await json_body(request, Begin)).by.strip()
         if not by or len(by) > 100 or not by.isprintable():
             raise Refused(422, "bad_value", "say who does it: by, at most 100 characters")
         now, real = self._clock(), await self._real_pages()
         if real:
             raise Refused(409, "real_page", f"{real[0].id} is open; a drill must not stand beside it")
-        found = await self._store.run(self._store.fire_drills)
-        last = found[0][0] if found else None
+        latest = await self._store.run(self._store.fire_drills)
+        last = latest[0][0] if latest else None
         if last is not None and last.state == "open":
             raise Refused(409, "exists", f"{last.id} is on; it ends by itself, or acknowledge it")
         events = page_of_test(next_scope(self._config, self._region, last), by, now)
@@ -106,19 +109,20 @@ class FireDrills(Collector):
         return json_answer(events[-1].incident.to_json(), 201)
 
     def view(self) -> dict[str, Any]:
-        """``fire_drill`` in the ``delivery`` part of the status."""
+        """Return the ``fire_drill`` field of the status's ``delivery`` section."""
         upcoming = moments(self._config, self._clock())[1] if self._scheduled else None
         return {"next_at": upcoming, "objective_seconds": self._config.objective_seconds, "last": self._last}
 
     # --- metrics --------------------------------------------------------------------------------------------------------
 
     def collect(self) -> Iterator[Metric]:
-        """The newest drill."""
+        """Yield the metrics of the newest drill."""
         if self._last is None:
             return
         yield gauge("cfa_fire_drill_began_at_seconds", "When the newest fire drill began, UTC", self._last["began_at"])
         seconds, good = (
-            {one["name"]: one[key] for one in self._last["destinations"]} for key in ("seconds", "in_time")
+            {destination["name"]: destination[key] for destination in self._last["destinations"]}
+            for key in ("seconds", "in_time")
         )
         yield gauge("cfa_fire_drill_seconds", "Its time to page; absent if it has not come", seconds, "destination")
         yield gauge("cfa_fire_drill_in_time", "1 if that was within the objective", good, "destination")

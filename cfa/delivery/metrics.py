@@ -1,4 +1,4 @@
-"""What the deliveries measure: time to page, broken destinations, second routes, heartbeat, which engine is active (shell)."""
+"""Prometheus metrics on delivery: time to page, broken destinations, fallbacks, heartbeats and active role (shell)."""
 
 from collections.abc import Iterator
 
@@ -14,16 +14,16 @@ ACTIVE = ("cfa_active", "1 while this alarm engine is the one that tells people"
 
 
 class DeliveryMetrics(Collector):
-    """Computed when asked. An engine that is ``alone`` is active; one of a pair says so itself."""
+    """Collector of the delivery metrics. An engine that runs ``alone`` is reported as active; a pair reports itself."""
 
     def __init__(self, outbox: Outbox, dispatch: Dispatch, heartbeat: Heartbeat | None, *, alone: bool) -> None:
         self._outbox, self._dispatch, self._heartbeat, self._alone = outbox, dispatch, heartbeat, alone
 
     def collect(self) -> Iterator[Metric]:
-        """All families. The month's figures come from the file, so that a restart forgets nothing."""
+        """Yield the delivery metrics. The 30-day statistics come from the database, so they survive a restart."""
         yield self._time_to_page()
-        found, rows = self._dispatch.view["time_to_page"], self._dispatch.view["destinations"]
-        month = {"0.5": found["p50_seconds"], "0.95": found["p95_seconds"], "1": found["most_seconds"]}
+        stats, rows = self._dispatch.view["time_to_page"], self._dispatch.view["destinations"]
+        month = {"0.5": stats["p50_seconds"], "0.95": stats["p95_seconds"], "1": stats["most_seconds"]}
         yield quantiles(
             "cfa_time_to_page_month_seconds", "The same of 30 days, to the first destination", month, "quantile"
         )

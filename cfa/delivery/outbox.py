@@ -1,4 +1,7 @@
-"""Delivers what the outbox holds, each destination on its own, in order per incident, until it is taken (shell)."""
+"""Send the notifications stored in the outbox table, retrying each until its destination accepts it (shell).
+
+Every destination has its own task, and the notifications of one incident are sent in order.
+"""
 
 import asyncio
 import logging
@@ -21,17 +24,17 @@ from cfa.incidents.notification import LOG, UNANSWERED_SECONDS, Notification
 logger = logging.getLogger("cfa.delivery.outbox")
 
 IN_FLIGHT_MOST = 8
-"""Deliveries at once to one destination: one stuck incident does not hold up the next."""
+"""Concurrent deliveries to one destination, so that one stuck incident does not hold up the next."""
 PERMIT_SECONDS_LEAST = 1.0
-"""With less of the lease left, no delivery is begun."""
+"""No delivery starts with less than this left of the lease."""
 ATTEMPT_SECONDS_MOST = 660.0
-"""Whoever sends again before the answer sends twice: a mail server may think for ten minutes (RFC 5321 §4.5.3.2.6)."""
+"""Long, because retrying before the response sends twice: a mail server may take ten minutes (RFC 5321 §4.5.3.2.6)."""
 END_SECONDS = 900.0
-"""So long is an end told again: Alertmanager keeps no alerts over a restart, and Prometheus does so, too."""
+"""Time for which a resolve is resent, as Prometheus does, because Alertmanager loses its alerts on a restart."""
 
 T = TypeVar("T")
 Keep = Callable[[str, Callable[[], Awaitable[None]]], Coroutine[Any, Any, None]]
-"""Runs a task under a name."""
+"""A function that runs a task under a name."""
 
 
 async def _once(_name: str, work: Callable[[], Awaitable[None]]) -> None:
@@ -39,10 +42,10 @@ async def _once(_name: str, work: Callable[[], Awaitable[None]]) -> None:
 
 
 class Outbox:
-    """One task a destination. It only reads and marks the store; the engine never waits for it.
+    """The sender of stored notifications. It only reads and marks rows, and the engine never waits for it.
 
-    ``permit``: for how many seconds from now we may deliver; no delivery goes on without it, so that of two engines side by
-    side only one speaks. ``keep``: runs each destination's task, so that one that fails holds up no other.
+    ``permit`` returns the seconds for which this engine may still deliver. No delivery continues beyond that, so only
+    one engine of a pair sends. ``supervise`` runs each destination's task, so that a failing one holds up no other.
     """
 
     def __init__(
@@ -63,30 +66,30 @@ class Outbox:
         self._chance = chance
         self._permit = permit
         self._keep = keep
-        self._wakes = {one.name: asyncio.Event() for one in self._destinations}
-        words = ("delivered", "failed", "abandoned")
-        self.outcomes = {(one.name, word): 0 for one in self._destinations for word in words}
-        """Attempts by destination and outcome, for the metrics: a counter that is there before the first failure shows it."""
+        self._wakes = {destination.name: asyncio.Event() for destination in self._destinations}
+        outcomes = ("delivered", "failed", "abandoned")
+        self.outcomes = {(destination.name, outcome): 0 for destination in self._destinations for outcome in outcomes}
+        """Attempts by destination and outcome. The counters start at zero so that metrics show the first failure."""
         self.taken_at: dict[str, float] = {}
-        """When each destination took something last, a refresh included."""
+        """The time of each destination's last successful delivery, including refreshes."""
         self.remarks: dict[str, str | None] = {}
-        """What was wrong at each destination with the last that it took, or took in part."""
+        """The problem, if any, with each destination's last fully or partly accepted notification."""
         self.refused_for_good: set[int] = set()
-        """Numbers of notifications whose destination will not take them."""
+        """The outbox numbers of the notifications that their destination has rejected permanently."""
         self.time_to_page = TimeToPage()
 
     @property
     def names(self) -> tuple[str, ...]:
-        """The destinations."""
-        return tuple(one.name for one in self._destinations)
+        """The names of the destinations."""
+        return tuple(destination.name for destination in self._destinations)
 
     def wake(self) -> None:
-        """New notifications are in the store."""
+        """Signal that new notifications are in the database."""
         for event in self._wakes.values():
             event.set()
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Deliver until cancelled."""
         dropped = await self._store.run(self._store.abandon_unknown, self.names, self._clock())
         if dropped:
             logger.warning("gave up %d notices for destinations that are no longer configured", dropped)
@@ -101,7 +104,7 @@ class Outbox:
 
 
 class _Courier:
-    """All that goes to one destination."""
+    """The delivery loop of one destination."""
 
     def __init__(self, outbox: Outbox, destination: Destination) -> None:
         self._outbox = outbox
@@ -110,7 +113,7 @@ class _Courier:
         self._pace = outbox._paces.get(destination.name) or Pace(gathers=False)
         self._busy: set[str] = set()
         self._slow: set[str] = set()
-        """Those of them that have waited long for an answer: they hold nothing else back."""
+        """The busy incidents that have waited long for a response, and no longer hold other messages back."""
         self._refreshed: dict[str, float] = {}
         self._left_alone_until = 0.0
         self._wake = outbox._wakes[destination.name]
@@ -131,18 +134,21 @@ class _Courier:
                     continue
 
     async def _start_due(self, deliveries: asyncio.TaskGroup) -> float:
-        """Starts what is due; how long nothing else will be."""
-        # The store has one thread: a delivery that ended before this read is marked in it, one that ends after is still busy.
-        look = self._store.waiting if self._pace.gathers else self._store.heads
-        waiting = await self._store.run(look, self._destination.name)
+        """Start the deliveries that are due, and return the seconds until the next check."""
+        # The store has one thread: a delivery that ended before this read is marked in it, and a later one is still in
+        # _busy.
+        query = self._store.waiting if self._pace.gathers else self._store.heads
+        waiting = await self._store.run(query, self._destination.name)
         now = self._outbox._clock()
         if self._outbox._permit() < PERMIT_SECONDS_LEAST:
             return PERMIT_SECONDS_LEAST
-        if 0 < (wait := self._left_alone_until - now) <= WAIT_SECONDS_MOST:  # more: the clock was set back
+        if (
+            0 < (wait := self._left_alone_until - now) <= WAIT_SECONDS_MOST
+        ):  # a longer wait means the clock was set back
             return min(wait, LOOK_SECONDS_MOST)
         batches, wait = self._pace.choose(waiting, self._busy, now, slow=self._slow)
         for batch in batches[: self._room()]:
-            self._busy |= {one.notification.incident.id for one in batch}
+            self._busy |= {pending.notification.incident.id for pending in batch}
             self._pace.sent(batch, now)
             deliveries.create_task(self._deliver(batch))
         if self._destination.refresh_seconds is not None:
@@ -159,19 +165,21 @@ class _Courier:
 
     async def _deliver(self, batch: Batch) -> None:
         try:
-            remark = await self._send([one.notification for one in batch], [one.number for one in batch])
+            remark = await self._send(
+                [pending.notification for pending in batch], [pending.number for pending in batch]
+            )
         except DeliveryFailed as failure:
             await self._note_refused(batch, failure, self._outbox._clock())
         else:
             now = self._outbox._clock()
-            await self._mark(partial(self._store.delivered, [one.number for one in batch], now, remark))
+            await self._mark(partial(self._store.delivered, [pending.number for pending in batch], now, remark))
             self._outbox.remarks[self._destination.name] = remark
             self._note_taken(batch, now)
         finally:
-            self._free({one.notification.incident.id for one in batch})
+            self._free({pending.notification.incident.id for pending in batch})
 
     async def _mark(self, mark: Callable[[], T]) -> T:
-        """Until it is written: what was taken is not sent again because a disk is full."""
+        """Retry a status update until it is written, so that a full disk does not cause a second delivery."""
         while True:
             try:
                 return await self._store.run(mark)
@@ -183,22 +191,24 @@ class _Courier:
         self._left_alone_until = max(self._left_alone_until, now + failure.wait_seconds)
         if failure.only:
             self._outbox.remarks[self._destination.name] = str(failure)
-        for one in batch:
-            again = retry_at(attempts=one.attempts + 1, now=now, jitter=self._outbox._chance())
-            again = max(again, now + failure.wait_seconds)
-            left = replace(one.notification, only=failure.only) if failure.only else None
-            gone = await self._mark(
-                partial(self._store.failed, one.number, error=str(failure), next_at=again, now=now, left=left)
+        for pending in batch:
+            next_at = retry_at(attempts=pending.attempts + 1, now=now, jitter=self._outbox._chance())
+            next_at = max(next_at, now + failure.wait_seconds)
+            remainder = replace(pending.notification, only=failure.only) if failure.only else None
+            abandoned = await self._mark(
+                partial(
+                    self._store.failed, pending.number, error=str(failure), next_at=next_at, now=now, left=remainder
+                )
             )
             if failure.for_good:
-                self._outbox.refused_for_good.add(one.number)
-            self._count("abandoned" if gone else "failed")
-            log = logger.error if gone else logger.warning
+                self._outbox.refused_for_good.add(pending.number)
+            self._count("abandoned" if abandoned else "failed")
+            log = logger.error if abandoned else logger.warning
             log(
                 "%s to %s failed (attempt %d): %s",
-                one.notification.key,
+                pending.notification.key,
                 self._destination.name,
-                one.attempts + 1,
+                pending.attempts + 1,
                 failure,
             )
 
@@ -206,24 +216,28 @@ class _Courier:
         name = self._destination.name
         self._outbox.taken_at[name] = now
         first = name != LOG or len(self._outbox.names) == 1
-        for one in batch:
+        for pending in batch:
             self._count("delivered")
-            self._outbox.refused_for_good.discard(one.number)
-            incident = one.notification.incident
+            self._outbox.refused_for_good.discard(pending.number)
+            incident = pending.notification.incident
             self._refreshed[incident.id] = now
-            if one.notification.notify == "trigger" and one.notification.n == 1 and incident.category == "availability":
+            if (
+                pending.notification.notify == "trigger"
+                and pending.notification.n == 1
+                and incident.category == "availability"
+            ):
                 seconds = now - incident.first_failure_at
                 self._outbox.time_to_page.observe(name, incident.id, seconds, first=first)
 
     async def _send(self, notifications: Sequence[Notification], numbers: Sequence[int] = ()) -> str | None:
-        """One attempt; raises ``DeliveryFailed``. A destination's bug is a failed attempt too, never ours."""
+        """Make one attempt. Raises ``DeliveryFailed``, also for an unexpected exception in the destination's code."""
         now = self._outbox._clock()
         if len(notifications) == 1 or not isinstance(self._destination, Gathering):
             attempt = asyncio.ensure_future(self._destination.send(notifications[0], now))
         else:
             attempt = asyncio.ensure_future(self._destination.send_together(notifications, now))
         try:
-            await self._wait(attempt, {one.incident.id for one in notifications}, numbers)
+            await self._wait(attempt, {notification.incident.id for notification in notifications}, numbers)
             return attempt.result()
         except DeliveryFailed:
             raise
@@ -235,7 +249,7 @@ class _Courier:
             await asyncio.gather(attempt, return_exceptions=True)
 
     async def _wait(self, attempt: asyncio.Future[str | None], incidents: set[str], numbers: Sequence[int]) -> None:
-        """Until there is an answer, for as long as we may deliver; the store knows when there is none soon."""
+        """Wait for the attempt while the lease and the timeout allow. Mark it as unanswered if it is slow."""
         clock = asyncio.get_running_loop().time
         began = clock()
         while not attempt.done():
@@ -250,13 +264,18 @@ class _Courier:
             await asyncio.wait((attempt,), timeout=min(left, UNANSWERED_SECONDS))
 
     async def _refresh(self, deliveries: asyncio.TaskGroup, waiting: set[str], now: float) -> None:
-        """Tells again what is so, the end included; never beside a delivery of the same incident, so a resolve is not undone."""
+        """Resend each incident's last notification, resolves included, to a destination that needs refreshing.
+
+        Incidents with a pending delivery are skipped, so that a refresh cannot undo a resolve.
+        """
         period = self._destination.refresh_seconds or 0.0
-        told = await self._store.run(self._store.told, self._destination.name, now - END_SECONDS)
-        true = [one for one, incident in told if one.is_end == (incident.state == "closed")]
-        names = {notification.incident.id for notification in true}
+        delivered = await self._store.run(self._store.told, self._destination.name, now - END_SECONDS)
+        current = [
+            notification for notification, incident in delivered if notification.is_end == (incident.state == "closed")
+        ]
+        names = {notification.incident.id for notification in current}
         self._refreshed = {name: at for name, at in self._refreshed.items() if name in names}
-        for notification in true:
+        for notification in current:
             name = notification.incident.id
             fresh = now - self._refreshed.get(name, 0.0) < period
             if not fresh and name not in waiting and name not in self._busy and self._room():

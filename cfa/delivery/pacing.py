@@ -1,8 +1,9 @@
-"""When a destination's waiting notifications are sent, alone or together: grouping and the limit per minute (pure).
+"""Group and rate-limit the notifications for one destination (pure).
 
-Nothing is dropped: what may not go now goes later, in one message with what else waits. A page is held back by grouping only
-if another page went to the same destination within ``group_seconds``, so the first is never delayed. A fire drill holds nothing
-back: it goes alone, after all that is real, and counts for neither grouping nor limit.
+Nothing is dropped: a notification that may not go now goes later, in one message with the others that are waiting.
+Grouping holds a page back only if another page went to the same destination within ``group_seconds``, so the first is
+never delayed. A fire drill holds nothing back: it goes alone, after all real notifications, and counts towards neither
+grouping nor the limit.
 """
 
 from collections import deque
@@ -14,13 +15,13 @@ from cfa.incidents.notification import Pending
 LOOK_SECONDS_MOST = 5.0
 MINUTE = 60.0
 TOGETHER_MOST = 100
-"""Notifications in one message; the next message has the rest."""
+"""Maximum notifications in one message. The rest go into the next message."""
 
 Batch = tuple[Pending, ...]
 
 
 class Pace:
-    """What was sent lately to one destination."""
+    """The grouping and rate limit of one destination, with the times of its recent messages."""
 
     def __init__(self, *, gathers: bool, group_seconds: float = 0.0, most_per_minute: int | None = None) -> None:
         self._gathers = gathers
@@ -30,28 +31,29 @@ class Pace:
         self._paged_at = float("-inf")
         self._told_at = float("-inf")
         self._test: str | None = None
-        """The fire drill that was sent last."""
+        """The id of the last fire drill that was sent."""
 
     @property
     def paced(self) -> bool:
-        """Whether anything is ever held back."""
+        """True if grouping or a rate limit is configured."""
         return self._group_seconds > 0 or self._most is not None
 
     @property
     def gathers(self) -> bool:
-        """Whether notifications are told together, one message at a time."""
+        """True if notifications are combined and sent one message at a time."""
         return self._gathers and self.paced
 
     def choose(
         self, waiting: Sequence[Pending], busy: Collection[str], now: float, *, slow: Collection[str] = ()
     ) -> tuple[list[Batch], float]:
-        """What to send now, each batch one message, and when to look again, in seconds.
+        """Return the batches to send now, one message each, and the seconds until the next check.
 
-        ``busy``: incidents under way; ``slow``: those of them for which no other message waits.
+        ``busy`` holds the incidents with a delivery in flight; ``slow`` holds those of them that must not block other
+        messages.
         """
         by_incident: dict[str, list[Pending]] = {}
-        for one in waiting:
-            by_incident.setdefault(one.notification.incident.id, []).append(one)
+        for pending in waiting:
+            by_incident.setdefault(pending.notification.incident.id, []).append(pending)
         free = {name: rows for name, rows in by_incident.items() if name not in busy}
         due = [rows for rows in free.values() if rows[0].next_at <= now]
         wait = min(
@@ -76,23 +78,23 @@ class Pace:
             return [], min(wait, held - now)
         if not self._group_seconds and len(due) <= left:
             return [(rows[0],) for rows in due[:1]], 0.0
-        whom = due[0][0].notification.only
-        alike = (takewhile(lambda one: one.notification.only == whom, rows) for rows in due)
-        together = tuple(one for rows in alike for one in rows)[:TOGETHER_MOST]
+        recipients = due[0][0].notification.only
+        alike = (takewhile(lambda pending: pending.notification.only == recipients, rows) for rows in due)
+        together = tuple(pending for rows in alike for pending in rows)[:TOGETHER_MOST]
         return [together], wait
 
     def sent(self, batch: Batch, now: float) -> None:
-        """A message is on its way."""
+        """Record that a message is being sent."""
         if batch[0].notification.incident.is_test:
             self._test = batch[0].notification.incident.id
             return
         self._sent.append(now)
         self._told_at = now
-        if any(one.notification.notify == "trigger" for one in batch):
+        if any(pending.notification.notify == "trigger" for pending in batch):
             self._paged_at = now
 
     def _left(self, now: float) -> float:
-        """How many messages this minute has left."""
+        """Return how many more messages the limit per minute allows now."""
         if self._most is None:
             return float("inf")
         while self._sent and self._sent[0] <= now - MINUTE:
@@ -100,7 +102,7 @@ class Pace:
         return self._most - len(self._sent)
 
     def _held_until(self, due: Sequence[Sequence[Pending]], now: float) -> float:
-        """A page waits for the end of the last page's window, anything else for that of the last message."""
+        """Return the end of the grouping window: that of the last page for a page, else that of the last message."""
         if not self._group_seconds:
             return now
         pages = any(rows[0].notification.notify == "trigger" for rows in due)

@@ -225,7 +225,7 @@ class Engine:
             await self._tick()
 
     async def _commit_replayed(self) -> None:
-        """Replay and commit the operator actions that follow the snapshot's last entry, without waiting for the next."""
+        """Replay and commit the operator actions after the snapshot's last entry, without waiting for the next."""
         events = self._actions.replay(self.cursor + 1)
         if events:
             self._uncommitted = True

@@ -1,7 +1,7 @@
 """Construct the evaluator's state: its statistics, detectors and incident triage (pure).
 
-It is separate from :mod:`cfa.engine.evaluator` so that :mod:`cfa.engine.snapshots` can save and restore it without an
-import cycle. Snapshots use several attribute names as stored keys.
+:mod:`cfa.engine.evaluator` adds the steps that change this state, and :mod:`cfa.engine.snapshots` saves and restores
+it. Snapshots use several of the attribute names as stored keys.
 """
 
 from collections.abc import Mapping

@@ -1,1 +1,1 @@
-"""Where notifications go: one file per kind of destination."""
+"""Clients for the kinds of notification destination (log, mail, Slack, PagerDuty, ...), and their message formats."""

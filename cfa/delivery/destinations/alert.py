@@ -1,4 +1,4 @@
-"""A notification in the words of Prometheus' Alertmanager: labels, annotations, times, fingerprint (pure)."""
+"""Format a notification as a Prometheus Alertmanager alert, or as Alertmanager's webhook body (pure)."""
 
 import datetime as dt
 import hashlib
@@ -9,21 +9,21 @@ from cfa.incidents.incident import Incident
 from cfa.incidents.notification import Notification
 
 NEVER = "0001-01-01T00:00:00Z"
-"""How Alertmanager writes the end of an alert that has not ended."""
+"""Alertmanager's end time for an alert that is still firing."""
 
 
 def rfc3339(at: float) -> str:
-    """UTC epoch seconds as ``2026-11-23T09:00:02.500Z``."""
+    """Format UTC epoch seconds like ``2026-11-23T09:00:02.500Z``."""
     return dt.datetime.fromtimestamp(at, tz=dt.UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z")
 
 
 def incident_url(console_url: str, incident: Incident) -> str:
-    """The incident's page in the console."""
+    """Return the URL of the incident in the console."""
     return f"{console_url.rstrip('/')}/incidents/{incident.id}"
 
 
 def annotations(notification: Notification, console_url: str) -> dict[str, str]:
-    """The one-line summary and the whole page text."""
+    """Return the alert's annotations: the one-line summary, the full page text and the reason."""
     return {
         "summary": notification.incident.summary,
         "description": page_text(notification, console_url),
@@ -32,13 +32,13 @@ def annotations(notification: Notification, console_url: str) -> dict[str, str]:
 
 
 def fingerprint(labels: dict[str, str]) -> str:
-    """Sixteen hex digits that name a set of labels."""
+    """Return a hash of a label set as sixteen hex digits."""
     text = "\0".join(f"{name}\0{value}" for name, value in sorted(labels.items()))
     return hashlib.sha256(text.encode()).hexdigest()[:16]
 
 
 def alert(notification: Notification, console_url: str, ends_at: float) -> dict[str, Any]:
-    """One element of ``POST /api/v2/alerts``; ``ends_at`` lies ahead while the incident is open."""
+    """Build one element of ``POST /api/v2/alerts``. ``ends_at`` is in the future while the incident is open."""
     return {
         "labels": notification.labels,
         "annotations": annotations(notification, console_url),
@@ -49,11 +49,11 @@ def alert(notification: Notification, console_url: str, ends_at: float) -> dict[
 
 
 def webhook_body(notification: Notification, console_url: str, dedup_prefix: str = "") -> dict[str, Any]:
-    """Alertmanager's webhook body, version "4", so that every existing receiver works; ``incident`` is ours beside it."""
+    """Build Alertmanager's webhook body, version "4", so that existing receivers work, with ``incident`` added."""
     status = "resolved" if notification.is_end else "firing"
     ends_at = rfc3339(notification.incident.closed_at or notification.at) if notification.is_end else NEVER
-    one = {**alert(notification, console_url, notification.at), "status": status, "endsAt": ends_at}
-    one["fingerprint"] = fingerprint(notification.labels)
+    entry = {**alert(notification, console_url, notification.at), "status": status, "endsAt": ends_at}
+    entry["fingerprint"] = fingerprint(notification.labels)
     group = {name: notification.labels[name] for name in ("alertname", "incident")}
     return {
         "version": "4",
@@ -63,9 +63,9 @@ def webhook_body(notification: Notification, console_url: str, dedup_prefix: str
         "receiver": "fivenines",
         "groupLabels": group,
         "commonLabels": notification.labels,
-        "commonAnnotations": one["annotations"],
+        "commonAnnotations": entry["annotations"],
         "externalURL": console_url,
-        "alerts": [one],
+        "alerts": [entry],
         "notify": notification.notify,
         "notice": dedup_prefix + notification.key,
         "incident": notification.incident.to_json(),

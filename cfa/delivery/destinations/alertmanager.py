@@ -1,4 +1,4 @@
-"""Prometheus' Alertmanager, API v2: grouping, routing and silencing as people already have it (shell)."""
+"""Send notifications to Prometheus Alertmanager (API v2), to use its grouping, routing and silences (shell)."""
 
 from pathlib import Path
 
@@ -9,13 +9,13 @@ from cfa.incidents.notification import Notification
 
 ALERTS = "/api/v2/alerts"
 RESEND_SECONDS = 60.0
-"""Prometheus sends a firing alert every minute; so do we."""
+"""Interval at which a firing alert is resent, the same as in Prometheus."""
 ENDS_AHEAD_SECONDS = 4 * RESEND_SECONDS
-"""If we fall silent, the alert ends by itself after four missed sends, as Prometheus' does."""
+"""If the engine stops sending, the alert expires after four missed sends, as one from Prometheus does."""
 
 
 class AlertmanagerDestination:
-    """Posts to ``URL/api/v2/alerts``; one URL each for every member of a cluster."""
+    """A destination that posts to ``URL/api/v2/alerts``. Each member of an Alertmanager cluster needs its own."""
 
     refresh_seconds: float | None = RESEND_SECONDS
 
@@ -25,11 +25,11 @@ class AlertmanagerDestination:
         self._poster = JsonPoster(url, access, ALERTS)
 
     async def send(self, notification: Notification, now: float) -> None:
-        """One POST: an end ends the alert when the incident ended, anything else keeps it alive; raises ``DeliveryFailed``."""
+        """Post the alert, ending it if the incident is over and extending it otherwise. Raises ``DeliveryFailed``."""
         over_at = min(now, notification.incident.closed_at or now)
         ends_at = over_at if notification.is_end else now + ENDS_AHEAD_SECONDS
         await self._poster.post([alert(notification, self._console_url, ends_at)])
 
     async def close(self) -> None:
-        """Closes the connections."""
+        """Close the HTTP connections."""
         await self._poster.close()

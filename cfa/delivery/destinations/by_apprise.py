@@ -1,6 +1,7 @@
-"""Everything else that Apprise knows: Telegram, Teams, Matrix, SMS and a hundred more; an extra (shell).
+"""Send notifications through the optional Apprise library: Telegram, Teams, Matrix, SMS and many more (shell).
 
-Apprise is synchronous, so it works in a thread of its own: at most one attempt at a time, and a stuck one delays nobody else.
+Apprise is synchronous, so each destination runs it in its own thread: one attempt at a time, and a stuck one delays no
+other destination.
 """
 
 import asyncio
@@ -22,11 +23,11 @@ TYPES = {"trigger": "failure", "update": "warning", "ticket": "info"}
 
 
 class MissingPackage(RuntimeError):
-    """An extra that is not installed; the text says how to."""
+    """An optional package is not installed. The message says how to install it."""
 
 
 def library() -> Any:
-    """The package; raises :class:`MissingPackage` when it is not installed."""
+    """Import and return the Apprise package. Raises :class:`MissingPackage` if it is not installed."""
     try:
         import apprise  # noqa: PLC0415 -- an extra
     except ImportError as error:
@@ -35,12 +36,12 @@ def library() -> Any:
 
 
 class AppriseDestination:
-    """One address of Apprise, from a file because it holds the secret."""
+    """A destination for one Apprise URL, which is read from a file because it contains a secret."""
 
     refresh_seconds: float | None = None
 
     def __init__(self, name: str, url_file: Path, console_url: str) -> None:
-        """Raises :class:`MissingPackage` when Apprise is not installed."""
+        """Create the destination. Raises :class:`MissingPackage` if Apprise is not installed."""
         self.name = name
         self._url_file = url_file
         self._console_url = console_url
@@ -49,22 +50,22 @@ class AppriseDestination:
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-apprise")
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
-        """One message; raises ``DeliveryFailed``."""
+        """Send one message. Raises ``DeliveryFailed``."""
         await self._notify(headline(notification), page_text(notification, self._console_url), _type(notification))
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
-        """One message about all of them; raises ``DeliveryFailed``."""
+        """Send several notifications as one message. Raises ``DeliveryFailed``."""
         rows = ordered(notifications)
-        lines = "\n".join(f"{headline(one)}\n  {one.incident.summary}" for one in rows)
+        lines = "\n".join(f"{headline(row)}\n  {row.incident.summary}" for row in rows)
         await self._notify(title_of(*rows), lines, _type(rows[0]))
 
     async def _notify(self, title: str, body: str, kind: str) -> None:
         address = secret(self._url_file)
-        place = self._library.Apprise()
-        if not place.add(address):
+        client = self._library.Apprise()
+        if not client.add(address):
             raise DeliveryFailed(f"{self._url_file} does not hold an address that Apprise knows", for_good=True)
         work = asyncio.get_running_loop().run_in_executor(
-            self._thread, lambda: bool(place.notify(title=title, body=body, notify_type=kind, body_format="text"))
+            self._thread, lambda: bool(client.notify(title=title, body=body, notify_type=kind, body_format="text"))
         )
         with contextlib.suppress(TypeError):
             if await work:
@@ -72,7 +73,7 @@ class AppriseDestination:
         raise DeliveryFailed("Apprise could not deliver it")
 
     async def close(self) -> None:
-        """Lets the thread go."""
+        """Shut down the worker thread."""
         self._thread.shutdown(wait=False, cancel_futures=True)
 
 

@@ -1,4 +1,4 @@
-"""One POST with a deadline and a verified certificate, as every destination over HTTP needs it (shell)."""
+"""The HTTP client shared by all HTTP destinations: one POST with timeouts, credentials and verified TLS (shell)."""
 
 import time
 from base64 import b64encode
@@ -19,14 +19,14 @@ from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.secret_file import secret_in
 
 CONNECT_SECONDS, ANSWER_SECONDS = 5.0, 30.0
-"""Nothing is sent before there is a connection; a receiver that is slow to answer may have it all the same."""
+"""Timeouts. Giving up on connecting is safe, but a receiver that responds slowly may already have the message."""
 ANSWER_BYTES_MOST = 200
 AGAIN = frozenset({408, 425, 429})
 """Client errors that may be gone at the next attempt."""
 
 
 def secret(path: Path) -> str:
-    """The content of a secret's file as it is now, so that it may be rotated; raises :class:`DeliveryFailed`."""
+    """Read a secret from its file on every use, so that it can be rotated. Raises :class:`DeliveryFailed`."""
     try:
         return secret_in(path).strip()
     except (OSError, ValueError) as error:
@@ -34,7 +34,7 @@ def secret(path: Path) -> str:
 
 
 def proxy_of(url: str) -> str | None:
-    """The proxy that the environment names for an address (curl(1), ENVIRONMENT); this machine needs none."""
+    """Return the proxy that the environment sets for a URL (curl(1), ENVIRONMENT); never one for loopback."""
     parts = urlsplit(url)
     if is_loopback(parts.hostname or "") or proxy_bypass(parts.netloc):
         return None
@@ -43,10 +43,13 @@ def proxy_of(url: str) -> str | None:
 
 
 class JsonPoster:
-    """A session of its own for one destination: a stuck one holds no connection that another needs."""
+    """Posts JSON to one destination over its own session, so that a stuck one blocks no other's connections."""
 
     def __init__(self, url: str | Path, access: Access, path: str = "") -> None:
-        """``url``: the address, or the file that holds it where it is a secret; then no error repeats it. ``path``: below it."""
+        """Create the client. ``path`` is appended to ``url``.
+
+        If the URL is secret, ``url`` is the file that holds it, and no error message repeats it.
+        """
         self._url, self._path = url, path
         self._access = access
         timeout = aiohttp.ClientTimeout(total=ANSWER_SECONDS, connect=CONNECT_SECONDS)
@@ -60,25 +63,27 @@ class JsonPoster:
         )
 
     async def post(self, body: Any, headers: dict[str, str] | None = None) -> None:
-        """Posts JSON once; raises :class:`DeliveryFailed` on anything but 2xx."""
+        """Post a value as JSON once. Raises :class:`DeliveryFailed` on anything but 2xx."""
         await self.post_bytes(msgspec.json.encode(body), headers)
 
     async def post_bytes(self, body: bytes, headers: dict[str, str] | None = None) -> str:
-        """Posts these bytes once, as JSON, and returns the answer's beginning; raises :class:`DeliveryFailed` on anything but 2xx."""
+        """Post encoded JSON once and return the start of the response. Raises :class:`DeliveryFailed` unless 2xx."""
         url = self._address()
         try:
-            sent = {"Content-Type": "application/json", **self._login(), **(headers or {})}
+            all_headers = {"Content-Type": "application/json", **self._login(), **(headers or {})}
             proxy = proxy_of(url)
-            async with self._session.post(url, data=body, headers=sent, allow_redirects=False, proxy=proxy) as answer:
-                said = await _beginning(answer)
-                if not 200 <= answer.status < 300:
-                    raise _refusal(answer, said)
-                return said
+            async with self._session.post(
+                url, data=body, headers=all_headers, allow_redirects=False, proxy=proxy
+            ) as response:
+                text = await _beginning(response)
+                if not 200 <= response.status < 300:
+                    raise _refusal(response, text)
+                return text
         except aiohttp.ConnectionTimeoutError as error:
             raise DeliveryFailed(f"no connection within {CONNECT_SECONDS:g} s") from error
         except TimeoutError as error:
             raise DeliveryFailed(f"no answer within {ANSWER_SECONDS:g} s") from error
-        except aiohttp.ClientResponseError as error:  # of a proxy, whose address may hold a password
+        except aiohttp.ClientResponseError as error:  # from a proxy, whose URL may hold a password
             raise DeliveryFailed(f"HTTP {error.status} {error.message}") from None
         except (aiohttp.ClientError, OSError, ValueError) as error:
             raise DeliveryFailed(self._told(error)) from None
@@ -98,19 +103,19 @@ class JsonPoster:
             raise DeliveryFailed(f"{self._url} does not hold an http:// or https:// address") from None
 
     def _told(self, error: Exception) -> str:
-        """The error's text, or only its kind where the text could hold a secret address."""
+        """Return the error's text, or only its type if the text could reveal a secret URL."""
         if isinstance(self._url, str):
             return str(error) or type(error).__name__
         host = getattr(error, "host", None)
         return f"{type(error).__name__} ({host})" if host else type(error).__name__
 
     async def close(self) -> None:
-        """Closes the connections."""
+        """Close the HTTP connections."""
         await self._session.close()
 
 
 async def _beginning(answer: aiohttp.ClientResponse) -> str:
-    """What it says; once there is a status, nothing that happens to the rest changes what became of the message."""
+    """Return the start of the response body. Read errors are ignored: the status has already decided the outcome."""
     with suppress(aiohttp.ClientError, OSError):
         return (await answer.content.read(ANSWER_BYTES_MOST)).decode(errors="replace").strip()
     return ""
@@ -123,7 +128,7 @@ def _refusal(answer: aiohttp.ClientResponse, said: str) -> DeliveryFailed:
 
 
 def seconds_of(retry_after: str, now: float) -> float:
-    """``Retry-After``: a number of seconds, or a date (RFC 9110 §10.2.3); 0 for anything else."""
+    """Return the seconds in a ``Retry-After`` value, a number or a date (RFC 9110 §10.2.3); 0 if it is neither."""
     with suppress(ValueError):
         return float(retry_after)
     with suppress(ValueError):

@@ -1,4 +1,4 @@
-"""The destination that always exists: the page's text, appended to a file and written to the process's log (shell)."""
+"""The built-in ``log`` destination: append each page's text to a file and write it to the process log (shell)."""
 
 import asyncio
 import logging
@@ -12,13 +12,13 @@ from cfa.incidents.notification import LOG, Notification
 logger = logging.getLogger("cfa.pages")
 
 TAIL_BYTES = 256 * 1024
-"""How far back a repeated delivery looks for itself."""
+"""Size of the file's tail that is searched for an earlier copy of a notification."""
 
 
 class LogDestination:
-    """Appends to ``path``. A notification whose delivery was cut short by a crash is found in the file and not written twice.
+    """A destination that appends to ``path``. A delivery repeated after a crash is detected and not written twice.
 
-    The thread is its own: name lookups of other destinations may hold every thread of the loop's default executor.
+    It has its own thread, because other destinations' DNS lookups may occupy all of the loop's default executor.
     """
 
     refresh_seconds: float | None = None
@@ -30,7 +30,7 @@ class LogDestination:
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-pages")
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
-        """Appends the page; raises :class:`DeliveryFailed` when the file cannot be written."""
+        """Append the page. Raises :class:`DeliveryFailed` if the file cannot be written."""
         text = page_text(notification, self._console_url)
         try:
             loop = asyncio.get_running_loop()
@@ -41,7 +41,7 @@ class LogDestination:
             logger.warning("%s", text)
 
     async def close(self) -> None:
-        """Lets the thread go; no file is held open between pages."""
+        """Shut down the worker thread. No file is held open between pages."""
         self._thread.shutdown(wait=False)
 
 

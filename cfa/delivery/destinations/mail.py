@@ -1,11 +1,11 @@
-"""Mail through an SMTP server, all about one incident as one thread (shell).
+"""Send notifications by SMTP, with all mails about one incident in one thread (shell).
 
-The ids of messages follow from the notification: one that was sent twice after a crash has the same id both times, so that many
-a mailbox keeps one, and no other message has it. All about an incident are answers to the first ticket and the first page (RFC 5322
-§3.6.4), whichever of them somebody has, under the subject of the first: Gmail makes one conversation of them only then.
+A Message-ID is derived from its notification, so a mail sent twice after a crash has the same id, and many mailboxes
+keep one copy. No other mail has that id. Every mail about an incident is a reply to its first ticket and its first page
+(RFC 5322 §3.6.4), whichever the recipient has, and keeps the first subject, which Gmail needs to thread them.
 
-By aiosmtplib and not by smtplib in a thread: a server that says nothing holds a thread until its socket times out, step by
-step; a coroutine ends with the attempt and takes its connection with it.
+This uses aiosmtplib rather than smtplib in a thread. A silent server would hold a thread until the socket times out at
+each step, whereas a coroutine is cancelled with the attempt and closes its connection.
 """
 
 import asyncio
@@ -33,12 +33,12 @@ logger = logging.getLogger("cfa.delivery.destinations.mail")
 
 PORTS = {"starttls": 587, "tls": 465, "plain": 25}
 CONNECT_SECONDS, ANSWER_SECONDS = 30.0, 600.0
-"""RFC 5321 §4.5.3.2: a server may take minutes for a command, and ten for the message, which it has by then."""
+"""Timeouts. A server may take minutes per command, and ten for a message that it already has (RFC 5321 §4.5.3.2)."""
 QUIT_SECONDS = 5.0
 
 
 class SmtpDestination:
-    """A connection for each mail: mails are few, and a kept one would be dead when it is needed."""
+    """A mail destination. It connects for each mail: mails are rare, and an idle connection would be dead by then."""
 
     refresh_seconds: float | None = None
 
@@ -48,38 +48,38 @@ class SmtpDestination:
         self._console_url = console_url
 
     async def send(self, notification: Notification, now: float) -> str | None:
-        """One mail; raises ``DeliveryFailed``."""
+        """Send one mail. Raises ``DeliveryFailed``."""
         config = self._config
-        whole = mail(notification, self._console_url, config.sender, config.recipients, now)
-        return await self._post(whole, notification.only)
+        message = mail(notification, self._console_url, config.sender, config.recipients, now)
+        return await self._post(message, notification.only)
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> str | None:
-        """One mail about all of them; raises ``DeliveryFailed``."""
+        """Send several notifications as one mail. Raises ``DeliveryFailed``."""
         config = self._config
-        whole = digest(notifications, self._console_url, config.sender, config.recipients, now)
-        return await self._post(whole, notifications[0].only)
+        message = digest(notifications, self._console_url, config.sender, config.recipients, now)
+        return await self._post(message, notifications[0].only)
 
     async def _post(self, message: EmailMessage, only: tuple[str, ...]) -> str | None:
-        """To those of the recipients whom it has not reached (none: all). Who is deferred (4xx) is tried again, alone."""
+        """Send to the recipients in ``only``, or to all if it is empty. Only deferred (4xx) recipients are retried."""
         recipients = [name for name in self._config.recipients if name in only or not only]
-        if not recipients:  # whoever was left is no recipient any more
+        if not recipients:  # the remaining recipients are no longer configured
             return None
         refused = await transfer(self._config, message, recipients)
-        text = "; ".join(f"refused for {name}: {code} {said}" for name, (code, said) in refused.items())
+        text = "; ".join(f"refused for {name}: {code} {reply}" for name, (code, reply) in refused.items())
         deferred = tuple(name for name, (code, _) in refused.items() if code < 500)
         if deferred or (len(refused) == len(recipients) and not only):
-            some_have_it = only or len(refused) < len(recipients)
-            raise DeliveryFailed(text, for_good=not deferred, only=deferred if some_have_it else ())
+            partly_delivered = only or len(refused) < len(recipients)
+            raise DeliveryFailed(text, for_good=not deferred, only=deferred if partly_delivered else ())
         if refused:
             logger.error("%s: %s; the others have it", self.name, text)
         return text or None
 
     async def close(self) -> None:
-        """Nothing is held between mails."""
+        """Do nothing: no connection is kept between mails."""
 
 
 async def transfer(config: SmtpConfig, message: EmailMessage, recipients: list[str]) -> dict[str, tuple[int, str]]:
-    """One mail to the server; whom it refused, and how. Raises ``DeliveryFailed``."""
+    """Send one mail, and return the SMTP code and text of each rejected recipient. Raises ``DeliveryFailed``."""
     password = None if config.password_file is None else secret(config.password_file)
     try:
         client = aiosmtplib.SMTP(
@@ -103,7 +103,7 @@ async def transfer(config: SmtpConfig, message: EmailMessage, recipients: list[s
         finally:
             client.close()
     except aiosmtplib.SMTPRecipientsRefused as error:
-        return {one.recipient: (one.code, one.message) for one in error.recipients}
+        return {rejection.recipient: (rejection.code, rejection.message) for rejection in error.recipients}
     except aiosmtplib.SMTPAuthenticationError as error:
         raise DeliveryFailed(f"the login was refused ({error.code})") from None  # its text may repeat what was sent
     except aiosmtplib.SMTPResponseException as error:
@@ -111,7 +111,7 @@ async def transfer(config: SmtpConfig, message: EmailMessage, recipients: list[s
         raise DeliveryFailed(text, for_good=500 <= error.code < 600) from None
     except (aiosmtplib.SMTPException, OSError) as error:
         raise DeliveryFailed(str(error) or type(error).__name__) from None
-    return {name: (answer.code, answer.message) for name, answer in refused.items()}
+    return {name: (response.code, response.message) for name, response in refused.items()}
 
 
 SUBJECT_MOST = 200
@@ -119,7 +119,7 @@ SUBJECT_MOST = 200
 
 @cache
 def own_name() -> str:
-    """Who we are in EHLO: a whole host name, else an address literal (RFC 5321 §4.1.1.1)."""
+    """Return this host's name for EHLO: its fully qualified name, or else an address literal (RFC 5321 §4.1.1.1)."""
     name = socket.getfqdn()
     if "." in name.strip("."):
         return name
@@ -130,65 +130,71 @@ def own_name() -> str:
 
 
 def message_id(sender: str, key: str) -> str:
-    """``<…@domain>`` from what the message is about."""
+    """Return a Message-ID in the sender's domain that is derived from ``key``."""
     return f"<{hashlib.sha256(key.encode()).hexdigest()[:32]}@{sender.rsplit('@', 1)[-1]}>"
 
 
 def mail(
     notification: Notification, console_url: str, sender: str, recipients: Sequence[str], now: float
 ) -> EmailMessage:
-    """One notification. The subject says what a locked telephone should show: how urgent, where, and what fails; the text begins with what is new."""
+    """Build the mail for one notification.
+
+    The subject suits a phone's lock screen: severity, location and what fails. The body begins with what is new.
+    """
     incident, labels = notification.incident, notification.labels
-    found = headed(sender, recipients, now)
-    among = ",".join((labels["region"], *recipients))  # two regions may give an incident the same id
-    found["Message-ID"] = message_id(sender, f"{notification.key}@{among}")
-    first = [message_id(sender, f"{key}@{among}") for key in _beginnings(incident.id)]
-    before = first[: first.index(found["Message-ID"])] if found["Message-ID"] in first else first
+    message = headed(sender, recipients, now)
+    audience = ",".join((labels["region"], *recipients))  # two regions may give an incident the same id
+    message["Message-ID"] = message_id(sender, f"{notification.key}@{audience}")
+    first = [message_id(sender, f"{key}@{audience}") for key in _beginnings(incident.id)]
+    before = first[: first.index(message["Message-ID"])] if message["Message-ID"] in first else first
     if before:
-        found["In-Reply-To"] = before[-1]
-        found["References"] = " ".join(before)
+        message["In-Reply-To"] = before[-1]
+        message["References"] = " ".join(before)
     subject = f"[{labels['region']}] {title_of(notification)}"
-    found["Subject"] = one_line(subject if found["Message-ID"] in first else f"Re: {subject}")
-    found["X-Fivenines-Notice"] = notification.key
-    found["X-Fivenines-Alert"] = notification.labels["alertname"]
+    message["Subject"] = one_line(subject if message["Message-ID"] in first else f"Re: {subject}")
+    message["X-Fivenines-Notice"] = notification.key
+    message["X-Fivenines-Alert"] = notification.labels["alertname"]
     if notification.notify == "trigger":
-        found["Importance"] = "high"
-    found.set_content(f"{heading(notification)}: {incident.summary}\n\n{page_text(notification, console_url)}\n")
-    return found
+        message["Importance"] = "high"
+    message.set_content(f"{heading(notification)}: {incident.summary}\n\n{page_text(notification, console_url)}\n")
+    return message
 
 
 def _beginnings(incident: str) -> tuple[str, str]:
-    """Keys of the notifications that begin its thread."""
+    """Return the keys of the notifications that can start an incident's mail thread."""
     return f"{incident}/ticket/1", f"{incident}/trigger/1"
 
 
 def digest(
     notifications: Sequence[Notification], console_url: str, sender: str, recipients: Sequence[str], now: float
 ) -> EmailMessage:
-    """Several notifications in one mail, pages first, each whole. It answers none: that would join their threads."""
+    """Build one mail with the full text of several notifications, pages first.
+
+    It is not a reply to any earlier mail, because that would join the incidents' threads.
+    """
     rows = ordered(notifications)
     region = rows[0].labels["region"]
-    found = headed(sender, recipients, now)
-    found["Subject"] = one_line(f"[{region}] {title_of(*rows)}")
-    found["Message-ID"] = message_id(sender, "\n".join((*sorted(one.key for one in rows), region, *recipients)))
-    if any(one.notify == "trigger" for one in rows):
-        found["Importance"] = "high"
-    overview = "\n".join(f"{headline(one)}\n  {where(one.incident.scope)}: {one.incident.summary}" for one in rows)
-    whole = "\n\n".join(page_text(one, console_url) for one in rows)
-    found.set_content(f"{overview}\n\n{whole}\n")
-    return found
+    message = headed(sender, recipients, now)
+    message["Subject"] = one_line(f"[{region}] {title_of(*rows)}")
+    message["Message-ID"] = message_id(sender, "\n".join((*sorted(row.key for row in rows), region, *recipients)))
+    if any(row.notify == "trigger" for row in rows):
+        message["Importance"] = "high"
+    overview = "\n".join(f"{headline(row)}\n  {where(row.incident.scope)}: {row.incident.summary}" for row in rows)
+    full_text = "\n\n".join(page_text(row, console_url) for row in rows)
+    message.set_content(f"{overview}\n\n{full_text}\n")
+    return message
 
 
 def headed(sender: str, recipients: Sequence[str], now: float) -> EmailMessage:
-    """An empty mail with the headers that all of ours have."""
-    found = EmailMessage()
-    found["From"] = sender
-    found["To"] = ", ".join(recipients)
-    found["Date"] = format_datetime(dt.datetime.fromtimestamp(now, tz=dt.UTC))
-    found["Auto-Submitted"] = "auto-generated"
-    return found
+    """Return an empty mail with the common headers."""
+    message = EmailMessage()
+    message["From"] = sender
+    message["To"] = ", ".join(recipients)
+    message["Date"] = format_datetime(dt.datetime.fromtimestamp(now, tz=dt.UTC))
+    message["Auto-Submitted"] = "auto-generated"
+    return message
 
 
 def one_line(text: str) -> str:
-    """One line: a header must hold no line break."""
+    """Collapse text to one line of limited length, because a header must not contain a line break."""
     return " ".join(text.split())[:SUBJECT_MOST]

@@ -1,4 +1,7 @@
-"""The text of a page: everything that somebody needs at 3 a.m. in its first ten lines (pure)."""
+"""Render a notification as plain text, with everything that the person on call needs in the first ten lines (pure).
+
+All destinations use this text, and add their own framing.
+"""
 
 import datetime as dt
 
@@ -11,7 +14,7 @@ _WORDS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket"
 _LABEL_WIDTH = 13
 
 MOST_YEARS = 1e9
-"""Rarer than once in so many years is not told in figures."""
+"""An event rarer than once in this many years is described without a number."""
 
 NEXT_STEPS: tuple[tuple[str, str], ...] = (
     ("task", "see the alarm engine's log for what was raised, and report it; pages go out meanwhile"),
@@ -31,7 +34,7 @@ NEXT_STEPS: tuple[tuple[str, str], ...] = (
     ("operation", "look at what was deployed or configured for this operation alone; the others answer well"),
     ("region", "stop what is being deployed; look at what all zones share: DNS, identity, metadata"),
 )
-"""What to do first, by the most telling part of the scope (first match wins)."""
+"""The suggested first step, by scope key, most specific first. The first match wins."""
 
 _REASON_STEPS: tuple[tuple[str, str], ...] = (
     ("dns_", "the name does not resolve: check the endpoint's DNS records and servers"),
@@ -49,12 +52,12 @@ _REASON_STEPS: tuple[tuple[str, str], ...] = (
 
 
 def utc(at: float) -> str:
-    """``2026-11-23 09:00:02Z``."""
+    """Format epoch seconds like ``2026-11-23 09:00:02Z``."""
     return dt.datetime.fromtimestamp(at, tz=dt.UTC).strftime("%Y-%m-%d %H:%M:%SZ")
 
 
 def rarity(years: float) -> str:
-    """``once in 3,000 years``: two digits, the unit that reads best."""
+    """Format a frequency like ``once in 3,000 years``, with two significant digits and the most readable unit."""
     if years >= MOST_YEARS:
         return "less often than once in a thousand million years"
     for unit, length in (("years", 1.0), ("days", 1 / 365.25), ("hours", 1 / 8766)):
@@ -67,28 +70,28 @@ def rarity(years: float) -> str:
 
 
 def where(scope: dict[str, str]) -> str:
-    """``zone az1, endpoint fips``."""
+    """Format a scope like ``zone az1, endpoint fips``."""
     return ", ".join(f"{key.replace('_', ' ')} {value}" for key, value in scope.items()) or "scope unknown"
 
 
 def heading(notification: Notification) -> str:
-    """What kind of message it is: ``PAGE``, ``RESOLVED``, ``TICKET OVER``."""
+    """Return the label for the kind of message, such as ``PAGE``, ``RESOLVED`` or ``TICKET OVER``."""
     incident = notification.incident
-    word = "FOLDED" if incident.folded_into and notification.notify == "resolve" else _WORDS[notification.notify]
-    word = f"{word} OVER" if notification.notify == "ticket" and notification.is_end else word
-    return f"TEST {word}" if incident.is_test else word
+    label = "FOLDED" if incident.folded_into and notification.notify == "resolve" else _WORDS[notification.notify]
+    label = f"{label} OVER" if notification.notify == "ticket" and notification.is_end else label
+    return f"TEST {label}" if incident.is_test else label
 
 
 def headline(notification: Notification) -> str:
-    """The first line, which is unlike that of every other notification."""
+    """Return the first line of the page, which is unique to this notification."""
     incident = notification.incident
-    is_told = incident.is_of_services or incident.finding == "slow"
-    what = incident.summary.partition(";")[0] if is_told else where(incident.scope)
-    return f"{heading(notification)} {what} · {utc(notification.at)} · {notification.key}"
+    uses_summary = incident.is_of_services or incident.finding == "slow"
+    subject = incident.summary.partition(";")[0] if uses_summary else where(incident.scope)
+    return f"{heading(notification)} {subject} · {utc(notification.at)} · {notification.key}"
 
 
 def page_text(notification: Notification, console_url: str) -> str:
-    """The first line names the page; the next nine answer: what, since when, how much, how sure, where, who, servers, next, links."""
+    """Return the full text: the headline, the lines of :func:`answers`, links, and details of the failures."""
     incident = notification.incident
     url = console_url.rstrip("/")
     lines = (*answers(incident, notification.reason), ("Links", f"{url}/incidents/{incident.id}  {url}/"))
@@ -97,7 +100,7 @@ def page_text(notification: Notification, console_url: str) -> str:
 
 
 def answers(incident: Incident, reason: str) -> tuple[tuple[str, str], ...]:
-    """Labels and texts of a page; ``reason``: of its last change."""
+    """Return the label and text of each main line of a page. ``reason`` explains the incident's last change."""
     return (
         ("What", _what(incident)),
         ("Since", _since(incident)),
@@ -117,40 +120,40 @@ def _do_next(incident: Incident, reason: str) -> str:
         return f"nothing; it ended ({reason})"
     if incident.is_test:
         return "nothing is wrong; acknowledge it as you would a real page, or let it end by itself"
-    taken = f"{incident.acknowledged_by} has taken it; " if incident.acknowledged_by else ""
-    return f"{taken}{next_step(incident)}"
+    acknowledged = f"{incident.acknowledged_by} has taken it; " if incident.acknowledged_by else ""
+    return f"{acknowledged}{next_step(incident)}"
 
 
 def next_step(incident: Incident) -> str:
-    """What to do first: what the most frequent reason says, else what finding and scope say."""
-    worst = max(incident.reasons, key=lambda reason: (incident.reasons[reason], reason), default="")
+    """Return the suggested first step, from the most frequent failure reason or else from finding and scope."""
+    top_reason = max(incident.reasons, key=lambda reason: (incident.reasons[reason], reason), default="")
     for prefix, step in _REASON_STEPS:
-        if worst.startswith(prefix):
+        if top_reason.startswith(prefix):
             return step
     first = WORDS[incident.finding].step
     if first and not first.endswith("; "):
         return first
-    found = (step for key, step in NEXT_STEPS if key in incident.scope)
-    return first + next(found, "open the console and look at the matrix")
+    scope_steps = (step for key, step in NEXT_STEPS if key in incident.scope)
+    return first + next(scope_steps, "open the console and look at the matrix")
 
 
 def _what(incident: Incident) -> str:
     if not incident.operations:
         return incident.summary
     if incident.is_of_services:
-        return "; ".join([*dict.fromkeys(_came_back(one) for one in incident.examples[:3]), incident.summary])
-    words = WORDS[incident.finding]
+        return "; ".join([*dict.fromkeys(_came_back(example) for example in incident.examples[:3]), incident.summary])
+    wording = WORDS[incident.finding]
     if not incident.evidence.attempts:
-        return f"{words.name}: {words.means}. {incident.summary}"
+        return f"{wording.name}: {wording.means}. {incident.summary}"
     connection = f" on {incident.connection} connections only" if incident.connection else ""
-    hurt = (
+    affected = (
         "" if incident.finding == "slow" else f"{' and '.join(f'{s}s' for s in incident.operations)} fail{connection}; "
     )
-    return f"{words.name}: {hurt}{words.means}. {incident.summary}"
+    return f"{wording.name}: {affected}{wording.means}. {incident.summary}"
 
 
 def _came_back(one: Example) -> str:
-    """What one failed attempt was told, by whom: ``status 500, expected 200 from POST https://shop.example/orders at 10.0.1.5:443``."""
+    """Describe a failed attempt: ``status 500, expected 200 from POST https://shop.example/orders at 10.0.1.5:443``."""
     at = f" at {one.address}" if one.address else ""
     return f"{one.detail or one.reason.replace('_', ' ')} from {one.asked or one.endpoint}{at}"
 
@@ -163,24 +166,24 @@ def _since(incident: Incident) -> str:
 
 
 def _how_much(incident: Incident) -> str:
-    seen = incident.evidence
-    if not seen.attempts:
+    evidence = incident.evidence
+    if not evidence.attempts:
         return "not counted"
-    of = "requests" if incident.side == "server" else "attempts"
+    unit = "requests" if incident.side == "server" else "attempts"
     failed = "were slow" if incident.finding == "slow" else "failed"
     return (
-        f"{seen.failures:,} of {seen.attempts:,} {of} {failed}: {percent(seen.share)} (between {percent(seen.share_low)} and "
-        f"{percent(seen.share_high)}); {percent(seen.budget_burned)} of the 30-day error budget burned"
+        f"{evidence.failures:,} of {evidence.attempts:,} {unit} {failed}: {percent(evidence.share)} (between {percent(evidence.share_low)} and "
+        f"{percent(evidence.share_high)}); {percent(evidence.budget_burned)} of the 30-day error budget burned"
     )
 
 
 def _how_sure(incident: Incident) -> str:
-    seen = incident.evidence
-    if not seen.log_threshold:
+    evidence = incident.evidence
+    if not evidence.log_threshold:
         return "certain: it is what was measured, not an estimate"
     return (
-        f"a fleet exactly at its objective would show this {rarity(seen.would_happen_once_in_years)} "
-        f"(evidence {seen.log_evidence:.1f}, pages from {seen.log_threshold:.1f} nats on)"
+        f"a fleet exactly at its objective would show this {rarity(evidence.would_happen_once_in_years)} "
+        f"(evidence {evidence.log_evidence:.1f}, pages from {evidence.log_threshold:.1f} nats on)"
     )
 
 
@@ -192,36 +195,40 @@ def _how_sure_it_is_over(seen: Recovery) -> str:
 
 
 def _reach(incident: Incident) -> str:
-    reach = incident.blast_radius
+    radius = incident.blast_radius
     if incident.is_of_services:
-        words = {"endpoint": "check", "router": "address"}
-        scope = where({words.get(key, key): value for key, value in incident.scope.items()})
-        return f"{scope}; checks {_listed(reach.endpoints)}; services {_listed(reach.tables)}"
+        display_keys = {"endpoint": "check", "router": "address"}
+        scope = where({display_keys.get(key, key): value for key, value in incident.scope.items()})
+        return f"{scope}; checks {_listed(radius.endpoints)}; services {_listed(radius.tables)}"
     parts = [
         f"{name} {_listed(values)}"
-        for name, values in (("endpoints", reach.endpoints), ("operations", reach.operations), ("tables", reach.tables))
+        for name, values in (
+            ("endpoints", radius.endpoints),
+            ("operations", radius.operations),
+            ("tables", radius.tables),
+        )
         if values and not set(values) <= set(incident.scope.values())
     ]
-    parts += [f"{reach.partitions} partitions"] if reach.partitions else []
-    parts += [f"{percent(reach.share_of_region)} of what is asked of the region"] if reach.share_of_region else []
+    parts += [f"{radius.partitions} partitions"] if radius.partitions else []
+    parts += [f"{percent(radius.share_of_region)} of what is asked of the region"] if radius.share_of_region else []
     return "; ".join([where(incident.scope), *parts])
 
 
 def _witnesses(incident: Incident) -> str:
-    seen = incident.witnesses
-    if not (seen.bad or seen.good or seen.recused):
+    observers = incident.witnesses
+    if not (observers.bad or observers.good or observers.recused):
         return "no canary tells of it"
-    return f"seen by {_listed(seen.bad)}; not seen by {_listed(seen.good)}; not believed: {_listed(seen.recused)}"
+    return f"seen by {_listed(observers.bad)}; not seen by {_listed(observers.good)}; not believed: {_listed(observers.recused)}"
 
 
 def _details(incident: Incident, notification: Notification) -> list[str]:
     reasons = sorted(incident.reasons.items(), key=lambda item: (-item[1], item[0]))[:8]
-    how = ", ".join(f"{reason} ×{count}" for reason, count in reasons) or "-"
+    reason_counts = ", ".join(f"{reason} ×{count}" for reason, count in reasons) or "-"
     examples = [
-        f"  {utc(one.at)} {one.host} {one.endpoint} {one.operation} {one.reason} {one.request_id or ''}".rstrip()
-        for one in incident.examples[:3]
+        f"  {utc(example.at)} {example.host} {example.endpoint} {example.operation} {example.reason} {example.request_id or ''}".rstrip()
+        for example in incident.examples[:3]
     ]
-    return [f"{'How':<{_LABEL_WIDTH}}{how}", f"{'Why told':<{_LABEL_WIDTH}}{notification.reason}", *examples]
+    return [f"{'How':<{_LABEL_WIDTH}}{reason_counts}", f"{'Why told':<{_LABEL_WIDTH}}{notification.reason}", *examples]
 
 
 def _listed(names: tuple[str, ...], most: int = 6) -> str:

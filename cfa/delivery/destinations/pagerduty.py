@@ -1,7 +1,8 @@
-"""PagerDuty, by its Events API v2 (shell). 429 and 5xx are tried again, a refused event (400) only after a change.
+"""Send notifications to PagerDuty through its Events API v2 (shell).
 
-The incident's id is the ``dedup_key``: whatever is sent twice, by whichever engine, is one incident there. Bounds of the API:
-summary 1,024 characters, dedup_key 255, the whole event 512 kB.
+Status 429 and 5xx are temporary failures; a rejected event (400) can succeed only after a configuration change. The
+incident id is the ``dedup_key``, so an event that is sent twice, by either engine of a pair, makes one incident there.
+API limits: 1,024 characters of summary, 255 of dedup_key, and 512 kB for the event.
 """
 
 from pathlib import Path
@@ -15,7 +16,7 @@ from cfa.incidents.notification import Notification
 
 
 class PagerDutyDestination:
-    """One event for each notification; the integration key comes from a file."""
+    """A destination that sends one PagerDuty event per notification. The integration key is read from a file."""
 
     refresh_seconds: float | None = None
 
@@ -36,11 +37,11 @@ class PagerDutyDestination:
         self._poster = JsonPoster(url or PAGERDUTY_URL, access)
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
-        """One event; raises ``DeliveryFailed``."""
+        """Send one event. Raises ``DeliveryFailed``."""
         await self._poster.post(event(notification, self._console_url, secret(self._key_file), self._dedup_prefix))
 
     async def close(self) -> None:
-        """Closes the connections."""
+        """Close the HTTP connections."""
         await self._poster.close()
 
 
@@ -49,7 +50,7 @@ SEVERITIES = {"page": "critical", "ticket": "warning", "watch": "info"}
 
 
 def action(notification: Notification) -> str:
-    """``trigger``, ``acknowledge`` or ``resolve``."""
+    """Return the PagerDuty action for a notification: ``trigger``, ``acknowledge`` or ``resolve``."""
     incident = notification.incident
     if notification.is_end:
         return "resolve"
@@ -59,17 +60,17 @@ def action(notification: Notification) -> str:
 
 
 def event(notification: Notification, console_url: str, routing_key: str, dedup_prefix: str = "") -> dict[str, Any]:
-    """The body of ``POST /v2/enqueue``."""
+    """Build the body of ``POST /v2/enqueue``."""
     incident = notification.incident
-    found: dict[str, Any] = {
+    body: dict[str, Any] = {
         "routing_key": routing_key,
         "event_action": action(notification),
         "dedup_key": (dedup_prefix + incident.id)[:KEY_MOST],
         "client": "fivenines",
         "client_url": incident_url(console_url, incident),
     }
-    if found["event_action"] == "trigger":
-        found["payload"] = {
+    if body["event_action"] == "trigger":
+        body["payload"] = {
             "summary": incident.summary[:SUMMARY_MOST],
             "source": ", ".join(f"{kind} {name}" for kind, name in incident.scope.items())
             or notification.labels["region"],
@@ -80,5 +81,5 @@ def event(notification: Notification, console_url: str, routing_key: str, dedup_
             "class": notification.labels["alertname"],
             "custom_details": {"page": page_text(notification, console_url)[:TEXT_MOST], **notification.labels},
         }
-        found["links"] = [{"href": incident_url(console_url, incident), "text": "the incident in the console"}]
-    return found
+        body["links"] = [{"href": incident_url(console_url, incident), "text": "the incident in the console"}]
+    return body

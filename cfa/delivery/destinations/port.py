@@ -1,4 +1,4 @@
-"""What the outbox needs of a destination (pure)."""
+"""The interface that every notification destination implements, and the error it raises on failure (pure)."""
 
 from collections.abc import Sequence
 from typing import Protocol, runtime_checkable
@@ -9,11 +9,11 @@ WAIT_SECONDS_MOST = 300.0
 
 
 class DeliveryFailed(Exception):
-    """The destination did not take the notification; the text says why, without secrets.
+    """The destination did not accept the notification. The message gives the reason, without secrets.
 
-    ``wait_seconds``: how long it asks to be left alone (``Retry-After``), at most :data:`WAIT_SECONDS_MOST`. ``for_good``: it will not take it however often it
-    is asked, as long as nobody changes the configuration; it is still asked again, but the second route need not wait.
-    ``only``: those whom it has not reached, when others have it.
+    ``wait_seconds`` is the delay that it requested (``Retry-After``), capped at :data:`WAIT_SECONDS_MOST`.
+    ``permanent`` means that retries will fail until the configuration changes; they continue, but the fallback is used
+    at once. ``only`` lists the recipients not yet reached, if others were.
     """
 
     def __init__(
@@ -26,31 +26,34 @@ class DeliveryFailed(Exception):
 
 
 class Destination(Protocol):
-    """One place that people or programs read."""
+    """A client that delivers notifications to one destination."""
 
     @property
     def name(self) -> str:
-        """Unique among the configured destinations; kept beside every notification."""
+        """The destination's unique name, which is stored with each of its notifications."""
         ...
 
     @property
     def refresh_seconds(self) -> float | None:
-        """How often an incident must be told again while it is open, and for a while after its end; None: once is enough."""
+        """The interval for resending an incident while it is open and shortly after; None if once is enough."""
         ...
 
     async def send(self, notification: Notification, now: float) -> str | None:
-        """One attempt; raises :class:`DeliveryFailed`. ``now`` is UTC epoch seconds. What is wrong although it was taken, if anything."""
+        """Make one delivery attempt at ``now`` (UTC epoch seconds). Raises :class:`DeliveryFailed`.
+
+        Return a description of the problem if the notification was accepted despite one.
+        """
         ...
 
     async def close(self) -> None:
-        """Lets go of connections and files."""
+        """Release connections and files."""
         ...
 
 
 @runtime_checkable
 class Gathering(Protocol):
-    """A destination that can tell several notifications in one message."""
+    """A destination that can send several notifications in one message."""
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> str | None:
-        """One attempt with all of them, as :meth:`Destination.send`."""
+        """Make one attempt to deliver all notifications in one message, like :meth:`Destination.send`."""
         ...

@@ -1,4 +1,4 @@
-"""Slack, by an incoming webhook, whose address is a secret and comes from a file (shell)."""
+"""Send notifications to a Slack incoming webhook, whose secret URL is read from a file (shell)."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -10,7 +10,7 @@ from cfa.incidents.notification import Notification
 
 
 class SlackDestination:
-    """One message for each notification, or one for several."""
+    """A destination that posts one Slack message per notification, or one for a batch."""
 
     refresh_seconds: float | None = None
 
@@ -20,13 +20,13 @@ class SlackDestination:
         self._poster = JsonPoster(url_file, access)
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
-        """One message; raises ``DeliveryFailed``."""
+        """Post one message. Raises ``DeliveryFailed``."""
         await self._poster.post(message(notification, self._console_url))
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
-        """One message about all of them; raises ``DeliveryFailed``."""
+        """Post several notifications as one message. Raises ``DeliveryFailed``."""
         await self._poster.post(together(notifications, self._console_url))
 
     async def close(self) -> None:
-        """Closes the connections."""
+        """Close the HTTP connections."""
         await self._poster.close()

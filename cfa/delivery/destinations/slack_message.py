@@ -1,6 +1,7 @@
-"""Notifications as a Slack message: a plain fallback text, and blocks that can be read on a telephone (pure).
+"""Format notifications as a Slack message: a plain fallback text, and blocks that are readable on a phone (pure).
 
-Bounds of the API: 50 blocks, 150 characters in a header, 3,000 in a section (https://docs.slack.dev/reference/block-kit/blocks).
+API limits: 50 blocks, 150 characters in a header and 3,000 in a section
+(https://docs.slack.dev/reference/block-kit/blocks).
 """
 
 import re
@@ -16,9 +17,9 @@ MARKS = {"trigger": ":red_circle:", "update": ":large_orange_circle:", "ticket":
 
 
 def escaped(text: str, most: int = SECTION_MOST) -> str:
-    """What is in the text stays text: Slack reads only these three as markup. None of them is cut in half."""
-    whole = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
-    return re.sub(r"&\w*$", "", whole[:most])
+    """Escape the three characters that Slack treats as markup, and truncate without splitting an entity."""
+    safe = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+    return re.sub(r"&\w*$", "", safe[:most])
 
 
 def _mark(notification: Notification) -> str:
@@ -26,7 +27,7 @@ def _mark(notification: Notification) -> str:
 
 
 def message(notification: Notification, console_url: str) -> dict[str, Any]:
-    """One notification: a headline, the page's ten lines, and a button to the console."""
+    """Build the message for one notification: a headline, the page text and a button to the console."""
     first, *lines = page_text(notification, console_url).splitlines()
     body = escaped("\n".join(lines))
     return {
@@ -41,11 +42,11 @@ def message(notification: Notification, console_url: str) -> dict[str, Any]:
 
 
 def together(notifications: Sequence[Notification], console_url: str) -> dict[str, Any]:
-    """Several notifications in one message: a line for each, pages first."""
+    """Build one message for several notifications: a line for each, pages first."""
     title = title_of(*ordered(notifications))[:HEADER_MOST]
     lines = [
-        f"{_mark(one)} <{incident_url(console_url, one.incident)}|{escaped(one.key)}> {escaped(one.incident.summary, SUMMARY_MOST)}"
-        for one in ordered(notifications)
+        f"{_mark(notification)} <{incident_url(console_url, notification.incident)}|{escaped(notification.key)}> {escaped(notification.incident.summary, SUMMARY_MOST)}"
+        for notification in ordered(notifications)
     ]
     sections = [""]
     for line in lines:
@@ -57,21 +58,21 @@ def together(notifications: Sequence[Notification], console_url: str) -> dict[st
 
 
 def _section(text: str) -> dict[str, Any]:
-    """Without ``verbatim`` Slack makes a mention of an @here in a service's answer (Block Kit, "Text object")."""
+    """Build a text block. ``verbatim`` stops an @here in a service's response from becoming a mention."""
     return {"type": "section", "text": {"type": "mrkdwn", "text": text, "verbatim": True}}
 
 
 def title_of(first: Notification, *more: Notification) -> str:
-    """Severity, service and what fails; of several notices, those of the first."""
+    """Return a title with severity, service and failure. For several notifications, it describes the first."""
     urgency = "RESOLVED" if more and first.is_end else first.labels["severity"].upper()
     others = f" (+{len(more)} more)" if more else ""
     return f"{'TEST ' if first.incident.is_test else ''}{urgency}{others} {first.title or first.incident.summary}"
 
 
 def ordered(notifications: Sequence[Notification]) -> list[Notification]:
-    """Pages that begin first, then what ends, then the rest; in time within each."""
+    """Sort notifications: new pages, then resolves, then updates and tickets, each group by time."""
     rank = {"trigger": 0, "resolve": 1, "update": 2, "ticket": 3}
-    return sorted(notifications, key=lambda one: (rank[one.notify], one.at))
+    return sorted(notifications, key=lambda notification: (rank[notification.notify], notification.at))
 
 
 def _button(notification: Notification, console_url: str) -> dict[str, Any]:

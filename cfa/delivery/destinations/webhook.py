@@ -1,7 +1,7 @@
-"""Any HTTP receiver of Alertmanager's webhook body, version "4", signed if a secret is given (shell).
+"""Post notifications to any HTTP receiver in Alertmanager's webhook format, version "4", optionally signed (shell).
 
-The signature is made as Stripe and GitHub make theirs: ``X-Fivenines-Signature: t=TIMESTAMP,v1=HEX`` with the HMAC-SHA256 of
-``TIMESTAMP.BODY`` under the secret. The time is inside, so that a recorded request cannot be played back later.
+The signature follows Stripe's and GitHub's: ``X-Fivenines-Signature: t=TIMESTAMP,v1=HEX``, with the HMAC-SHA256 of
+``TIMESTAMP.BODY`` under the secret. Signing the time prevents a recorded request from being replayed later.
 """
 
 import hashlib
@@ -19,7 +19,7 @@ SIGNATURE = "X-Fivenines-Signature"
 
 
 def signature(key: bytes, body: bytes, at: float) -> str:
-    """The value of the signature's header."""
+    """Return the value of the signature header."""
     stamp = f"{at:.0f}"
     return f"t={stamp},v1={hmac.new(key, stamp.encode() + b'.' + body, hashlib.sha256).hexdigest()}"
 
@@ -46,13 +46,13 @@ class WebhookDestination:
         self._poster = JsonPoster(url, access)
 
     async def send(self, notification: Notification, now: float) -> None:
-        """One POST; raises ``DeliveryFailed``."""
-        said = webhook_body(notification, self._console_url, self._dedup_prefix)
-        body, headers = msgspec.json.encode(said), {"Idempotency-Key": said["notice"]}
+        """Post one notification. Raises ``DeliveryFailed``."""
+        payload = webhook_body(notification, self._console_url, self._dedup_prefix)
+        body, headers = msgspec.json.encode(payload), {"Idempotency-Key": payload["notice"]}
         if self._secret_file is not None:
             headers[SIGNATURE] = signature(secret(self._secret_file).encode(), body, now)
         await self._poster.post_bytes(body, headers)
 
     async def close(self) -> None:
-        """Closes the connections."""
+        """Close the HTTP connections."""
         await self._poster.close()

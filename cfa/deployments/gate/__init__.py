@@ -1,1 +1,1 @@
-"""The deployment gate: whether a version may go on, must wait, or must be rolled back."""
+"""The deployment gate: decides from errors and latency whether to promote, hold or roll back a new version."""

@@ -1,4 +1,8 @@
-"""What one source saw of a version, in errors and in latency, against the objective and other versions (pure)."""
+"""Compare a new version's errors and latency with the objective and with other versions, for the gate (pure).
+
+Each source of counts (canaries, servers, storage nodes) is compared separately. Counts come in slots of five seconds
+from :mod:`cfa.deployments.gate.history`.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
@@ -15,16 +19,19 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 SUSPECT, WORSE, BREACH = log(20), log(200), log(1000)
 BAD_SLOTS = 3
-"""One burst, such as a fail-over, falls into two slots and rolls nothing back."""
+"""Slots with failures needed for a rollback. One burst, such as a fail-over, spans at most two."""
 TIMES_WORSE = 2
-"""With much traffic, the least difference between two machines is significant."""
+"""Minimum factor over the baseline, because under heavy traffic even a tiny difference is significant."""
 JUST_BEFORE_SLOTS = 3
 USUAL_SHARE, SLOW_LEAST_MS = 0.95, 100
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Finding:
-    """``bad`` of ``total`` requests failed, or took longer than ``limit_ms`` if there is one; ``unnamed`` of the bad told no version."""
+    """One source's result for errors, or for latency if ``limit_ms`` is set.
+
+    ``bad`` of ``total`` requests failed or exceeded the limit; ``unnamed`` of the bad ones reported no version.
+    """
 
     source: str
     limit_ms: float | None
@@ -39,7 +46,7 @@ class Finding:
 
 
 class Comparison:
-    """One source's counts, divided by a rollout."""
+    """One source's counts, split into the new version, unversioned requests, other versions and the time before."""
 
     def __init__(self, source: str, versions: Mapping[str, Counts], rollout: Rollout) -> None:
         self._source, self._rollout = source, rollout
@@ -53,21 +60,25 @@ class Comparison:
         self.saw_version = bool(self._named.any())
 
     def usual_latency(self) -> SlowObjective | None:
-        """For a service without a latency objective: slow is twice the baseline's 95th percentile."""
+        """Derive a latency objective for a service that has none: slow is twice the baseline's 95th percentile."""
         within = (self._before if self._before.any() else self._others)[:, :UNTIMED].sum(axis=0).cumsum()
-        usual = (*LATENCY_BOUNDS_MS, np.inf)[int(np.searchsorted(within, USUAL_SHARE * within[-1]))]
-        limits = [bound for bound in LATENCY_BOUNDS_MS if bound >= max(2 * usual, SLOW_LEAST_MS)]
+        baseline_ms = (*LATENCY_BOUNDS_MS, np.inf)[int(np.searchsorted(within, USUAL_SHARE * within[-1]))]
+        limits = [bound for bound in LATENCY_BOUNDS_MS if bound >= max(2 * baseline_ms, SLOW_LEAST_MS)]
         return SlowObjective(limit_ms=limits[0], objective=USUAL_SHARE) if limits and within[-1] else None
 
     def finding(self, allowed: float, limit_ms: float | None = None) -> Finding:
-        """Failures that tell no version count against this one: it may hang or crash. Unnamed successes do not speak for it."""
+        """Evaluate the version's errors, or its latency if ``limit_ms`` is given.
+
+        Failures without a version count against it, because it may hang or crash. Successes without one do not count
+        for it.
+        """
         named, unnamed, others, before = (
-            _events(one, limit_ms) for one in (self._named, self._unnamed, self._others, self._before)
+            _events(counts, limit_ms) for counts in (self._named, self._unnamed, self._others, self._before)
         )
         charged = unnamed[:, [0, 0]] * (limit_ms is None) if self.saw_version else unnamed
         bad, total = _sums(named + charged)
         baseline_bad, baseline_total = _sums(others if others[1:].any() else before)
-        found = Finding(
+        finding = Finding(
             source=self._source,
             limit_ms=limit_ms,
             allowed=round(allowed, 12),
@@ -81,14 +92,16 @@ class Comparison:
         )
         # Failures are reported sooner than successes, so the present slot looks worse than it is.
         if _breaches(named[:-1], allowed, others) and worse(named[:-1], others[:-1]) >= WORSE:
-            return replace(found, result="worse")
+            return replace(finding, result="worse")
         alone = (named + unnamed)[:-1][self._rollout.alone[self._rollout.start : -1]]
         just_before = before[before[:, 1] > 0][-JUST_BEFORE_SLOTS:]
         if _breaches(alone, allowed, before, just_before, others):
-            then = _sums(before)
-            if worse(np.array([_sums(alone)]), np.array([then])) >= WORSE:
-                return replace(found, result="worse", baseline="before", baseline_bad=then[0], baseline_total=then[1])
-        return found
+            earlier = _sums(before)
+            if worse(np.array([_sums(alone)]), np.array([earlier])) >= WORSE:
+                return replace(
+                    finding, result="worse", baseline="before", baseline_bad=earlier[0], baseline_total=earlier[1]
+                )
+        return finding
 
 
 def _events(counts: Counts, limit_ms: float | None) -> Events:
@@ -103,11 +116,14 @@ def _sums(events: Events) -> tuple[int, int]:
     return bad, total
 
 
-def _breaches(ours: Events, allowed: float, *baselines: Events) -> bool:
-    """Whether we surely miss the objective, for longer than a burst, and by much more than each baseline."""
-    bad, total = _sums(ours)
+def _breaches(candidate: Events, allowed: float, *baselines: Events) -> bool:
+    """Return whether the version clearly misses the objective, beyond one burst, and far more than each baseline."""
+    bad, total = _sums(candidate)
     return (
-        int(np.count_nonzero(ours[:, 0])) >= BAD_SLOTS
+        int(np.count_nonzero(candidate[:, 0])) >= BAD_SLOTS
         and above(bad, total, allowed) >= BREACH
-        and all(bad * of >= TIMES_WORSE * theirs * total for theirs, of in map(_sums, baselines))
+        and all(
+            bad * baseline_total >= TIMES_WORSE * baseline_bad * total
+            for baseline_bad, baseline_total in map(_sums, baselines)
+        )
     )

@@ -1,4 +1,7 @@
-"""Promote, hold or roll back: the gate's answer for one version of one service (pure). The rules: ``docs/reference/gate.md``."""
+"""Decide whether to promote, hold or roll back one version of a service (pure).
+
+:mod:`cfa.api.gate` calls :func:`decide` for ``GET /v1/gate``. The rules are described in ``docs/reference/gate.md``.
+"""
 
 from dataclasses import dataclass
 from typing import Literal
@@ -20,7 +23,10 @@ Decision = Literal["promote", "hold", "roll_back"]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Question:
-    """Without ``version``, all that answered after ``since`` is judged. ``tolerance``: the failure share to rule out."""
+    """The parameters of a gate request. Without ``version``, all requests after ``since`` are evaluated.
+
+    ``bake`` is the minimum observation time in seconds, and ``tolerance`` the failure ratio that must be ruled out.
+    """
 
     service: str = ""
     version: str = UNNAMED
@@ -41,7 +47,7 @@ class Question:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Situation:
-    """What the alarm engine knows of the service at ``at``. ``blind``: why its counts are incomplete, if they are."""
+    """The engine's data on the service at ``at``. ``blind`` is the reason why its counts are incomplete, if any."""
 
     at: float
     sources: Sources
@@ -66,77 +72,75 @@ class Answer:
     evidence: list[Finding]
 
 
-def decide(question: Question, situation: Situation) -> Answer:
-    """Any source can roll a version back or hold it. Only one that has seen the version can promote it."""
-    sources = situation.sources
-    versions = sorted({name for one in sources.values() for name in one} - {UNNAMED})
-    if not question.version:
-        sources = {source: {UNNAMED: sum(one.values(), no_counts())} for source, one in sources.items()}
+def decide(query: Question, inputs: Situation) -> Answer:
+    """Decide on a version. Any source can hold it or roll it back; only one that has seen it can promote it."""
+    sources = inputs.sources
+    versions = sorted({name for by_version in sources.values() for name in by_version} - {UNNAMED})
+    if not query.version:
+        sources = {source: {UNNAMED: sum(by_version.values(), no_counts())} for source, by_version in sources.items()}
     since = None
-    if question.since is not None:
-        since = min(max(int(question.since // SLOT_SECONDS) - oldest_slot(situation.at), -1), SLOTS - 1)
-    rollout = rollout_of(sources, question.version, since, question.bake / SLOT_SECONDS)
-    evidence, share = _evidence(sources, rollout, situation)
-    baked = float(np.minimum(np.diff(rollout.answered) * SLOT_SECONDS, situation.stale_seconds).sum())
+    if query.since is not None:
+        since = min(max(int(query.since // SLOT_SECONDS) - oldest_slot(inputs.at), -1), SLOTS - 1)
+    rollout = rollout_of(sources, query.version, since, query.bake / SLOT_SECONDS)
+    evidence, failure_bound = _evidence(sources, rollout, inputs)
+    baked = float(np.minimum(np.diff(rollout.answered) * SLOT_SECONDS, inputs.stale_seconds).sum())
     decision: Decision = "hold"
-    if worse := next((one for one in evidence if one.result == "worse"), None):
+    if worse := next((finding for finding in evidence if finding.result == "worse"), None):
         decision = "roll_back"
         reason = f"{_counted(worse)}; {worse.baseline}: {worse.baseline_bad} of {worse.baseline_total}"
-    elif unseen := situation.blind or _unseen(rollout, situation, versions):
+    elif unseen := inputs.blind or _unseen(rollout, inputs, versions):
         reason = unseen
-    elif over := next((one for one in evidence if one.result != "ok"), None):
+    elif over := next((finding for finding in evidence if finding.result != "ok"), None):
         reason = f"{_counted(over)}: over the objective, but not shown to be this deployment's fault"
-    elif baked < question.bake:
-        reason = f"baking: watched for {baked:.0f} of {question.bake:g} s"
-    elif share > question.tolerance:
-        reason = (
-            f"too few requests: up to {percent(share)} may fail, and the tolerance is {percent(question.tolerance)}"
-        )
+    elif baked < query.bake:
+        reason = f"baking: watched for {baked:.0f} of {query.bake:g} s"
+    elif failure_bound > query.tolerance:
+        reason = f"too few requests: up to {percent(failure_bound)} may fail, and the tolerance is {percent(query.tolerance)}"
     else:
         decision = "promote"
-        reason = f"less than {percent(share)} of its requests fail ({percent(CONFIDENCE)} confidence)"
-        if share > situation.allowed:
-            reason += f"; that does not prove the objective, which allows {percent(situation.allowed)}"
+        reason = f"less than {percent(failure_bound)} of its requests fail ({percent(CONFIDENCE)} confidence)"
+        if failure_bound > inputs.allowed:
+            reason += f"; that does not prove the objective, which allows {percent(inputs.allowed)}"
     return Answer(
         decision=decision,
         reason=reason,
-        service=question.service,
-        version=question.version or None,
-        at=situation.at,
+        service=query.service,
+        version=query.version or None,
+        at=inputs.at,
         baked_seconds=baked,
-        failure_share_below=share,
+        failure_share_below=failure_bound,
         versions=versions,
         evidence=evidence,
     )
 
 
-def _evidence(sources: Sources, rollout: Rollout, situation: Situation) -> tuple[list[Finding], float]:
-    """The findings, and the failure share that they rule out by the least favourable witness.
+def _evidence(sources: Sources, rollout: Rollout, inputs: Situation) -> tuple[list[Finding], float]:
+    """Return the findings, and the failure ratio that the least favourable source rules out.
 
     Servers do not count what never reaches them, so their many requests cannot stand in for the canaries' few.
     """
-    findings, shares = [], {}
+    findings, bounds = [], {}
     for source, versions in sources.items():
         comparison = Comparison(source, versions, rollout)
-        errors = comparison.finding(situation.allowed)
+        errors = comparison.finding(inputs.allowed)
         findings.append(errors)
         if comparison.saw_version or (source == CANARIES and errors.total):
-            shares[source] = excluded_share(errors.bad, errors.total) if len(rollout.answered) else 1.0
-        if slow := situation.slow or comparison.usual_latency():
+            bounds[source] = excluded_share(errors.bad, errors.total) if len(rollout.answered) else 1.0
+        if slow := inputs.slow or comparison.usual_latency():
             findings.append(comparison.finding(1 - slow.objective, slow.limit_ms))
-    return [one for one in findings if one.total], max(shares.values(), default=1.0)
+    return [finding for finding in findings if finding.total], max(bounds.values(), default=1.0)
 
 
-def _unseen(rollout: Rollout, situation: Situation, versions: list[str]) -> str | None:
-    """Why nothing can be said of the version at present."""
-    fresh = max(0, SLOTS - 1 - int(situation.stale_seconds // SLOT_SECONDS))
-    probed = situation.sources.get(CANARIES)
+def _unseen(rollout: Rollout, inputs: Situation, versions: list[str]) -> str | None:
+    """Return the reason why there is no current data on the version, or None if there is."""
+    fresh = max(0, SLOTS - 1 - int(inputs.stale_seconds // SLOT_SECONDS))
+    probed = inputs.sources.get(CANARIES)
     if probed and not any(counts[fresh:].any() for counts in probed.values()):
-        return f"no probe of this service has counted for {situation.stale_seconds:g} s"
+        return f"no probe of this service has counted for {inputs.stale_seconds:g} s"
     if len(rollout.answered):
         last = int(rollout.answered[-1])
         return None if last >= fresh else f"its last answer was {(SLOTS - 1 - last) * SLOT_SECONDS} s ago"
-    if not rollout.version or not situation.sources or rollout.version in versions:
+    if not rollout.version or not inputs.sources or rollout.version in versions:
         return "no request has been counted yet"
     if versions:
         return f"no answer has named this version; seen: {', '.join(versions)}"
@@ -144,11 +148,11 @@ def _unseen(rollout: Rollout, situation: Situation, versions: list[str]) -> str 
 
 
 def _counted(one: Finding) -> str:
-    what = "requests fail" if one.limit_ms is None else f"answers take over {one.limit_ms:g} ms"
+    problem = "requests fail" if one.limit_ms is None else f"answers take over {one.limit_ms:g} ms"
     unnamed = f" ({one.unnamed} named no version)" if one.unnamed else ""
-    return f"{one.source} saw {one.bad} of {one.total} {what}{unnamed}"
+    return f"{one.source} saw {one.bad} of {one.total} {problem}{unnamed}"
 
 
 def percent(share: float) -> str:
-    """``4.31 %``."""
+    """Format a ratio like ``4.31 %``."""
     return f"{100 * share:.3g} %"

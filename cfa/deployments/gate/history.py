@@ -1,4 +1,8 @@
-"""The last half hour of every service, by version, in slots of five seconds (pure)."""
+"""Keep the last half hour of each service's request counts by version, for the deployment gate (pure).
+
+The evaluator passes in every feed entry. Counts are held in slots of five seconds, with a column for each latency
+bucket; a cell here is one column of one slot.
+"""
 
 from array import array
 from bisect import bisect_left
@@ -18,12 +22,12 @@ SLOT_SECONDS = 5
 SLOTS = 360
 UNTIMED, FAILED = BUCKETS, BUCKETS + 1
 COLUMNS = BUCKETS + 2
-"""Good answers by latency bucket, good answers that nobody timed, and failures."""
+"""Columns of a slot: successes by latency bucket, successes without a latency, and failures."""
 UNNAMED = ""
-"""The version of requests that told none."""
+"""The version of requests that reported none."""
 CANARIES, SERVERS, NODES = "canaries", "servers", "storage nodes"
 SAVED_SERVICES = 1000
-"""A snapshot holds the engine up, so it has only so many: they take a tenth of a second."""
+"""Maximum services in a snapshot, which blocks the engine while it is taken: this many take a tenth of a second."""
 _COUNT_BITS = 30
 _COUNT_MOST = (1 << _COUNT_BITS) - 1
 _SWEEP_SECONDS = 60
@@ -33,7 +37,7 @@ Counts = NDArray[np.int64]
 
 
 class Witness(NamedTuple):
-    """Who counted, and which version answered."""
+    """The source and host that counted requests, and the version that served them."""
 
     source: str
     host: str
@@ -41,25 +45,29 @@ class Witness(NamedTuple):
 
 
 def no_counts() -> Counts:
-    """Half an hour without requests."""
+    """Return all-zero counts for half an hour."""
     return np.zeros((SLOTS, COLUMNS), np.int64)
 
 
 def oldest_slot(at: float) -> int:
-    """The slot, counted from 1970, that is row 0 of the counts at ``at``."""
+    """Return the slot, counted from 1970, that is row 0 of the counts at ``at``."""
     return int(at // SLOT_SECONDS) - SLOTS + 1
 
 
 class VersionHistory:
-    """Most cells are empty, so each witness has a sorted array of integers: the cell's number above, its count below."""
+    """Sparse request counts by service, observer and version.
+
+    Most cells are empty, so each observer has a sorted array of integers, with the cell number in the high bits and its
+    count in the low bits.
+    """
 
     def __init__(self) -> None:
         self.services: dict[str | None, dict[Witness, array[int]]] = {}
-        """None is the store."""
+        """The packed cells by service and observer. The service None is the store."""
         self._swept_at = 0.0
 
     def take(self, entry: FeedEntry, at: float) -> None:
-        """Counts single attempts. Customers know no versions, and confirming probes are no fair sample."""
+        """Count an entry's attempts, except customers' (no versions) and confirming probes (a biased sample)."""
         if at - self._swept_at >= _SWEEP_SECONDS:
             self._sweep(at)
         if entry.vantage is not Vantage.CUSTOMER:
@@ -70,72 +78,76 @@ class VersionHistory:
     def _count(self, reading: Reading, first_cell: int) -> None:
         series = reading.series
         source = CANARIES if series.vantage is Vantage.CANARY else NODES if series.node else SERVERS
-        known = self.services.setdefault(service_of(series.table, series.operation), {})
-        witness = Witness(source, series.host, (series.software_version or UNNAMED).removeprefix(GATE_ONLY))
-        if (cells := known.get(witness)) is None:
-            if len({one.version for one in (*known, witness)} - {UNNAMED}) > 2 * VERSIONS_MAX:
-                witness = witness._replace(version=UNNAMED)
-            cells = known.setdefault(witness, array("q"))
+        observers = self.services.setdefault(service_of(series.table, series.operation), {})
+        observer = Witness(source, series.host, (series.software_version or UNNAMED).removeprefix(GATE_ONLY))
+        if (cells := observers.get(observer)) is None:
+            if len({other.version for other in (*observers, observer)} - {UNNAMED}) > 2 * VERSIONS_MAX:
+                observer = observer._replace(version=UNNAMED)
+            cells = observers.setdefault(observer, array("q"))
         for column, count in enumerate(reading.latency):
             if count:
                 _add(cells, first_cell + column, count)
         _add(cells, first_cell + UNTIMED, reading.counts.get(Outcome.SUCCESS, 0) - sum(reading.latency))
         if failed := sum(count for outcome, count in reading.counts.items() if outcome in BAD):
-            throttled = sum(one.status == 429 and one.outcome in BAD for one in reading.failures)
+            throttled = sum(failure.status == 429 and failure.outcome in BAD for failure in reading.failures)
             _add(cells, first_cell + FAILED, failed - throttled)
 
     def _sweep(self, at: float) -> None:
         self._swept_at, oldest = at, oldest_slot(at)
-        for service, known in list(self.services.items()):
-            for witness, cells in list(known.items()):
+        for service, observers in list(self.services.items()):
+            for observer, cells in list(observers.items()):
                 del cells[: _position(cells, oldest)]
                 if not cells:
-                    del known[witness]
-            if not known:
+                    del observers[observer]
+            if not observers:
                 del self.services[service]
 
     def retract(self, host: str, since: float) -> None:
-        """Forgets what a canary that is now recused has said since then."""
-        for known in self.services.values():
-            for witness, cells in known.items():
-                if witness.host == host:
+        """Drop a canary host's counts from ``since`` on, because it is no longer trusted."""
+        for observers in self.services.values():
+            for observer, cells in observers.items():
+                if observer.host == host:
                     del cells[_position(cells, int(since // SLOT_SECONDS)) :]
 
     def counts(self, service: str | None, at: float) -> dict[str, dict[str, Counts]]:
-        """A service's counts by source and version."""
-        found: dict[str, dict[str, Counts]] = {}
+        """Return a service's counts by source and version."""
+        by_source: dict[str, dict[str, Counts]] = {}
         oldest = oldest_slot(at)
-        for witness, cells in sorted(self.services.get(service, {}).items()):
-            if kept := cells[_position(cells, oldest) : _position(cells, oldest + SLOTS)]:
-                packed = np.array(kept)
-                counts = found.setdefault(witness.source, defaultdict(no_counts))[witness.version]
+        for observer, cells in sorted(self.services.get(service, {}).items()):
+            if in_range := cells[_position(cells, oldest) : _position(cells, oldest + SLOTS)]:
+                packed = np.array(in_range)
+                counts = by_source.setdefault(observer.source, defaultdict(no_counts))[observer.version]
                 counts.ravel()[(packed >> _COUNT_BITS) - oldest * COLUMNS] += packed & _COUNT_MOST
-        return found
+        return by_source
 
     def set_back(self, seconds: int) -> None:
-        """The clock was set back: all counts move with it, to the same age or up to a slot more."""
-        by = -(-seconds // SLOT_SECONDS) * COLUMNS << _COUNT_BITS
-        for known in self.services.values():
-            for cells in known.values():
-                np.frombuffer(cells, np.int64)[:] -= by
+        """Shift all counts after the clock was set back, keeping their age or adding up to one slot."""
+        shift = -(-seconds // SLOT_SECONDS) * COLUMNS << _COUNT_BITS
+        for observers in self.services.values():
+            for cells in observers.values():
+                np.frombuffer(cells, np.int64)[:] -= shift
 
     def state(self) -> dict[str, Any]:
-        """For a snapshot. The cells stand in one array, as differences: most of these are alike."""
-        versioned_first = sorted(self.services.items(), key=lambda item: not any(one.version for one in item[1]))
-        kept = [(service, *item) for service, known in versioned_first[:SAVED_SERVICES] for item in known.items()]
-        joined = np.frombuffer(b"".join(cells for *_, cells in kept), np.int64)
+        """Return the state for a snapshot. All cells are delta-encoded in one array, since most deltas are equal."""
+        versioned_first = sorted(
+            self.services.items(), key=lambda item: not any(observer.version for observer in item[1])
+        )
+        saved = [
+            (service, *item) for service, observers in versioned_first[:SAVED_SERVICES] for item in observers.items()
+        ]
+        joined = np.frombuffer(b"".join(cells for *_, cells in saved), np.int64)
         return {
-            "witnesses": [(service, *witness, len(cells)) for service, witness, cells in kept],
+            "witnesses": [(service, *observer, len(cells)) for service, observer, cells in saved],
             "cells": pack(np.diff(joined, prepend=0)),
             "swept_at": self._swept_at,
         }
 
     def load(self, state: dict[str, Any]) -> None:
-        """From :meth:`state`; empty if the snapshot is older than the gate's history."""
+        """Restore from :meth:`state`. Stays empty if the snapshot predates the gate's history."""
         if state:
             joined, self.services, self._swept_at = unpack(state["cells"]).cumsum(), {}, state["swept_at"]
-            for service, *witness, length in state["witnesses"]:
-                self.services.setdefault(service, {})[Witness(*witness)] = array("q", joined[:length].tobytes())
+            for service, *observer, length in state["witnesses"]:
+                self.services.setdefault(service, {})[Witness(*observer)] = array("q", joined[:length].tobytes())
                 joined = joined[length:]
 
 

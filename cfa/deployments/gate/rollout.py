@@ -1,4 +1,7 @@
-"""The course of a deployment, read from the counts: when a version came, what it replaced, when it ran alone (pure)."""
+"""Infer a deployment's timeline from request counts by version, for the deployment gate (pure).
+
+It finds when the new version first responded, which versions it replaced, and in which five-second slots it ran alone.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -9,16 +12,20 @@ from numpy.typing import NDArray
 from cfa.deployments.gate.history import SLOTS, UNNAMED, Counts, no_counts
 
 SWITCH_SLOTS = 2
-"""If the others fall silent so soon after its first answer, a version has replaced them at once."""
+"""If the other versions stop within this many slots of its first response, a version has replaced them at once."""
 ALONE_ANSWERS = 50
-"""Later, it takes so many answers in a row: an outage silences the others, too."""
+"""Later on, this many consecutive responses show that it runs alone, since an outage also silences the others."""
 
 Sources = Mapping[str, Mapping[str, Counts]]
 
 
 @dataclass(frozen=True, slots=True)
 class Rollout:
-    """Slots from ``start`` on are the version's. Those below ``before`` show the service under its ``predecessors``."""
+    """The timeline of one version's deployment, in slots.
+
+    Slots from ``start`` on count for the version; those below ``before`` show the service under its ``predecessors``.
+    ``alone`` marks the slots in which only this version ran, and ``answered`` lists those in which it responded.
+    """
 
     version: str
     start: int
@@ -29,25 +36,30 @@ class Rollout:
 
 
 def others_of(versions: Mapping[str, Counts], version: str) -> Counts:
-    """The counts of all named versions but this one."""
+    """Return the summed counts of all named versions except this one."""
     return sum((counts for name, counts in versions.items() if name not in (version, UNNAMED)), no_counts())
 
 
 def rollout_of(sources: Sources, version: str, since: int | None, start_up_slots: float) -> Rollout:
-    """``since``: the slot in which the deployment began. A version that never answers has ``start_up_slots`` to do so."""
-    ours = sum((one[version] for one in sources.values() if version in one), no_counts()).sum(axis=1)
-    others = np.flatnonzero(sum((others_of(one, version) for one in sources.values()), no_counts()).any(axis=1))
+    """Infer a version's rollout. ``since`` is the slot in which the deployment began, if known.
+
+    A version that never responds counts as running alone once no other has responded for ``start_up_slots``.
+    """
+    totals = sum((versions[version] for versions in sources.values() if version in versions), no_counts()).sum(axis=1)
+    others = np.flatnonzero(
+        sum((others_of(versions, version) for versions in sources.values()), no_counts()).any(axis=1)
+    )
     earliest = 0 if since is None else since + 1
-    answered = np.flatnonzero(ours[earliest:]) + earliest
+    answered = np.flatnonzero(totals[earliest:]) + earliest
     start = int(answered[0]) if len(answered) else SLOTS if since is None else earliest
     before = int(max(others[others <= start], default=start)) if since is None else max(since, 0)
     alone = np.zeros(SLOTS, np.bool_)
     later = others[others >= start]
     for first, end in zip((start, *(later + 1)), (*later, SLOTS), strict=True):
         if len(answered):
-            alone[first:end] = first <= start + SWITCH_SLOTS or ours[first:end].sum() >= ALONE_ANSWERS
+            alone[first:end] = first <= start + SWITCH_SLOTS or totals[first:end].sum() >= ALONE_ANSWERS
         else:
             alone[first:end] = end - first >= start_up_slots
     last = others[others < before][-1:]
-    names = {name for one in sources.values() for name, counts in one.items() if counts[last].any()}
+    names = {name for versions in sources.values() for name, counts in versions.items() if counts[last].any()}
     return Rollout(version, start, before, frozenset(names - {version} | {UNNAMED}), alone, answered)

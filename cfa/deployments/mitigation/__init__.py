@@ -1,1 +1,1 @@
-"""What is done about an incident by itself."""
+"""Automatic mitigation: call a configured hook for an incident, such as draining a zone, and undo it afterwards."""

@@ -1,7 +1,7 @@
-"""Whether something is done about an incident, and whether it is taken back (pure).
+"""Decide whether to call a mitigation hook for an incident, and when to undo it (pure).
 
-Doing nothing is the answer whenever there is a doubt, and every answer has a named reason. Two rules are older than this program:
-when more than one zone looks bad, the observer is the suspect; and a lone witness is never acted upon.
+In case of doubt nothing is done, and every decision has a named reason. Two rules of operations apply: if more than one
+zone looks bad, suspect the monitoring; and never act on the report of a single observer (canary host).
 """
 
 from collections.abc import Sequence
@@ -14,11 +14,15 @@ from cfa.incidents.incident import Incident
 HOUR_SECONDS = 3600.0
 WITNESSES_AT_LEAST = 2
 STEADY_SECONDS = 5.0
-"""Canaries that have seen no further failure for so long have recovered."""
+"""An action counts as effective once the canaries have seen no further failure for this long."""
 
 
 class Reason(StrEnum):
-    """Why an action is taken, or not."""
+    """The outcome of a mitigation decision: act, or the reason for not acting.
+
+    ``LONE_WITNESS``: too few trusted observers saw failures. ``REDUNDANCY``: too many zones are already out of service.
+    ``VELOCITY``: the hourly limit is reached. ``YOUNG``: the incident may still end by itself.
+    """
 
     ACT = "act"
     DRY_RUN = "dry_run"
@@ -38,7 +42,10 @@ class Reason(StrEnum):
 
 
 class Undo(StrEnum):
-    """Why an action is taken back, or not yet."""
+    """The outcome of an undo decision: undo, or the reason for not undoing.
+
+    ``HURT_AGAIN``: another page is open for the same scope. ``FINAL``: the hook is never undone.
+    """
 
     UNDO = "undo"
     OPEN = "incident_open"
@@ -50,9 +57,10 @@ class Undo(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Taken:
-    """An action as it was decided: ``done_at`` when the hook said so, ``error`` when it did not. UTC epoch seconds.
+    """The record of one mitigation action. Times are UTC epoch seconds.
 
-    ``failures`` and ``steady_since`` follow the incident's count of failures: what canaries say of the action's effect.
+    ``done_at`` is set if the hook succeeded and ``error`` if it failed. ``failures`` and ``steady_since`` track the
+    incident's failure count, which shows whether the action helped.
     """
 
     key: str
@@ -70,13 +78,13 @@ class Taken:
 
     @property
     def in_force(self) -> bool:
-        """Whether it was really done (or may have been), and not taken back."""
+        """True if the action was, or may have been, carried out and has not been undone."""
         return not self.dry_run and self.undone_at is None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Situation:
-    """Everything that a decision looks at. ``incidents``: open ones and those closed lately; ``taken``: what was done before."""
+    """The inputs of a decision: the open and recently closed ``incidents``, and the actions already ``taken``."""
 
     at: float
     incidents: Sequence[Incident]
@@ -87,39 +95,39 @@ class Situation:
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """The answer for one incident; ``hook`` None: none is meant for it."""
+    """The decision for one incident. ``hook`` is None if no hook matches its scope."""
 
     hook: Hook | None
     reason: Reason
 
 
 def kind_of(scope: dict[str, str]) -> str:
-    """The kind of a scope: ``zone``, ``router``, ``zone_endpoint``, ``partition``, or all its keys when it is none of these."""
+    """Return a scope's kind, such as ``zone``, ``zone_endpoint`` or ``partition``, or else its joined keys."""
     keys = "+".join(sorted(scope))
     return {"endpoint+zone": "zone_endpoint", "partition+table": "partition"}.get(keys, keys)
 
 
 def key_of(incident: Incident, hook: Hook) -> str:
-    """The same for every attempt at the same action: whoever is asked twice does it once."""
+    """Return a key that is the same for every attempt at an action, so that the hook can ignore repeats."""
     return f"{incident.id}/{hook.name}"
 
 
-def decide(config: MitigationConfig, incident: Incident, situation: Situation) -> Choice:
-    """What is done about ``incident`` now. The first doubt that applies is the reason."""
-    hook = next((each for each in config.hooks if each.on == kind_of(incident.scope)), None)
+def decide(config: MitigationConfig, incident: Incident, inputs: Situation) -> Choice:
+    """Decide what to do about ``incident`` now. The first objection that applies is the reason."""
+    hook = next((candidate for candidate in config.hooks if candidate.on == kind_of(incident.scope)), None)
     if config.mode == "off":
         return Choice(hook, Reason.OFF)
-    doubt = _of_incident(incident) or (Reason.NO_HOOK if hook is None else None)
-    if doubt is not None or hook is None:
-        return Choice(hook, doubt or Reason.NO_HOOK)
-    if any(taken.key == key_of(incident, hook) for taken in situation.taken):
+    objection = _of_incident(incident) or (Reason.NO_HOOK if hook is None else None)
+    if objection is not None or hook is None:
+        return Choice(hook, objection or Reason.NO_HOOK)
+    if any(taken.key == key_of(incident, hook) for taken in inputs.taken):
         return Choice(hook, Reason.TAKEN)
-    doubt = _of_witnesses(incident, situation) or _of_zones(config, hook, incident, situation)
-    if doubt is None and _acted_lately(situation) >= config.most_per_hour:
-        doubt = Reason.VELOCITY
-    if doubt is None and situation.at - incident.opened_at < config.after_seconds:
-        doubt = Reason.YOUNG
-    return Choice(hook, doubt or (Reason.DRY_RUN if config.mode == "dry_run" else Reason.ACT))
+    objection = _of_witnesses(incident, inputs) or _of_zones(config, hook, incident, inputs)
+    if objection is None and _acted_lately(inputs) >= config.most_per_hour:
+        objection = Reason.VELOCITY
+    if objection is None and inputs.at - incident.opened_at < config.after_seconds:
+        objection = Reason.YOUNG
+    return Choice(hook, objection or (Reason.DRY_RUN if config.mode == "dry_run" else Reason.ACT))
 
 
 def _of_incident(incident: Incident) -> Reason | None:
@@ -130,76 +138,76 @@ def _of_incident(incident: Incident) -> Reason | None:
     return Reason.NOT_AVAILABILITY if incident.category != "availability" else None
 
 
-def _of_witnesses(incident: Incident, situation: Situation) -> Reason | None:
-    if situation.blind:
+def _of_witnesses(incident: Incident, inputs: Situation) -> Reason | None:
+    if inputs.blind:
         return Reason.BLIND
     if incident.muted_by:
         return Reason.MUTED
-    believed = set(incident.witnesses.bad) - set(incident.witnesses.recused)
-    return Reason.LONE_WITNESS if len(believed) < WITNESSES_AT_LEAST else None
+    trusted = set(incident.witnesses.bad) - set(incident.witnesses.recused)
+    return Reason.LONE_WITNESS if len(trusted) < WITNESSES_AT_LEAST else None
 
 
-def _of_zones(config: MitigationConfig, hook: Hook, incident: Incident, situation: Situation) -> Reason | None:
-    """A version is rolled back wherever it runs; whatever takes capacity away is for one zone, and one zone at a time."""
+def _of_zones(config: MitigationConfig, hook: Hook, incident: Incident, inputs: Situation) -> Reason | None:
+    """Object to removing capacity unless only one zone is suspect and few enough are out. Rollbacks always pass."""
     if hook.on == "version":
         return None
-    suspects = suspect_zones(situation)
+    suspects = suspect_zones(inputs)
     if suspects is None or len(suspects) > 1:
         return Reason.MANY_ZONES
-    mine = zone_of(incident.scope, situation.zone_of_router)
-    out = {zone_of(t.scope, situation.zone_of_router) for t in situation.taken if t.in_force} - {None, mine}
-    return Reason.REDUNDANCY if mine is not None and len(out) >= config.zones_out_at_most else None
+    zone = zone_of(incident.scope, inputs.zone_of_router)
+    out = {zone_of(t.scope, inputs.zone_of_router) for t in inputs.taken if t.in_force} - {None, zone}
+    return Reason.REDUNDANCY if zone is not None and len(out) >= config.zones_out_at_most else None
 
 
-def suspect_zones(situation: Situation) -> set[str] | None:
-    """Zones that an open incident speaks of, a witness's trouble included; None when the whole region looks bad."""
+def suspect_zones(inputs: Situation) -> set[str] | None:
+    """Return the zones named by open incidents, including those about observers; None if the whole region pages."""
     zones: set[str] = set()
-    for incident in situation.incidents:
+    for incident in inputs.incidents:
         if incident.state != "open" or incident.category != "availability":
             continue
         if "region" in incident.scope and incident.severity == "page":
             return None
-        zone = incident.scope.get("observer_zone") or zone_of(incident.scope, situation.zone_of_router)
+        zone = incident.scope.get("observer_zone") or zone_of(incident.scope, inputs.zone_of_router)
         if zone is not None:
             zones.add(zone)
     return zones
 
 
 def zone_of(scope: dict[str, str], zone_of_router: dict[str, str]) -> str | None:
-    """The zone whose capacity a scope is; None when it is not of one zone."""
+    """Return the zone that a scope lies in, or None if it is not within one zone."""
     return scope.get("zone") or zone_of_router.get(scope.get("router", ""))
 
 
-def _acted_lately(situation: Situation) -> int:
-    return sum(situation.at - taken.decided_at < HOUR_SECONDS for taken in situation.taken)
+def _acted_lately(inputs: Situation) -> int:
+    return sum(inputs.at - taken.decided_at < HOUR_SECONDS for taken in inputs.taken)
 
 
-def undo(config: MitigationConfig, taken: Taken, situation: Situation, *, healthy: bool | None) -> Undo:
-    """Whether a done action is taken back. ``healthy``: what the hook's check says; None: it was not asked yet."""
-    hook = next((each for each in config.hooks if each.name == taken.hook), None)
+def undo(config: MitigationConfig, taken: Taken, inputs: Situation, *, healthy: bool | None) -> Undo:
+    """Decide whether to undo an action. ``healthy`` is the result of the hook's check, or None if not yet run."""
+    hook = next((candidate for candidate in config.hooks if candidate.name == taken.hook), None)
     if hook is None or not hook.undo:
         return Undo.FINAL
-    incident = next((i for i in situation.incidents if i.id == taken.incident), None)
+    incident = next((i for i in inputs.incidents if i.id == taken.incident), None)
     if incident is not None and incident.state == "open":
         return Undo.OPEN
     over_at = incident.closed_at if incident is not None else None
-    if over_at is not None and situation.at - over_at < config.undo_after_seconds:
+    if over_at is not None and inputs.at - over_at < config.undo_after_seconds:
         return Undo.JUST_OVER
-    if any(i.state == "open" and i.severity == "page" and i.scope == taken.scope for i in situation.incidents):
+    if any(i.state == "open" and i.severity == "page" and i.scope == taken.scope for i in inputs.incidents):
         return Undo.HURT_AGAIN
     return Undo.UNDO if healthy else Undo.UNHEALTHY
 
 
-def followed(taken: Taken, situation: Situation) -> Taken:
-    """The action with what canaries say of it since: recovered when the incident's failures have not grown for some seconds."""
-    if taken.done_at is None or taken.recovered_at is not None or taken.dry_run or situation.blind:
+def followed(taken: Taken, inputs: Situation) -> Taken:
+    """Return the updated action, marked as recovered once the incident's failures have stopped growing."""
+    if taken.done_at is None or taken.recovered_at is not None or taken.dry_run or inputs.blind:
         return taken
-    incident = next((i for i in situation.incidents if i.id == taken.incident), None)
+    incident = next((i for i in inputs.incidents if i.id == taken.incident), None)
     if incident is None:
         return taken
     failures = incident.evidence.failures
     if taken.steady_since is None or failures > taken.failures:
-        return replace(taken, failures=max(failures, taken.failures), steady_since=situation.at)
-    if situation.at - taken.steady_since >= STEADY_SECONDS or incident.state == "closed":
+        return replace(taken, failures=max(failures, taken.failures), steady_since=inputs.at)
+    if inputs.at - taken.steady_since >= STEADY_SECONDS or incident.state == "closed":
         return replace(taken, recovered_at=max(taken.steady_since, taken.done_at))
     return taken

@@ -1,6 +1,6 @@
-"""Calls a mitigation's hook: a command with its arguments, or a URL (shell).
+"""Call a mitigation hook, by running its command or posting to its URL (shell).
 
-Both get one JSON object and have a deadline; neither ever sees a shell line.
+Both receive one JSON object and have a timeout. A command is never run through a shell.
 """
 
 import asyncio
@@ -17,16 +17,16 @@ from fivenines_core.io.secret_file import token_in
 Verb = Literal["do", "check", "undo"]
 OUTPUT_BYTES_MOST = 4096
 NOT_YET_STATUS = 1
-"""Exit status of a ``check`` that says "not well yet"; HTTP says it with 409. Anything else that is not 0 or 2xx is an error."""
+"""Exit status of a ``check`` that means "not healthy yet"; over HTTP it is 409. Other non-success is an error."""
 _PASSED_ON = ("PATH", "HOME", "LANG", "TZ", "TMPDIR")
 
 
 class HookFailed(Exception):
-    """The hook could not be carried out; the text says why."""
+    """The hook could not be run or reported an error. The message gives the reason."""
 
 
 async def call(hook: Hook, verb: Verb, body: dict[str, Any]) -> bool:
-    """True: done, or (``check``) well. False: ``check`` says not yet. Raises :class:`HookFailed`."""
+    """Call a hook. Return True on success, or False if a ``check`` is not healthy yet. Raises :class:`HookFailed`."""
     payload = json.dumps({"verb": verb, "hook": hook.name, **body}).encode()
     try:
         async with asyncio.timeout(hook.timeout_seconds):
@@ -38,7 +38,7 @@ async def call(hook: Hook, verb: Verb, body: dict[str, Any]) -> bool:
 
 
 async def _command(hook: Hook, verb: Verb, payload: bytes) -> bool:
-    """Runs the program with a bare environment; it is killed with its children when time is up."""
+    """Run the hook's command with a minimal environment, and kill it and its children on timeout."""
     environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
     process = await asyncio.create_subprocess_exec(
         *hook.command,
@@ -49,7 +49,7 @@ async def _command(hook: Hook, verb: Verb, payload: bytes) -> bool:
         start_new_session=True,
     )
     try:
-        said = await _talk(process, payload)
+        stderr = await _talk(process, payload)
         status = await process.wait()
     finally:
         if process.returncode is None:
@@ -60,21 +60,21 @@ async def _command(hook: Hook, verb: Verb, payload: bytes) -> bool:
         return True
     if verb == "check" and status == NOT_YET_STATUS:
         return False
-    raise HookFailed(f"{hook.name} ended with status {status}: {said.decode(errors='replace').strip()[:300]}")
+    raise HookFailed(f"{hook.name} ended with status {status}: {stderr.decode(errors='replace').strip()[:300]}")
 
 
 async def _talk(process: asyncio.subprocess.Process, payload: bytes) -> bytes:
-    """Gives the program its input, and reads what it complains of: a little is kept, the rest is read and dropped."""
+    """Write the payload to the process and drain its standard error, returning only the beginning."""
     assert process.stdin is not None
     assert process.stderr is not None
     with contextlib.suppress(BrokenPipeError, ConnectionResetError):
         process.stdin.write(payload)
         await process.stdin.drain()
     process.stdin.close()
-    kept = b""
+    output = b""
     while chunk := await process.stderr.read(OUTPUT_BYTES_MOST):
-        kept = (kept + chunk)[:OUTPUT_BYTES_MOST]
-    return kept
+        output = (output + chunk)[:OUTPUT_BYTES_MOST]
+    return output
 
 
 async def _post(hook: Hook, verb: Verb, payload: bytes) -> bool:
@@ -85,13 +85,13 @@ async def _post(hook: Hook, verb: Verb, payload: bytes) -> bool:
     try:
         async with (
             aiohttp.ClientSession(connector=connector, timeout=aiohttp.ClientTimeout(total=None)) as session,
-            session.post(hook.url, data=payload, headers=headers, allow_redirects=False) as answer,
+            session.post(hook.url, data=payload, headers=headers, allow_redirects=False) as response,
         ):
-            said = (await answer.content.read(OUTPUT_BYTES_MOST)).decode(errors="replace")
-            if answer.status < 300:
+            text = (await response.content.read(OUTPUT_BYTES_MOST)).decode(errors="replace")
+            if response.status < 300:
                 return True
-            if verb == "check" and answer.status == 409:
+            if verb == "check" and response.status == 409:
                 return False
-            raise HookFailed(f"{hook.name} answered {answer.status}: {said.strip()[:300]}")
+            raise HookFailed(f"{hook.name} answered {response.status}: {text.strip()[:300]}")
     except aiohttp.ClientError as error:
         raise HookFailed(f"{hook.name}: {error}") from error

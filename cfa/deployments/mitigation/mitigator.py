@@ -1,7 +1,7 @@
-"""Carries mitigations out: looks at the incidents, calls hooks, writes down what was done, takes it back (shell).
+"""Run automatic mitigation: poll the incidents, call hooks, record the actions and undo them afterwards (shell).
 
-What is decided is in :mod:`cfa.deployments.mitigation`. An action is written down before its hook is called: after kill -9 an action that
-may have been done counts as done and is never called again by itself.
+The decisions are made in :mod:`cfa.deployments.mitigation.decision`. An action is recorded before its hook is called,
+so after kill -9 one that may have run counts as done and is never repeated automatically.
 """
 
 import asyncio
@@ -25,17 +25,17 @@ logger = logging.getLogger("cfa.mitigation")
 
 LOOK_SECONDS = 0.5
 CHECK_SECONDS = 5.0
-"""Between two questions whether what was taken out is well."""
+"""Interval between health checks of a component that was taken out of service."""
 KEPT = 200
-"""Actions that are remembered, newest first."""
+"""Number of most recent actions that the journal keeps."""
 
 Note = Callable[[str, str], Awaitable[None]]
-"""Writes a line into an incident's timeline: its id, and the text."""
+"""A function that adds a line to an incident's timeline, given the incident id and the text."""
 CallHook = Callable[[Hook, Verb, dict[str, Any]], Awaitable[bool]]
 
 
 class Journal:
-    """The actions, in a small file that is replaced as a whole."""
+    """The mitigation actions, persisted in a small JSON file that is replaced atomically."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -44,11 +44,11 @@ class Journal:
             self.taken = [Taken(**entry) for entry in json.loads(path.read_text(encoding="utf-8"))]
 
     def put(self, taken: Taken) -> None:
-        """Adds it, or replaces the one of the same key; durable when this returns."""
+        """Add an action, or replace the one with the same key, and write the file before returning."""
         self.taken = [*(t for t in self.taken if t.key != taken.key), taken][-KEPT:]
-        beside = self._path.with_suffix(".new")
-        beside.write_text(json.dumps([asdict(t) for t in self.taken], indent=1), encoding="utf-8")
-        beside.replace(self._path)
+        temporary = self._path.with_suffix(".new")
+        temporary.write_text(json.dumps([asdict(t) for t in self.taken], indent=1), encoding="utf-8")
+        temporary.replace(self._path)
 
 
 def _is_open(incident: Incident) -> bool:
@@ -56,10 +56,10 @@ def _is_open(incident: Incident) -> bool:
 
 
 class Mitigator:
-    """One judgement's mitigations.
+    """The background task that applies and undoes mitigations for one alarm engine.
 
-    ``incidents`` and ``status`` are the judgement's; ``leads``: of two judgements side by side only the one that may speak
-    acts; ``clock``: the incidents' own; ``call``: how a hook is called.
+    ``incidents`` and ``status`` read from the evaluator. ``leads`` reports whether this engine is the active one of a
+    pair, since only that one acts. ``clock`` is the incidents' clock, and ``call`` invokes a hook.
     """
 
     def __init__(
@@ -81,45 +81,45 @@ class Mitigator:
         self._checked_at: dict[str, float] = {}
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Poll until cancelled."""
         while True:
             await self.look()
             await asyncio.sleep(LOOK_SECONDS)
 
     def view(self) -> dict[str, Any]:
-        """For ``GET /v1/mitigations``: the mode, the answer for each open incident, and what was done, newest first."""
+        """Return the mode, the hooks, the decision for each open incident, and the actions, newest first."""
         return {
             "mode": self._config.mode,
             "hooks": [{"name": hook.name, "on": hook.on, "undo": hook.undo} for hook in self._config.hooks],
             "decisions": [{"incident": name, "reason": reason} for name, reason in sorted(self._reasons.items())],
-            "actions": [asdict(taken) for taken in reversed(self._journal.taken)],
+            "actions": [asdict(action) for action in reversed(self._journal.taken)],
         }
 
     async def answer(self, _request: web.Request) -> web.Response:
-        """``GET /v1/mitigations``."""
+        """Serve ``GET /v1/mitigations``."""
         return web.json_response(self.view())
 
     async def look(self) -> None:
-        """One look: decide about each open incident, follow what was done, take back what is over."""
+        """Decide on each open incident, track the effect of past actions, and undo those no longer needed."""
         if not self._leads() or not (self._reasons or self._in_hand() or any(map(_is_open, self._incidents()))):
             return
-        situation = self._situation()
-        for incident in [i for i in situation.incidents if i.state == "open"]:
-            choice = decide(self._config, incident, situation)
+        inputs = self._situation()
+        for incident in [i for i in inputs.incidents if i.state == "open"]:
+            choice = decide(self._config, incident, inputs)
             await self._tell_change(incident, choice)
             if choice.hook is not None and choice.reason in (Reason.ACT, Reason.DRY_RUN):
-                await self._take(incident, choice.hook, situation.at)
-                situation = self._situation()
-        known = {incident.id for incident in situation.incidents if incident.state == "open"}
-        self._reasons = {name: reason for name, reason in self._reasons.items() if name in known}
-        for taken in self._in_hand():
-            await self._follow(taken, situation)
+                await self._take(incident, choice.hook, inputs.at)
+                inputs = self._situation()
+        open_ids = {incident.id for incident in inputs.incidents if incident.state == "open"}
+        self._reasons = {name: reason for name, reason in self._reasons.items() if name in open_ids}
+        for action in self._in_hand():
+            await self._follow(action, inputs)
 
     def _in_hand(self) -> list[Taken]:
-        """What was really done and is to be followed or taken back yet."""
+        """Return the completed actions that still have to be tracked or undone."""
         undoable = {hook.name for hook in self._config.hooks if hook.undo}
-        done = [taken for taken in self._journal.taken if taken.done_at is not None and taken.in_force]
-        return [taken for taken in done if taken.hook in undoable or taken.recovered_at is None]
+        done = [action for action in self._journal.taken if action.done_at is not None and action.in_force]
+        return [action for action in done if action.hook in undoable or action.recovered_at is None]
 
     def _situation(self) -> Situation:
         status = self._status()
@@ -132,7 +132,7 @@ class Mitigator:
         )
 
     async def _tell_change(self, incident: Incident, choice: Choice) -> None:
-        """A new reason goes to the log, and, when a hook was meant for the incident, into its timeline."""
+        """Log a changed decision, and add it to the incident's timeline if it keeps a matching hook from running."""
         if self._reasons.get(incident.id) is choice.reason:
             return
         self._reasons[incident.id] = choice.reason
@@ -143,7 +143,7 @@ class Mitigator:
 
     async def _take(self, incident: Incident, hook: Hook, at: float) -> None:
         dry = self._config.mode == "dry_run"
-        taken = Taken(
+        action = Taken(
             key=key_of(incident, hook),
             hook=hook.name,
             incident=incident.id,
@@ -152,41 +152,41 @@ class Mitigator:
             dry_run=dry,
             failures=incident.evidence.failures,
         )
-        self._journal.put(taken)
+        self._journal.put(action)
         if dry:
             await self._note(incident.id, f"dry run: {hook.name} would be called now")
             return
-        body = {"key": taken.key, "scope": taken.scope, "incident": incident.to_json()}
+        body = {"key": action.key, "scope": action.scope, "incident": incident.to_json()}
         try:
             await self._call(hook, "do", body)
         except HookFailed as error:
-            self._journal.put(replace(taken, error=str(error)))
+            self._journal.put(replace(action, error=str(error)))
             logger.warning("%s failed for %s: %s", hook.name, incident.id, error)
             await self._note(incident.id, f"{hook.name} failed: {error}")
             return
-        self._journal.put(replace(taken, done_at=self._clock()))
+        self._journal.put(replace(action, done_at=self._clock()))
         await self._note(
             incident.id, f"{hook.name} is done, {self._clock() - incident.opened_at:.1f} s after the opening"
         )
 
-    async def _follow(self, taken: Taken, situation: Situation) -> None:
-        now = followed(taken, situation)
-        if now != taken:
-            self._journal.put(now)
-            if now.recovered_at is not None and now.done_at is not None:
-                took = now.recovered_at - now.done_at
+    async def _follow(self, taken: Taken, inputs: Situation) -> None:
+        updated = followed(taken, inputs)
+        if updated != taken:
+            self._journal.put(updated)
+            if updated.recovered_at is not None and updated.done_at is not None:
+                took = updated.recovered_at - updated.done_at
                 await self._note(
                     taken.incident, f"canaries see no failure any more since {took:.1f} s after {taken.hook} was done"
                 )
-        if now.in_force and now.done_at is not None:
-            await self._perhaps_undo(now, situation)
+        if updated.in_force and updated.done_at is not None:
+            await self._perhaps_undo(updated, inputs)
 
-    async def _perhaps_undo(self, taken: Taken, situation: Situation) -> None:
-        if undo(self._config, taken, situation, healthy=None) is not Undo.UNHEALTHY:
+    async def _perhaps_undo(self, taken: Taken, inputs: Situation) -> None:
+        if undo(self._config, taken, inputs, healthy=None) is not Undo.UNHEALTHY:
             return
-        if situation.at - self._checked_at.get(taken.key, 0.0) < CHECK_SECONDS:
+        if inputs.at - self._checked_at.get(taken.key, 0.0) < CHECK_SECONDS:
             return
-        self._checked_at[taken.key] = situation.at
+        self._checked_at[taken.key] = inputs.at
         hook = next(hook for hook in self._config.hooks if hook.name == taken.hook)
         body = {"key": taken.key, "scope": taken.scope, "incident": {"id": taken.incident}}
         try:

@@ -18,7 +18,7 @@ CREATE TABLE IF NOT EXISTS tables_causes (at REAL PRIMARY KEY, body BLOB NOT NUL
 
 
 class TableRows:
-    """Mixin of :class:`cfa.engine.state.database.StateStore` for the counter pipeline. Call it on the store's thread."""
+    """Mixin of :class:`cfa.engine.state.database.StateStore` for counter inputs. Call it on the store's thread."""
 
     _db: sqlite3.Connection
 
