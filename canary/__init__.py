@@ -1,1 +1,1 @@
-"""ASK: what does a customer in this zone get from every endpoint?"""
+"""The canary: probes services from one zone as a customer would, and reports the results to a collector."""

@@ -1,4 +1,4 @@
-"""The canary process's own HTTP: /ready, /metrics, /echo, /faults (shell)."""
+"""The canary process's admin HTTP server: /ready, /metrics, /echo and /faults for fault injection (shell)."""
 
 import asyncio
 import time
@@ -21,7 +21,7 @@ MAX_FAULTS = 1000
 
 
 class Admin:
-    """Answers the supervisor, Prometheus and the other zones' canaries."""
+    """Serves the supervisor, Prometheus and the other zones' canaries."""
 
     def __init__(
         self,
@@ -95,8 +95,8 @@ class Admin:
             return self._refuse(400, "malformed", problems)
         fault = wanted.fault
         if fault.canary is not None and fault.canary not in self._hosts:
-            living = ", ".join(sorted(self._hosts))
-            return self._refuse(422, "unknown_host", f"{fault.canary} does not live here; here live {living}")
+            known_hosts = ", ".join(sorted(self._hosts))
+            return self._refuse(422, "unknown_host", f"{fault.canary} does not live here; here live {known_hosts}")
         if len(self._faults) >= MAX_FAULTS:
             return self._refuse(422, "too_many_faults", f"{MAX_FAULTS} faults are in force already")
         self._faults[wanted.id] = fault

@@ -1,7 +1,7 @@
-"""The open loop (shell): each probe starts at its intended time, whatever came of earlier ones.
+"""Start each probe at its scheduled time, whether or not earlier probes have finished (shell).
 
-What is due within the next moment (``AHEAD_SECONDS``) is made ready together. Made one by one, each probe would find the processor
-cold: fetching the code that makes and signs a question takes longer than running it.
+Probes due within the next ``AHEAD_SECONDS`` are prepared together. One at a time, each would find the CPU caches cold,
+and fetching the code that builds and signs a request takes longer than running it.
 """
 
 import asyncio
@@ -18,7 +18,11 @@ P = TypeVar("P")
 
 
 class OpenLoop(Generic[P]):
-    """Follows some schedules. ``prepare`` makes a probe of a tick (None: there is nothing to ask), ``start`` starts it when it is due."""
+    """Runs a set of schedules.
+
+    ``prepare`` builds the probe for a tick, or returns None to skip it. ``start`` starts it when it is due. ``missed``
+    receives the ticks that were too late.
+    """
 
     def __init__(
         self,
@@ -36,7 +40,7 @@ class OpenLoop(Generic[P]):
         self._timer: asyncio.TimerHandle | None = None
 
     async def run(self) -> None:
-        """Until cancelled; at once without schedules. Raises what went wrong in a turn."""
+        """Run until cancelled, or return at once without schedules. Errors from the callbacks are raised here."""
         if not self._schedules:
             return
         loop = asyncio.get_running_loop()
@@ -49,8 +53,8 @@ class OpenLoop(Generic[P]):
                 self._timer.cancel()
 
     def _turn(self, loop: asyncio.AbstractEventLoop, over: "asyncio.Future[None]") -> None:
-        """Do what is due, and set the timer for what comes next: a callback costs half of a task that sleeps."""
-        if over.done():  # cancelled a moment ago, when this turn was due already
+        """Start the due probes and set the timer for the next. A timer callback costs half as much as a sleeping task."""
+        if over.done():  # cancelled just now, when this callback was already due
             return
         ready, now = self._ready, monotonic()
         try:
@@ -60,10 +64,10 @@ class OpenLoop(Generic[P]):
                 self._start(ready.popleft()[1])
                 now = monotonic()
             next_at = ready[0][0] if ready else min(schedule.next_at for schedule in self._schedules)
-        except Exception as error:  # noqa: BLE001  # whoever runs the loop must hear of it
+        except Exception as error:  # noqa: BLE001 -- re-raised in run()
             over.set_exception(error)
             return
-        # uvloop's timers round to milliseconds: half of one more, or it wakes early and looks again and again.
+        # uvloop rounds timers to milliseconds. Add half of one, or it wakes early and spins.
         self._timer = loop.call_later(max(0.0, next_at - now) + 0.0005, self._turn, loop, over)
 
     def _look_ahead(self, now: float) -> None:

@@ -1,4 +1,7 @@
-"""One canary process: all hosts of a zone (shell)."""
+"""Build and run a canary process, which contains all canary hosts of one zone (shell).
+
+A canary host is one independent sender of probes, with its own connections, self-check and spool of unsent results.
+"""
 
 import asyncio
 import logging
@@ -43,9 +46,10 @@ logger = logging.getLogger("canary")
 
 @dataclass(frozen=True, slots=True)
 class Ports:
-    """What differs in a simulation, with the real ones as defaults.
+    """The dependencies that a simulation replaces, with the real ones as defaults.
 
-    The way to the collectors, where confirmation requests come from, the process' own HTTP server, and the faults in force.
+    ``way`` builds the transport to the collectors, ``confirmations`` builds the sources of confirmation requests,
+    ``serve`` runs the admin HTTP server, and ``faults`` holds the active faults.
     """
 
     way: Callable[[CanaryConfig, Host, str, Secret], Way] = way_of
@@ -57,7 +61,7 @@ class Ports:
 async def run(
     config: CanaryConfig, zone: str, ready: asyncio.Event | None = None, *, ports: Ports | None = None
 ) -> None:
-    """Run the hosts of ``zone`` until cancelled; ``ready`` is set when all have planned and reported once."""
+    """Run the hosts of ``zone`` until cancelled. Set ``ready`` once the keys are found and every host has reported."""
     process = await build(config, zone, ports or Ports())
     try:
         await process.run(ready or asyncio.Event())
@@ -66,7 +70,7 @@ async def run(
 
 
 async def build(config: CanaryConfig, zone: str, ports: Ports) -> "Process":
-    """All hosts of ``zone``, wired up; only the loopback echo listens yet. Raises ValueError for what cannot be run."""
+    """Wire up all hosts of ``zone``; only the loopback echo listens yet. Raises ValueError for unusable settings."""
     if zone not in config.zones:
         raise ValueError(f"zone {zone} is not configured; zones: {', '.join(config.zones)}")
     loopback = await serve_loopback()
@@ -78,7 +82,7 @@ async def build(config: CanaryConfig, zone: str, ports: Ports) -> "Process":
 
 
 class Process:
-    """See :func:`build`."""
+    """The hosts of one zone and the components they share. Create it with :func:`build`."""
 
     def __init__(self, config: CanaryConfig, zone: str, loopback: tuple[asyncio.Server, int], ports: Ports) -> None:
         if not config.endpoints and not config.checks:
@@ -94,25 +98,25 @@ class Process:
         self._paths = Map(config)
         self._metrics = Metrics(CollectorRegistry())
         self._ticker = LagTicker()
-        _secret(config, "secret_access_key_file")  # a file that is missing is told, whether or not an endpoint needs it
-        askers: list[Asker] = []
-        """Of all hosts: any of them may look for keys."""
-        self._stores = tuple(open_store(table, config, askers) for table in tables(config))
+        _secret(config, "secret_access_key_file")  # report a missing file even if no endpoint needs it
+        clients: list[Asker] = []
+        """The clients of all hosts, any of which may be used to discover partition keys."""
+        self._stores = tuple(open_store(table, config, clients) for table in tables(config))
         self._hosts = [self._host(host) for host in self._everyone if host.zone == zone]
         self._checks = {
             parts.host.name: Checks(config.checks, parts.host, parts.network, parts.resolver) for parts in self._hosts
         }
-        askers += [parts.asker for parts in self._hosts]
+        clients += [parts.asker for parts in self._hosts]
         self._metrics.show_asks([parts.confirmer.counts for parts in self._hosts])
 
     def _host(self, host: Host) -> HostParts:
         config = self._config
         boot = f"{int(time.time() * 1000):x}-{random.getrandbits(32):08x}"
         network = Network(Component(host.name, host.zone, "canary"), self._faults, self._paths, boot)
-        resolver, pool, tally = Resolver(config.resolver, config.domain_resolvers), Pool(), Tally()
+        resolver, pool, counts = Resolver(config.resolver, config.domain_resolvers), Pool(), Tally()
         clock = Clock(lambda: network.skew_seconds)
-        way = self._ports.way(config, host, boot, _secret(config, "collector_token_file"))
-        reporter, selfcheck = self._reporting(host, network, clock, tally, way)
+        transport = self._ports.way(config, host, boot, _secret(config, "collector_token_file"))
+        reporter, selfcheck = self._reporting(host, network, clock, counts, transport)
         history = History(
             boot,
             first_version=int(time.time() * 1000),
@@ -123,7 +127,7 @@ class Process:
             host,
             clock=clock,
             paths=self._paths,
-            tally=tally,
+            tally=counts,
             ticker=self._ticker,
             metrics=self._metrics,
             selfcheck=selfcheck,
@@ -146,7 +150,7 @@ class Process:
             close_watch=CloseWatch(config.close_probes_per_second),
             rechecks=_rechecks(config),
             confirmations=self._ports.confirmations(config, _secret(config, "collector_token_file")),
-            way=way,
+            way=transport,
             reporter=reporter,
             selfcheck=selfcheck,
             metrics=self._metrics,
@@ -155,7 +159,7 @@ class Process:
     def _reporting(
         self, host: Host, network: Network, clock: Clock, tally: Tally, way: Way
     ) -> tuple[Reporter, SelfCheckRunner]:
-        """The host's reporter and its self-check, each of which needs the other."""
+        """Build the host's reporter and self-check, which depend on each other."""
         config = self._config
         selfcheck: SelfCheckRunner
         reporter = Reporter(
@@ -179,7 +183,7 @@ class Process:
         return reporter, selfcheck
 
     async def run(self, ready: asyncio.Event) -> None:
-        """Until cancelled."""
+        """Run the admin server and all hosts' tasks until cancelled."""
         names = frozenset(parts.host.name for parts in self._hosts)
         admin = Admin(self._faults, names, self._metrics, self._config, self._missing)
         listening = asyncio.Event()
@@ -205,7 +209,7 @@ class Process:
             group.create_task(self._announce(ready))
 
     def _missing(self) -> str | None:
-        """Why the process is not ready yet."""
+        """Return the reason that the process is not ready yet, or None if it is."""
         unknown = [f"{s.table.label}: {s.keys.problem}" for s in self._stores if not s.keys.found.is_set()]
         if unknown:
             return f"no keys planned: the target does not answer yet ({'; '.join(unknown)})"
@@ -213,7 +217,7 @@ class Process:
         return f"no batch acknowledged yet of {', '.join(silent)}" if silent else None
 
     async def _report_absence(self) -> None:
-        """When probing begins: report what nobody has probed since the last life."""
+        """Once probing begins, report the probes missed since the previous run as unobserved."""
         for store in self._stores:
             await store.keys.planned.wait()
         for parts in self._hosts:
@@ -228,7 +232,7 @@ class Process:
         ready.set()
 
     async def _gauge(self) -> None:
-        """Keep the gauges fresh."""
+        """Update the Prometheus gauges every second."""
         while True:
             for parts in self._hosts:
                 self._metrics.queue.labels(parts.host.name).set(len(parts.way.spool))
@@ -246,7 +250,7 @@ class Process:
             await asyncio.sleep(1.0)
 
     def close(self) -> None:
-        """Close what no task owns."""
+        """Close the sockets that no task owns."""
         self._loopback.close()
         for parts in self._hosts:
             parts.pool.close()
@@ -260,5 +264,5 @@ def _rechecks(config: CanaryConfig) -> Rechecks:
 
 
 def _secret(config: CanaryConfig, setting: str) -> Secret:
-    """What the file holds that a setting names; None without one."""
+    """Return a reader of the secret file that ``setting`` names. It yields None if the setting is unset."""
     return renewed_secret(getattr(config, setting), setting)

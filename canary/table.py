@@ -1,4 +1,4 @@
-"""Creates the table that canaries use, or looks whether it is right, and names the permissions that they need on it (shell)."""
+"""Create or verify the DynamoDB table that canaries probe, and generate the IAM policy they need for it (shell)."""
 
 import asyncio
 import contextlib
@@ -26,10 +26,11 @@ from fivenines_core.wire.observation import Connection
 from fivenines_core.wire.own_faults import OWN_FAULTS
 
 ANSWER_SECONDS = 30.0
-"""A change of the schema takes some stores many seconds."""
+"""Generous, because some stores take many seconds for a schema change."""
 LOOK_SECONDS = 1.0
 
-# "Actions, resources, and condition keys for Amazon DynamoDB" (Service Authorization Reference); a transaction needs those of its parts.
+# "Actions, resources, and condition keys for Amazon DynamoDB" (Service Authorization Reference). A transaction needs
+# the permissions of the operations in it.
 ACTIONS = {
     "write": ("PutItem", "DeleteItem"),
     "strong_read": ("GetItem",),
@@ -43,18 +44,18 @@ PARTITIONS = {"cn-": "aws-cn", "us-gov-": "aws-us-gov"}
 
 
 class TableFailed(Exception):
-    """It was not created; the text says why, and what to do."""
+    """The table could not be created or verified. The message gives the cause and the fix."""
 
 
 def policy(table: Table, operations: Iterable[str], arn: str | None = None) -> dict[str, Any]:
-    """The smallest IAM policy with which canaries can do ``operations``. ``arn``: the table's, if it is known."""
+    """Return the minimal IAM policy that lets canaries run ``operations``. ``arn`` is the table's, if known."""
     region = table.key.region
     partition = next((name for prefix, name in PARTITIONS.items() if region.startswith(prefix)), "aws")
     wanted = set(operations)
-    actions = sorted({"GetItem"}.union(*(ACTIONS[operation] for operation in wanted)))  # keys are looked for by GetItem
+    actions = sorted({"GetItem"}.union(*(ACTIONS[operation] for operation in wanted)))  # key discovery uses GetItem
     statements = [_allow(actions, arn or f"arn:{partition}:dynamodb:{region}:*:table/{table.name}")]
     if "control" in wanted:
-        statements.append(_allow(["ListTables"], "*"))  # knows no smaller resource
+        statements.append(_allow(["ListTables"], "*"))  # cannot be limited to one table
     return {"Version": "2012-10-17", "Statement": statements}
 
 
@@ -63,7 +64,10 @@ def _allow(actions: list[str], resource: str) -> dict[str, Any]:
 
 
 class TableMaker:
-    """``profile``: whose key creates the table, of the shared AWS files; None: the canaries' own."""
+    """Creates or verifies the canary table.
+
+    ``profile`` names the AWS profile whose key is used; None means the canaries' own key.
+    """
 
     def __init__(self, table: Table, config: CanaryConfig, profile: str | None = None) -> None:
         self._table = table
@@ -78,13 +82,13 @@ class TableMaker:
             self._signer, self._credentials = Signer("", "", table.key.region), SdkCredentials(profile)
 
     async def make(self, seconds: float) -> tuple[bool, str | None]:
-        """Create it and wait until it is active. Whether it is new, and its ARN. Raises :class:`TableFailed`."""
+        """Create the table and wait until it is active. Return (is new, ARN). Raises :class:`TableFailed`."""
         async with self._with_key():
             is_new = await self._create()
             return is_new, await self._until_active(monotonic() + seconds)
 
     async def look(self) -> None:
-        """Ask for it once. Raises :class:`TableFailed` when it is not there, not active or not reached, or has other keys."""
+        """Describe the table once. Raises :class:`TableFailed` if it is missing, inactive, unreachable or keyed wrongly."""
         async with self._with_key():
             await self._until_active(monotonic())
 
@@ -107,27 +111,30 @@ class TableMaker:
     async def _until_active(self, deadline: float) -> str | None:
         while True:
             name, body = await self._ask(requests.describe_table(self._table.name), but="ResourceNotFoundException")
-            found = {} if name else msgspec.json.decode(body)["Table"]
-            if found.get("TableStatus") == "ACTIVE":
-                self._check_keys(found)
-                return found.get("TableArn")
+            description = {} if name else msgspec.json.decode(body)["Table"]
+            if description.get("TableStatus") == "ACTIVE":
+                self._check_keys(description)
+                return description.get("TableArn")
             if monotonic() >= deadline:
                 raise TableFailed(
-                    f"the table is {found.get('TableStatus', 'not there')}; `fivenines canary table` creates it and waits"
+                    f"the table is {description.get('TableStatus', 'not there')}; `fivenines canary table` creates it and waits"
                 )
             await asyncio.sleep(LOOK_SECONDS)
 
     def _check_keys(self, found: dict[str, Any]) -> None:
-        types = {one["AttributeName"]: one["AttributeType"] for one in found.get("AttributeDefinitions", ())}
+        types = {
+            attribute["AttributeName"]: attribute["AttributeType"]
+            for attribute in found.get("AttributeDefinitions", ())
+        }
         keys = [(key["AttributeName"], types.get(key["AttributeName"])) for key in found.get("KeySchema", ())]
         if keys != [("pk", "S"), ("sk", "S")]:
-            said = ", ".join(f"{name} ({kind})" for name, kind in keys)
-            raise TableFailed(f"there is such a table with other keys: {said}; canaries need a table of their own")
+            key_list = ", ".join(f"{name} ({kind})" for name, kind in keys)
+            raise TableFailed(f"there is such a table with other keys: {key_list}; canaries need a table of their own")
 
-    async def _ask(self, question: Question, but: str) -> tuple[str, bytes]:
-        """The answer; or the name of the one error that is expected."""
+    async def _ask(self, request: Question, but: str) -> tuple[str, bytes]:
+        """Send a request, and return ("", body), or (error type, body) for the one tolerated error."""
         endpoint, signer = self._table.endpoints[0], self._signer
-        build = lambda host: requests.request(question, host, signer, time(), call_id="table")  # noqa: E731
+        build = lambda host: requests.request(request, host, signer, time(), call_id="table")  # noqa: E731
         trace = await self._asker.attempt(Request(endpoint, Connection.FRESH, 0, build, monotonic() + ANSWER_SECONDS))
         if trace.verdict is not None:
             raise TableFailed(
@@ -136,7 +143,7 @@ class TableMaker:
         verdict, (name, _) = answered(trace.status or 0, trace.headers, trace.body), error_type(trace.body)
         if verdict is SUCCESS or name == but:
             return ("" if verdict is SUCCESS else name), trace.body
-        said = OWN_FAULTS.get(verdict.reason, "the store refuses")
-        if verdict.reason == "permission_missing" and question.target == "CreateTable":
-            said = "this key may not create tables; name the profile of one that may by --profile"
-        raise TableFailed(f"{said} ({verdict.detail})")
+        message = OWN_FAULTS.get(verdict.reason, "the store refuses")
+        if verdict.reason == "permission_missing" and request.target == "CreateTable":
+            message = "this key may not create tables; name the profile of one that may by --profile"
+        raise TableFailed(f"{message} ({verdict.detail})")

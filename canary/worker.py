@@ -1,4 +1,7 @@
-"""One host at work (shell): its open loop, the extra probes of what has just failed, and its checks."""
+"""Run one canary host's probes: the scheduled ones, and the extra ones that follow a failure (shell).
+
+Targets are DynamoDB tables and generic checks. A cell is one combination of endpoint, operation and connection type.
+"""
 
 import asyncio
 import itertools
@@ -30,7 +33,7 @@ Spawn = Callable[[Coroutine[Any, Any, None]], object]
 
 
 class Worker:
-    """See above."""
+    """Runs all probe loops of one canary host."""
 
     def __init__(self, parts: HostParts, runner: Checks) -> None:
         self._parts = parts
@@ -41,15 +44,15 @@ class Worker:
         self._failing = asyncio.Event()
         self._extra_number = itertools.count()
         self._probes: dict[str, StoreProbes] = {}
-        """By endpoint, once there are keys to ask for."""
+        """Table probes by endpoint name, added once the table has partition keys to probe."""
 
     async def run(self) -> None:
-        """Until cancelled; probes under way end with it. Checks start at once, a store's cells when there are keys."""
+        """Run until cancelled, which also ends probes in flight. Checks start at once, table probes once keys exist."""
         async with asyncio.TaskGroup() as group:
             group.create_task(self._ask_checks(group.create_task))
             group.create_task(self._look_again(self._parts.rechecks, self._failing, group.create_task))
             for source in self._parts.confirmations:
-                group.create_task(source.run(lambda ask: self._asked(group.create_task, ask)))
+                group.create_task(source.run(lambda request: self._asked(group.create_task, request)))
             group.create_task(self._look_again(self._parts.close_watch, self._suspicious, group.create_task))
             group.create_task(self._ask_again())
             group.create_task(self._refresh())
@@ -76,14 +79,16 @@ class Worker:
             probes.judge()
 
     def _schedules(self, names: Container[str]) -> list[Schedule]:
-        """Of the plan, what is about these endpoints or checks."""
+        """Return the schedules of the cells that belong to these endpoints or checks."""
         parts, now, schedules = self._parts, monotonic(), []
         for group in groups(parts.config):
-            shares = phases(len(group.cells), len(parts.everyone), parts.host.rank)
-            ours = [(cell, share) for cell, share in zip(group.cells, shares, strict=True) if cell.endpoint in names]
-            if ours:
+            group_phases = phases(len(group.cells), len(parts.everyone), parts.host.rank)
+            selected = [
+                (cell, phase) for cell, phase in zip(group.cells, group_phases, strict=True) if cell.endpoint in names
+            ]
+            if selected:
                 schedule = Schedule(
-                    *zip(*ours, strict=True),
+                    *zip(*selected, strict=True),
                     cadence_seconds=group.cadence_seconds,
                     patience_seconds=parts.config.deadline_seconds,
                     origin=now - parts.clock.wall(now),
@@ -96,7 +101,7 @@ class Worker:
         self._parts.recorder.unobserved(missed.cell, missed.intended, "late", missed.count)
 
     async def _refresh(self) -> None:
-        """Look up the addresses for pooled attempts now and then."""
+        """Periodically re-resolve the addresses used for pooled attempts."""
         parts, seconds = self._parts, self._parts.config.deadline_seconds
         while True:
             await asyncio.sleep(REFRESH_SECONDS)
@@ -104,42 +109,46 @@ class Worker:
             await asyncio.gather(*stores, self._runner.refresh(seconds))
 
     async def _ask_again(self) -> None:
-        """The quarantine's extra probes; asleep while nothing has failed."""
-        pool = self._parts.quarantine
+        """Start the quarantine's extra probes, sleeping while it is empty."""
+        quarantine = self._parts.quarantine
         while True:
-            if not len(pool):
+            if not len(quarantine):
                 self._ill.clear()
                 await self._ill.wait()
-            pool.keep(frozenset(key for store in self._parts.stores for key in store.keys.keys))
+            quarantine.keep(frozenset(key for store in self._parts.stores for key in store.keys.keys))
             now = monotonic()
-            for place in pool.due(now):
-                probes = self._probes[place.cell.endpoint]
-                probe = probes.prepare(Tick(place.cell, next(self._extra_number), now), place)
+            for target in quarantine.due(now):
+                probes = self._probes[target.cell.endpoint]
+                probe = probes.prepare(Tick(target.cell, next(self._extra_number), now), target)
                 if probe is not None:
                     probes.start(probe)
             await asyncio.sleep(QUARANTINE_LOOK_SECONDS)
 
     async def _look_again(self, watch: CloseWatch | Rechecks, failed: asyncio.Event, spawn: Spawn) -> None:
-        """What is watched after a failure; asleep while nothing has failed."""
+        """Start the extra probes that ``watch`` schedules after a failure, sleeping while it is empty."""
         while True:
             if not len(watch):
                 failed.clear()
                 await failed.wait()
             now = monotonic()
-            for look in watch.due(now):
-                self._look(spawn, look, now)
+            for confirmation in watch.due(now):
+                self._look(spawn, confirmation, now)
             await asyncio.sleep(CLOSE_LOOK_SECONDS)
 
-    def _asked(self, spawn: Spawn, ask: Ask) -> None:
-        """A failure was seen: look there, too, now if it was another zone's; and closely for a while, if it is the store's."""
+    def _asked(self, spawn: Spawn, request: Ask) -> None:
+        """Handle a collector's report of a failure.
+
+        If another zone saw it, probe the same cell at once. If it concerns a table, also watch the cell closely for a
+        while.
+        """
         now, confirmer = monotonic(), self._parts.confirmer
-        probes = self._probes.get(ask.endpoint)
-        confirmation = confirmer.take(ask, probes.keys if probes else (), now)
+        probes = self._probes.get(request.endpoint)
+        confirmation = confirmer.take(request, probes.keys if probes else (), now)
         if confirmation is not None:
             self._look(spawn, confirmation, now)
-        cell = confirmer.cell(ask)
+        cell = confirmer.cell(request)
         if cell is not None and cell.operation is not OperationClass.CHECK:
-            self._parts.close_watch.failed(cell, ask.address, now)
+            self._parts.close_watch.failed(cell, request.address, now)
             self._suspicious.set()
 
     def _look(self, spawn: Spawn, what: Confirmation, now: float) -> None:
@@ -164,7 +173,7 @@ class Worker:
         started = parts.recorder.started(tick.intended)
         deadline = tick.intended + (check.deadline_seconds or parts.config.deadline_seconds)
         trace, verdict = await self._runner.run(check, tick.number + parts.host.rank, deadline, address)
-        seen = Seen(
+        result = Seen(
             cell=tick.cell,
             table=check.service or check.name,
             intended=tick.intended,
@@ -175,7 +184,7 @@ class Worker:
             level=level,
             asked=check.asked,
         )
-        if parts.recorder.record(seen):
+        if parts.recorder.record(result):
             parts.rechecks.answered(tick.cell, trace.address, is_bad=verdict.outcome.is_bad, at=monotonic())
             if len(parts.rechecks):
                 self._failing.set()

@@ -1,1 +1,1 @@
-"""One attempt: from a name to an answer or a reason, each step timed."""
+"""The canary's DNS, TCP, TLS and HTTP client, which times each step of an attempt and classifies its outcome."""

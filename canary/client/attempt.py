@@ -1,4 +1,7 @@
-"""One attempt (shell): resolve, connect, handshake, send, receive; each step timed, none repeated, one deadline for all."""
+"""Make one HTTP attempt for a probe: resolve, connect, handshake, send and receive (shell).
+
+Each step is timed, none is retried, and one deadline covers them all.
+"""
 
 import asyncio
 import logging
@@ -28,9 +31,11 @@ logger = logging.getLogger("canary")
 
 
 class Request(msgspec.Struct, frozen=True):
-    """What an attempt is to do. ``turn`` picks the address; ``build`` makes the request for a Host header.
+    """The parameters of one attempt.
 
-    ``call_id``: what the request says its own name is, if it has one. ``address``: this one (``IP:port``), if the endpoint still has it.
+    ``turn`` selects one of the endpoint's addresses in rotation. ``address`` (``IP:port``) overrides that, if the
+    endpoint still has it. ``build`` returns the request bytes for a Host header. ``call_id`` is the request's own id,
+    if it has one.
     """
 
     endpoint: EndpointConfig
@@ -43,12 +48,12 @@ class Request(msgspec.Struct, frozen=True):
 
 
 class Asker:
-    """Carries out one host's attempts."""
+    """Makes the HTTP attempts of one canary host."""
 
     def __init__(
         self, resolver: Resolver, network: Network, pool: Pool, tls: Callable[[], ssl.SSLContext] | None
     ) -> None:
-        """``tls``: how certificates are verified; None: never TLS."""
+        """Create a client. ``tls`` supplies the context that verifies certificates; None disables TLS."""
         self._resolver = resolver
         self._network = network
         self._pool = pool
@@ -58,11 +63,11 @@ class Asker:
 
     @property
     def tls(self) -> ssl.SSLContext | None:
-        """As the authority's file has it now."""
+        """The TLS context for the CA file's current contents."""
         return None if self._tls is None else self._tls()
 
     async def attempt(self, request: Request) -> Trace:
-        """Everything that the attempt learned; a failure is in it, never raised."""
+        """Make the attempt and return its trace. A failure is recorded in the trace, never raised."""
         trace = Trace(call_id=request.call_id)
         guard = self._deadlines.begin(request.deadline)
         try:
@@ -78,23 +83,23 @@ class Asker:
         trace.ended = monotonic()
         return trace
 
-    def prepare(self, request: Request, landed: Callable[[], None]) -> PooledAttempt | None:
-        """The attempt, ready to start, where a message out and one back is all there is to do; None where it may take more."""
-        places = self._pool.places(request.endpoint.name) if request.connection is Connection.POOLED else None
-        if places is None or request.address is not None:
+    def prepare(self, request: Request, on_done: Callable[[], None]) -> PooledAttempt | None:
+        """Prepare an attempt on a pooled connection. Return None if it needs the full path of :meth:`attempt`."""
+        addresses = self._pool.places(request.endpoint.name) if request.connection is Connection.POOLED else None
+        if addresses is None or request.address is not None:
             return None
-        ip, port = places[request.turn % len(places)]
+        ip, port = addresses[request.turn % len(addresses)]
         message = request.build(_host_header(request.endpoint, port))
-        return PooledAttempt(self._ways, (request.endpoint.name, ip, port), message, request.deadline, landed)
+        return PooledAttempt(self._ways, (request.endpoint.name, ip, port), message, request.deadline, on_done)
 
     async def _go(self, request: Request, trace: Trace) -> None:
         pooled = request.connection is Connection.POOLED
-        places = self._pool.places(request.endpoint.name) if pooled else None
-        if places is None:
-            places = await self.resolve(request.endpoint, trace)
+        addresses = self._pool.places(request.endpoint.name) if pooled else None
+        if addresses is None:
+            addresses = await self.resolve(request.endpoint, trace)
             if pooled:
-                self._pool.learn(request.endpoint.name, places)
-        ip, port = place(places, request.turn, request.address)
+                self._pool.learn(request.endpoint.name, addresses)
+        ip, port = place(addresses, request.turn, request.address)
         trace.address = address_of(ip, port)
         slot = (request.endpoint.name, ip, port)
         connection = self._pool.take(slot, monotonic()) if pooled else None
@@ -111,23 +116,23 @@ class Asker:
             connection.abort()
 
     async def resolve(self, endpoint: EndpointConfig, trace: Trace) -> Places:
-        """Ask the name server now."""
+        """Resolve the endpoint's addresses without a cache, and record the time taken in ``trace``."""
         trace.phase = Phase.DNS
         began = monotonic()
         await self._network.name_service()
-        places = await self._resolver.places(endpoint)
+        addresses = await self._resolver.places(endpoint)
         trace.dns_ms = (monotonic() - began) * 1000
-        return places
+        return addresses
 
     async def refresh(self, endpoint: EndpointConfig, seconds: float) -> None:
-        """Look up the addresses for pooled attempts; a name service that is down changes nothing."""
+        """Update the addresses used for pooled attempts. If DNS fails, the old ones are kept."""
         try:
             async with asyncio.timeout(seconds):
-                places = await self.resolve(endpoint, Trace())
+                addresses = await self.resolve(endpoint, Trace())
         except (AttemptFailed, OSError) as error:
             logger.debug("%s keeps its addresses: %r", endpoint.name, error)
             return
-        self._pool.learn(endpoint.name, places)
+        self._pool.learn(endpoint.name, addresses)
 
     async def _connect(self, request: Request, trace: Trace, ip: str, port: int) -> HttpConnection:
         address = trace.address or ""
@@ -152,7 +157,7 @@ class Asker:
         address, network = trace.address or "", self._network
         trace.phase = Phase.SEND
         began = monotonic()
-        if network.faults:  # looked at here: the usual case is none, and a coroutine costs more than the question
+        if network.faults:  # checked here, because there are usually none and a coroutine costs more than the check
             await network.outbound(address)
         trace.phase = Phase.WAIT
         response = await connection.ask(message)
@@ -164,35 +169,36 @@ class Asker:
 
 
 def place(places: Places, turn: int, address: str | None) -> tuple[str, int]:
-    """The one that is wanted, if it is still there; otherwise that of the turn."""
-    wanted = next((one for one in places if address_of(*one) == address), None) if address else None
+    """Return ``address`` if it is still among ``addresses``, else the one that ``turn`` selects."""
+    wanted = next((candidate for candidate in places if address_of(*candidate) == address), None) if address else None
     return wanted or places[turn % len(places)]
 
 
 def new_call_id() -> str:
-    """A name for one call, as SDKs make them: random, said with each attempt, not signed."""
+    """Return a random id for one call. As in SDKs, it is sent with each attempt and is not signed."""
     return f"{random.getrandbits(128):032x}"
 
 
 def _host_header(endpoint: EndpointConfig, port: int) -> str:
-    """As SDKs write it: the port only when it is not the scheme's own."""
+    """Return the Host header as SDKs write it, without the port if that is the scheme's default."""
     host = f"[{endpoint.host}]" if ":" in endpoint.host else endpoint.host
     return host if port == (443 if endpoint.tls else 80) else f"{host}:{port}"
 
 
 @cache
 def tls_context(ca_file: str | None) -> Renewed[ssl.SSLContext]:
-    """Verifies certificate and host name by the file as it is then; raises OSError when it cannot be used at the start.
+    """Return a verifying TLS context that reloads when ``ca_file`` changes. Raises OSError if it is unusable at first.
 
-    One for all hosts of a process: to read the machine's authorities takes a quarter of a second, and nothing else runs meanwhile.
+    All hosts of a process share it, because loading the system's CAs blocks the event loop for a quarter of a second.
     """
     return Renewed(lambda: _verifying(ca_file), Path(ca_file) if ca_file else None)
 
 
 def _verifying(ca_file: str | None) -> ssl.SSLContext:
-    """No session is ever resumed, so that a fresh handshake is a whole one."""
+    """Build a context that never resumes a session, so that every fresh handshake is a full one."""
     context = verifying(Path(ca_file) if ca_file else None)
-    # The same verdict with every Python: 3.13 refuses what customers' programs take ("What's New In Python 3.13", ssl).
+    # Verify alike in every Python: 3.13 rejects certificates that customers' programs accept ("What's New In Python
+    # 3.13", ssl).
     context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT
     context.options |= ssl.OP_NO_TICKET
     context.set_alpn_protocols(["http/1.1"])

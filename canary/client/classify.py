@@ -1,7 +1,7 @@
-"""The only table that says what came of an attempt (pure).
+"""Classify a probe attempt: map network errors and HTTP responses to a reason code and an outcome (pure).
 
-A reason is a word of a bounded vocabulary; each has exactly one outcome here. A canary's request is known good, so an
-unexpected 4xx is the server's fault.
+This is the only such table. Reasons are a bounded set of codes, each with exactly one outcome. A canary's requests are
+known to be valid, so an unexpected 4xx is the server's fault.
 """
 
 import errno
@@ -21,7 +21,7 @@ OUTCOMES: dict[str, Outcome] = {
     "dns_malformed": Outcome.UNREACHABLE,
     "dns_unreachable": Outcome.UNREACHABLE,
     "dns_timeout": Outcome.TIMEOUT,
-    # Of this machine: such an attempt is unobserved.
+    # This machine's fault, so the attempt counts as unobserved.
     "no_network": Outcome.UNREACHABLE,
     "connect_refused": Outcome.UNREACHABLE,
     "connect_unreachable": Outcome.UNREACHABLE,
@@ -44,7 +44,7 @@ OUTCOMES: dict[str, Outcome] = {
     "http_5xx": Outcome.SERVER_FAULT,
     "http_unexpected": Outcome.SERVER_FAULT,
     "unexpected_4xx": Outcome.SERVER_FAULT,
-    # Of the store, if it takes the same key elsewhere (canary/kinds/dynamodb/refusals.py).
+    # The store's fault if it accepts the same key elsewhere (see ``RejectionTracker``).
     "key_expired": Outcome.SERVER_FAULT,
     "key_refused": Outcome.SERVER_FAULT,
     "clock_refused": Outcome.SERVER_FAULT,
@@ -61,7 +61,7 @@ OUTCOMES: dict[str, Outcome] = {
     "wrong_order": Outcome.WRONG_ANSWER,
     "torn_transaction": Outcome.WRONG_ANSWER,
     "table_not_active": Outcome.SERVER_FAULT,
-    # A canary stays far below its table's throughput: what a batch leaves undone is the service's doing.
+    # A canary stays far below its table's throughput, so unprocessed keys are the service's fault.
     "unprocessed_keys": Outcome.SERVER_FAULT,
     # Generic checks.
     "unexpected_status": Outcome.SERVER_FAULT,
@@ -75,14 +75,14 @@ OUTCOMES: dict[str, Outcome] = {
     "dns_too_few_answers": Outcome.WRONG_ANSWER,
     "check_failed": Outcome.SERVER_FAULT,
     "check_raised": Outcome.SERVER_FAULT,
-    # A warning beside a success: customers are served.
+    # Warnings attached to a success: customers are still served.
     "certificate_expires_soon": Outcome.SUCCESS,
     "replica_stale": Outcome.SUCCESS,
 }
-"""Every reason there is, and its outcome."""
+"""The outcome of every reason code."""
 
-TIMEOUT_REASONS = frozenset(word for word, outcome in OUTCOMES.items() if outcome is Outcome.TIMEOUT)
-"""Reasons that the host's own slowness can produce."""
+TIMEOUT_REASONS = frozenset(reason for reason, outcome in OUTCOMES.items() if outcome is Outcome.TIMEOUT)
+"""Reasons that the canary host's own slowness can cause."""
 
 THROTTLES = frozenset({"ProvisionedThroughputExceededException", "ThrottlingException", "RequestLimitExceeded"})
 
@@ -130,12 +130,12 @@ _BY_VERIFY_CODE = {
     64: "certificate_wrong_host",
 }
 _KNOWN_FAULTS = frozenset({500, 502, 503, 504})
-# From OpenDNS to BIND, these two are what a broken name service says.
+# The errors that a broken name service returns, from OpenDNS to BIND.
 _BY_RCODE = {2: "dns_servfail", 3: "dns_nxdomain", 5: "dns_refused"}
 
 
 class Verdict(msgspec.Struct, frozen=True, gc=False):
-    """What came of an attempt. ``phase`` is None when nothing failed."""
+    """The outcome of an attempt, with its reason. ``phase`` is None if nothing failed."""
 
     outcome: Outcome
     reason: str = ""
@@ -147,17 +147,17 @@ SUCCESS = Verdict(Outcome.SUCCESS)
 
 
 def failed(reason: str, phase: Phase, detail: str | None = None) -> Verdict:
-    """The verdict for a reason of the table."""
+    """Return the verdict for a reason code in ``OUTCOMES``."""
     return Verdict(OUTCOMES[reason], reason, phase, detail[:DETAIL_LENGTH] if detail else None)
 
 
 def timeout_reason(phase: Phase) -> str:
-    """The deadline passed in this phase."""
+    """Return the reason code for a deadline that passed in this phase."""
     return _BY_PHASE.get(phase, "deadline")
 
 
 def errno_reason(number: int | None, phase: Phase) -> str:
-    """The word for an operating-system error; a refused connect is told from a reset one."""
+    """Return the reason code for an OS error, distinguishing a refused connection from a reset one."""
     default = "connection_reset" if phase not in (Phase.DNS, Phase.TCP) else "connect_failed"
     if phase is Phase.DNS:
         return "dns_unreachable"
@@ -165,17 +165,17 @@ def errno_reason(number: int | None, phase: Phase) -> str:
 
 
 def verify_reason(code: int) -> str:
-    """The word for OpenSSL's verification error."""
+    """Return the reason code for an OpenSSL verification error."""
     return _BY_VERIFY_CODE.get(code, "certificate_other")
 
 
 def rcode_reason(rcode: int) -> str | None:
-    """The word for a DNS response code; None for NOERROR."""
+    """Return the reason code for a DNS response code, or None for NOERROR."""
     return None if rcode == 0 else _BY_RCODE.get(rcode, "dns_servfail")
 
 
 def answered(status: int, headers: dict[str, str], body: bytes) -> Verdict:
-    """What an HTTP answer says before its content is looked at: ``SUCCESS`` means a whole 200."""
+    """Classify an HTTP response without validating its content. ``SUCCESS`` means a 200 that passes the checksum."""
     if status == 200:
         return _whole(headers.get("x-amz-crc32"), body)
     if 400 <= status < 500:
@@ -183,8 +183,8 @@ def answered(status: int, headers: dict[str, str], body: bytes) -> Verdict:
         return failed(_refusal(name, message), Phase.HTTP, f"{status} {name}: {message}")
     if status >= 500:
         name, message = error_type(body)
-        word = f"http_{status}" if status in _KNOWN_FAULTS else "http_5xx"
-        return failed(word, Phase.HTTP, f"{status} {name}: {message}")
+        reason = f"http_{status}" if status in _KNOWN_FAULTS else "http_5xx"
+        return failed(reason, Phase.HTTP, f"{status} {name}: {message}")
     return failed("http_unexpected", Phase.HTTP, f"status {status}")
 
 
@@ -195,19 +195,19 @@ def _refusal(name: str, message: str) -> str:
 
 
 def error_type(body: bytes) -> tuple[str, str]:
-    """The error's short type (after ``#``, before ``:``) and its message, as SDKs read them; empty when there is none."""
+    """Return the error's short type (after ``#``, before ``:``) and message as SDKs read them, or empty strings."""
     try:
-        answer = msgspec.json.decode(body)
+        document = msgspec.json.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
         return "", ""
-    if not isinstance(answer, dict):
+    if not isinstance(document, dict):
         return "", ""
-    name = str(answer.get("__type", "")).rsplit("#", 1)[-1].split(":", 1)[0]
-    return name, str(answer.get("message") or answer.get("Message") or "")
+    name = str(document.get("__type", "")).rsplit("#", 1)[-1].split(":", 1)[0]
+    return name, str(document.get("message") or document.get("Message") or "")
 
 
 def _whole(claimed: str | None, body: bytes) -> Verdict:
-    """Targets that do not send the checksum are taken at their word; a wrong one is a wrong answer."""
+    """Compare the body with its CRC-32 header. A response without that header passes."""
     if claimed is None or claimed == str(zlib.crc32(body)):
         return SUCCESS
     return failed("crc_mismatch", Phase.CHECKSUM, f"x-amz-crc32 {claimed}, body {zlib.crc32(body)}")

@@ -1,6 +1,7 @@
-"""A host's wall clock (shell): UTC, off by whatever skew is in force.
+"""A canary host's UTC wall clock, including any skew injected as a fault (shell).
 
-All durations of this room are differences of ``time.monotonic()``: the event loop's own clock may be as coarse as a millisecond.
+All durations in the canary are differences of ``time.monotonic()``, because the event loop's clock may have only
+millisecond resolution.
 """
 
 import time
@@ -8,7 +9,7 @@ from collections.abc import Callable
 
 
 class Clock:
-    """Turns monotonic time into UTC epoch seconds; looks at the real clock each second, so steps are followed."""
+    """Converts monotonic time to UTC epoch seconds. It rereads the system clock each second to follow steps."""
 
     def __init__(self, skew: Callable[[], float] = float) -> None:
         self._skew = skew
@@ -16,7 +17,7 @@ class Clock:
         self._offset = time.time() - self._read_at
 
     def wall(self, monotonic: float | None = None) -> float:
-        """UTC epoch seconds at a monotonic time (now if left out)."""
+        """Return the UTC epoch seconds at a monotonic time, by default now."""
         now = time.monotonic()
         if now - self._read_at > 1.0:
             self._offset, self._read_at = time.time() - now, now

@@ -1,4 +1,4 @@
-"""A lean HTTP/1.1 client connection (shell): one request at a time, nothing retried, parsed by httptools."""
+"""A minimal HTTP/1.1 client connection: one request at a time, no retries, parsed by httptools (shell)."""
 
 import asyncio
 import errno
@@ -20,15 +20,15 @@ _LENGTHS = frozenset({b"content-length", b"transfer-encoding"})
 
 
 class ConnectionLost(ConnectionError):
-    """The peer ended the connection before a whole answer had come."""
+    """The peer closed the connection before the response was complete."""
 
 
 class MalformedHttp(Exception):
-    """What came is not HTTP, or too much of it."""
+    """The response is not valid HTTP, or has too many headers."""
 
 
 class Response(msgspec.Struct):
-    """An answer. ``fields``: its headers as they came. ``body``: nothing is read after the first ``MAX_BODY_BYTES`` and a little more."""
+    """An HTTP response. ``fields`` holds the raw headers. ``body`` is cut off shortly after ``MAX_BODY_BYTES``."""
 
     status: int
     fields: dict[bytes, bytes]
@@ -36,16 +36,16 @@ class Response(msgspec.Struct):
 
     @property
     def headers(self) -> dict[str, str]:
-        """With lower-case names; made when they are asked for."""
+        """The headers with lower-case names, decoded on each access."""
         return {_NAMES.get(name) or _name(name): value.decode("latin-1") for name, value in self.fields.items()}
 
 
 Heard = Callable[[Response | Exception], None]
-"""Is told the answer, or why there will be none: an ``OSError`` or :class:`MalformedHttp`."""
+"""A callback that receives the response, or else an ``OSError`` or :class:`MalformedHttp`."""
 
 
 class HttpConnection(asyncio.Protocol):
-    """One TCP or TLS connection. ``usable`` tells whether another request may be sent."""
+    """One TCP or TLS connection. ``usable`` is True if another request may be sent."""
 
     __slots__ = (
         "_answer",
@@ -67,7 +67,7 @@ class HttpConnection(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
         self._fields: dict[bytes, bytes] = {}
         self.on_header = self._fields.__setitem__
-        """httptools calls it for each header: no function of ours could be as quick."""
+        """The callback that httptools calls for each header. A built-in method is faster than any Python function."""
         self._parser = httptools.HttpResponseParser(self)
         self._heard: Heard | None = None
         self._answer: Response | None = None
@@ -78,7 +78,7 @@ class HttpConnection(asyncio.Protocol):
         self.idle_since = 0.0
 
     def send(self, request: bytes, heard: Heard) -> None:
-        """Send one request; ``heard`` is told, once, what came of it. Raises ConnectionLost when nothing can be sent."""
+        """Send one request, and call ``on_result`` once with its result. Raises ConnectionLost if it cannot be sent."""
         if self._transport is None or not self.usable:
             raise ConnectionLost("closed")
         self._heard = heard
@@ -88,10 +88,10 @@ class HttpConnection(asyncio.Protocol):
         self._transport.write(request)
 
     async def ask(self, request: bytes) -> Response:
-        """Send one request and wait for its whole answer; raises OSError or MalformedHttp."""
+        """Send one request and return the complete response. Raises OSError or MalformedHttp."""
         future: asyncio.Future[Response] = self._loop.create_future()
 
-        def heard(answer: Response | Exception) -> None:
+        def on_result(answer: Response | Exception) -> None:
             if future.done():
                 return
             if isinstance(answer, Response):
@@ -99,14 +99,14 @@ class HttpConnection(asyncio.Protocol):
             else:
                 future.set_exception(answer)
 
-        self.send(request, heard)
+        self.send(request, on_result)
         try:
             return await future
         finally:
             self._heard = None
 
     def drop(self) -> None:
-        """Close at once; nobody waits for the answer any more."""
+        """Close the connection at once, without calling the pending callback."""
         self._heard = None
         self.abort()
 
@@ -118,7 +118,7 @@ class HttpConnection(asyncio.Protocol):
             self._transport = None
 
     async def secure(self, tls: ssl.SSLContext, server_name: str) -> None:
-        """A TLS handshake over the connection as it is; raises OSError, of which TLS errors are some. On any error it is closed."""
+        """Upgrade the connection to TLS. Raises OSError (TLS errors included), and closes the connection on any error."""
         plain = self._transport
         if plain is None:
             raise ConnectionLost("closed")
@@ -133,13 +133,13 @@ class HttpConnection(asyncio.Protocol):
     # asyncio.Protocol
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """The connection stands."""
+        """Store the transport and mark the connection usable."""
         # uvloop transports are no subclasses of asyncio ones.
         self._transport = cast("asyncio.Transport", transport)
         self.usable = True
 
     def data_received(self, data: bytes) -> None:
-        """Bytes of an answer; bytes that nobody asked for end the connection."""
+        """Parse response bytes. Unsolicited bytes abort the connection."""
         if self._heard is None:
             self.abort()
             return
@@ -155,15 +155,15 @@ class HttpConnection(asyncio.Protocol):
             self._answer = self._whole()
             self.abort()
         if self._answer is not None:
-            answer, self._answer = self._answer, None
-            self._tell(answer)
+            response, self._answer = self._answer, None
+            self._tell(response)
 
     def eof_received(self) -> None:
-        """The peer closed its side; the connection is of no more use."""
+        """Mark the connection unusable, since the peer has closed its side."""
         self.usable = False
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """The connection is gone; an answer that does not say how long it is ends with it (RFC 9112, section 6.3)."""
+        """Fail the pending request, or complete a response that has no declared length (RFC 9112, section 6.3)."""
         self.usable = False
         self._transport = None
         if exc is None and self._headed and _LENGTHS.isdisjoint(name.lower() for name in self._fields):
@@ -174,16 +174,16 @@ class HttpConnection(asyncio.Protocol):
     # httptools
 
     def on_headers_complete(self) -> None:
-        """The body follows."""
+        """Record that the headers are complete."""
         self._headed = True
 
     def on_body(self, body: bytes) -> None:
-        """A piece of the body."""
+        """Collect a chunk of the body."""
         self._size += len(body)
         self._body.append(body)
 
     def on_message_complete(self) -> None:
-        """The answer is whole."""
+        """Finish the response, skipping an informational (1xx) one."""
         status = self._parser.get_status_code()
         if status < 200:
             self._fields.clear()
@@ -196,30 +196,33 @@ class HttpConnection(asyncio.Protocol):
         return Response(self._parser.get_status_code(), self._fields.copy(), b"".join(self._body))
 
     def _tell(self, answer: Response | Exception) -> None:
-        heard, self._heard = self._heard, None
-        if heard is not None:
-            heard(answer)
+        callback, self._heard = self._heard, None
+        if callback is not None:
+            callback(answer)
 
 
 _NAMES: dict[bytes, str] = {}
-"""Header names as servers write them → as we look them up; bounded, a server may invent names."""
+"""Cache of lower-case header names by their raw form. It is bounded, because a server may invent names."""
 
 
 def _name(name: bytes) -> str:
-    known = name.decode("latin-1").lower()
+    lowered = name.decode("latin-1").lower()
     if len(_NAMES) < MAX_NAMES:
-        _NAMES[name] = known
-    return known
+        _NAMES[name] = lowered
+    return lowered
 
 
 async def connect(loop: asyncio.AbstractEventLoop, ip: str, port: int) -> HttpConnection:
-    """A connection over TCP; raises OSError. ``ip`` is an address: a loop that looks it up first would need threads for it."""
+    """Open an HTTP connection over TCP. Raises OSError.
+
+    ``ip`` must be an address, because the event loop would need a thread to resolve a name.
+    """
     _, connection = await loop.create_connection(lambda: HttpConnection(loop), ip, port)
     return connection
 
 
 async def open_tcp(loop: asyncio.AbstractEventLoop, ip: str, port: int) -> socket.socket:
-    """A connected TCP socket, for those who need no more than that; raises OSError."""
+    """Return a connected non-blocking TCP socket. Raises OSError."""
     sock = socket.socket(socket.AF_INET6 if ":" in ip else socket.AF_INET, socket.SOCK_STREAM)
     try:
         sock.setblocking(False)
@@ -232,7 +235,7 @@ async def open_tcp(loop: asyncio.AbstractEventLoop, ip: str, port: int) -> socke
 
 
 async def _connected(loop: asyncio.AbstractEventLoop, sock: socket.socket, ip: str, port: int) -> None:
-    """As ``loop.sock_connect``, which in uvloop has a thread look up even addresses."""
+    """Connect like ``loop.sock_connect``, but without the thread in which uvloop resolves even IP addresses."""
     if not is_address(ip):
         await loop.sock_connect(sock, (ip, port))
         return
@@ -252,7 +255,7 @@ async def _connected(loop: asyncio.AbstractEventLoop, sock: socket.socket, ip: s
 async def open_http(
     loop: asyncio.AbstractEventLoop, sock: socket.socket, tls: ssl.SSLContext | None, server_name: str
 ) -> HttpConnection:
-    """An HTTP connection over a connected socket, after a TLS handshake if ``tls`` is given; owns the socket from now on."""
+    """Start HTTP on a connected socket and take ownership of it, after a TLS handshake if ``tls`` is given."""
     try:
         if tls is None:
             _, connection = await loop.create_connection(lambda: HttpConnection(loop), sock=sock)

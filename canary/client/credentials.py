@@ -1,8 +1,9 @@
-"""Signs with the key that AWS SDKs would find, and goes on doing so when it changes (shell).
+"""Find the AWS access key that signs a canary's requests, and follow it when it changes (shell).
 
-The finding is botocore's: environment, web identity, shared credentials and config files, container role and instance role (IMDSv2), as in
-"AWS SDKs and Tools standardized credential providers" (https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html),
-each with the variables that its page there names. It renews temporary keys ten minutes before they expire, or earlier.
+The key comes from a configured file, or from botocore's lookup: environment, web identity, shared credentials and
+config files, container role and instance role (IMDSv2). Each uses the variables named in "AWS SDKs and Tools
+standardized credential providers" (https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html).
+botocore renews temporary keys at least ten minutes before they expire.
 """
 
 import asyncio
@@ -16,12 +17,12 @@ from canary.client.signature import Signer
 logger = logging.getLogger("canary")
 
 LOOK_SECONDS = 60.0
-"""What others write into the shared files is noticed so soon."""
+"""The polling interval, within which changes to the shared AWS files are noticed."""
 AGAIN_SECONDS = 5.0
 
 
 class MissingBotocore(ValueError):
-    """botocore comes with an extra: it takes 20 MB, and most canaries have a key of their own."""
+    """botocore is not installed. It is optional because it takes 20 MB and most canaries have their own key."""
 
     def __init__(self) -> None:
         super().__init__(
@@ -30,11 +31,11 @@ class MissingBotocore(ValueError):
 
 
 class NoCredentials(Exception):
-    """None was found, or what was found cannot be renewed; the text says why."""
+    """No credentials were found, or they cannot be renewed. The message gives the cause."""
 
 
 class Key(NamedTuple):
-    """``token``: of temporary keys."""
+    """An AWS access key. ``token`` is the session token of a temporary key."""
 
     access_key_id: str
     secret: str
@@ -42,20 +43,20 @@ class Key(NamedTuple):
 
 
 def in_environment() -> Key | None:
-    """The key in the variables that every AWS SDK reads ("AWS access keys", AWS SDKs and Tools Reference Guide)."""
+    """Return the key in the standard AWS variables, if set ("AWS access keys", AWS SDKs and Tools Reference Guide)."""
     key_id, secret = os.environ.get("AWS_ACCESS_KEY_ID"), os.environ.get("AWS_SECRET_ACCESS_KEY")
     return Key(key_id, secret, os.environ.get("AWS_SESSION_TOKEN")) if key_id and secret else None
 
 
 class FileKey:
-    """The configured key, whose secret is in a file."""
+    """A configured access key whose secret is read from a file."""
 
     def __init__(self, access_key_id: str, secret: Callable[[], str | None]) -> None:
         self._access_key_id = access_key_id
         self._secret = secret
 
     async def keep(self, signer: Signer) -> None:
-        """Until cancelled: have it sign with what is in the file."""
+        """Keep ``signer`` up to date with the file's contents, until cancelled."""
         used = self.find()
         while True:
             await asyncio.sleep(AGAIN_SECONDS)
@@ -64,12 +65,15 @@ class FileKey:
                 used = key
 
     def find(self) -> Key:
-        """The key of now."""
+        """Return the current key."""
         return Key(self._access_key_id, self._secret() or "", None)
 
 
 class SdkCredentials:
-    """``profile``: this one of the shared files; None: what the environment says. Raises :class:`MissingBotocore`."""
+    """Credentials found as AWS SDKs find them. Raises :class:`MissingBotocore`.
+
+    ``profile`` names a profile in the shared AWS files; with None the environment decides.
+    """
 
     def __init__(self, profile: str | None) -> None:
         try:
@@ -80,7 +84,7 @@ class SdkCredentials:
         self._found: Any = None
 
     async def keep(self, signer: Signer) -> None:
-        """Until cancelled. A key that cannot be renewed is used as long as it is taken."""
+        """Keep ``signer`` up to date until cancelled. If renewal fails, the previous key stays in use."""
         problem = None
         while True:
             try:
@@ -93,7 +97,7 @@ class SdkCredentials:
             await asyncio.sleep(AGAIN_SECONDS if problem else LOOK_SECONDS)
 
     def find(self) -> Key:
-        """The key of now. Blocks: files, metadata services and STS are asked. Raises :class:`NoCredentials`."""
+        """Return the current key. Blocks on files, metadata services and STS. Raises :class:`NoCredentials`."""
         from botocore.credentials import RefreshableCredentials  # noqa: PLC0415
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
         from botocore.session import Session  # noqa: PLC0415

@@ -1,7 +1,8 @@
-"""The deadlines of many attempts under one timer (shell): a timer for each, set and cancelled, would cost more than the signature.
+"""Enforce the deadlines of many probe attempts with a single timer (shell).
 
-Exact, and never early: the timer is set for the earliest deadline that was there when it was set. With deadlines of the same length
-it is set once a deadline, not once an attempt. Attempts that have ended are forgotten by those that begin, a few each time.
+Setting and cancelling a timer per attempt would cost more than signing the request. The timer is set for the earliest
+pending deadline, so deadlines are exact and never fire early. If all have the same length, it is set once per deadline
+period rather than once per attempt. Each new attempt removes a few finished ones from the heap.
 """
 
 import asyncio
@@ -11,28 +12,28 @@ from time import monotonic
 
 
 class Guard:
-    """One attempt's deadline. Call :meth:`end` when it is over, whatever came of it."""
+    """One attempt's deadline. Call :meth:`end` when the attempt is over, whatever its outcome."""
 
     __slots__ = ("cancel", "fired")
 
     def __init__(self, cancel: Callable[[], object] | None) -> None:
         self.cancel = cancel
-        """Ends the attempt; None: it is over."""
+        """The callback that cancels the attempt; None once it is over."""
         self.fired = False
 
     def end(self) -> None:
-        """No longer needed."""
+        """Disarm the deadline."""
         self.cancel = None
 
     def fire(self) -> None:
-        """Cancel the attempt, if it still goes on."""
+        """Cancel the attempt if it is still running."""
         cancel, self.cancel = self.cancel, None
         if cancel is not None:
             self.fired = True
             cancel()
 
     def ran_out(self) -> bool:
-        """Whether a cancellation that the running task has caught was the deadline's alone; then it is taken back."""
+        """Return True if this deadline alone caused the cancellation that the task caught, and uncancel the task."""
         task = asyncio.current_task()
         return self.fired and task is not None and task.uncancel() <= 0
 
@@ -47,17 +48,17 @@ class Deadlines:
         self._timer_at = 0.0
 
     def begin(self, deadline: float) -> Guard:
-        """The running task is cancelled at ``deadline`` unless the guard is ended before."""
+        """Cancel the running task at ``deadline``, unless the returned guard is ended first."""
         task = asyncio.current_task()
         return self.call(deadline, task.cancel if task else None)
 
     def call(self, deadline: float, cancel: Callable[[], object] | None) -> Guard:
-        """``cancel`` is called at ``deadline`` unless the guard is ended before."""
+        """Call ``cancel`` at ``deadline``, unless the returned guard is ended first."""
         guard, heap = Guard(cancel), self._heap
         self._number += 1
         if heap and heap[0][2].cancel is None:
             heapq.heapreplace(heap, (deadline, self._number, guard))
-            if heap[0][2].cancel is None:  # one more than came: what piled up in a stall goes away again
+            if heap[0][2].cancel is None:  # remove one more than was added, so that a stall's backlog shrinks
                 heapq.heappop(heap)
         else:
             heapq.heappush(heap, (deadline, self._number, guard))
@@ -72,7 +73,7 @@ class Deadlines:
         self._timer = asyncio.get_running_loop().call_later(max(0.0, deadline - monotonic()) + 0.0005, self._look)
 
     def _look(self) -> None:
-        """Cancel what is late, forget what has ended."""
+        """Cancel overdue attempts and discard finished ones."""
         self._timer = None
         heap, now = self._heap, monotonic()
         while heap and (heap[0][0] <= now or heap[0][2].cancel is None):

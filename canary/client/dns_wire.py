@@ -1,4 +1,4 @@
-"""DNS questions and answers as bytes, by dnspython (pure)."""
+"""Encode DNS queries and parse DNS responses, using dnspython (pure)."""
 
 from dataclasses import dataclass
 from functools import lru_cache
@@ -11,7 +11,7 @@ import dns.rdatatype
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What a name server said. ``services`` are SRV targets: (name, port)."""
+    """A parsed DNS response. ``services`` are the SRV targets as (name, port)."""
 
     rcode: int
     truncated: bool
@@ -25,12 +25,12 @@ def _template(name: str, kind: str) -> bytes:
 
 
 def question(name: str, kind: str, number: int) -> bytes:
-    """A recursive query for ``kind`` (A, AAAA, SRV), with this message id."""
+    """Return a recursive query for the record type ``kind`` (A, AAAA, SRV), with ``number`` as its message id."""
     return number.to_bytes(2, "big") + _template(name, kind)
 
 
 def answers(wire: bytes, asked: bytes) -> bool:
-    """Whether ``wire`` is a response to ``asked``: same id, same question section (names compared without case)."""
+    """Return True if ``wire`` responds to ``query``: the same id and, ignoring case, the same question section."""
     if len(wire) < len(asked) or wire[:2] != asked[:2] or not wire[2] & 0x80:
         return False
     return wire[12 : len(asked)].lower() == asked[12:].lower() or wire[4:6] == b"\0\0"
@@ -54,5 +54,5 @@ def _parse(wire: bytes) -> Answer | None:
 
 
 def parse(wire: bytes) -> Answer | None:
-    """The answer, None when it is malformed. The same bytes need not be read twice: only the id differs."""
+    """Parse a response, or return None if it is malformed. Results are cached, ignoring the message id."""
     return _parse(wire[2:])

@@ -1,7 +1,7 @@
-"""Faults that a canary process can bring about in itself, as values (pure).
+"""Definitions and effects of the faults that a drill can inject into a canary process (pure).
 
-The same JSON as the store's faults. The network ones touch what goes between a host of ours and a router: a lost packet
-and a partition look like silence, in either direction.
+They use the same JSON as the store's faults. Network faults affect messages between a canary host and a router. A lost
+packet and a partition both appear as no response, in either direction.
 """
 
 from collections.abc import Callable, Iterable
@@ -21,7 +21,7 @@ _FIELDS: dict[str, tuple[frozenset[str], frozenset[str]]] = {
 
 
 class RolePlace(BaseModel):
-    """All components of a role in a zone, or of the whole region when ``zone`` is left out."""
+    """All components with a role in one zone, or in the entire region if ``zone`` is omitted."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -30,7 +30,7 @@ class RolePlace(BaseModel):
 
 
 class Fault(BaseModel):
-    """One fault of a canary process. Fields that are null are as good as left out."""
+    """One fault to inject into a canary process. Null fields count as omitted."""
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
 
@@ -53,11 +53,11 @@ class Fault(BaseModel):
 
     @model_validator(mode="after")
     def _fits_its_kind(self) -> Self:
-        given = {
+        present = {
             name for name in type(self).model_fields if name != "kind" and getattr(self, name) not in (None, False)
         }
         needed, allowed = _FIELDS[self.kind]
-        if given - needed - allowed or needed - given:
+        if present - needed - allowed or needed - present:
             raise ValueError(
                 f"a {self.kind} has exactly: {', '.join(sorted(needed))}; may have: {', '.join(allowed) or '-'}"
             )
@@ -65,7 +65,7 @@ class Fault(BaseModel):
 
 
 class Installation(BaseModel):
-    """The body of ``POST /faults``."""
+    """The body of ``POST /faults``: a fault and the id to install it under."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -75,7 +75,7 @@ class Installation(BaseModel):
 
 @dataclass(frozen=True, slots=True)
 class Component:
-    """A name with its zone and role, known from the configuration and never guessed from the name."""
+    """A router or canary host, with its zone and role taken from the configuration and never guessed from the name."""
 
     name: str
     zone: str | None
@@ -84,7 +84,7 @@ class Component:
 
 @dataclass(frozen=True, slots=True)
 class Toll:
-    """What the network does to one message."""
+    """The delay or loss that injected faults cause for one message."""
 
     delay_seconds: float = 0.0
     lost: bool = False
@@ -94,17 +94,17 @@ FREE = Toll()
 
 
 def is_sick(faults: Iterable[Fault], host: str) -> bool:
-    """Whether this host's network is broken."""
+    """Return True if a ``canary_sick`` fault has cut this host off from the network."""
     return any(fault.kind == "canary_sick" and fault.canary == host for fault in faults)
 
 
 def skew_seconds(faults: Iterable[Fault], host: str) -> float:
-    """How far this host's wall clock is off."""
+    """Return the total clock skew injected into this host."""
     return sum(fault.seconds or 0.0 for fault in faults if fault.kind == "skew" and fault.canary == host)
 
 
 def toll(faults: Iterable[Fault], sender: Component, receiver: Component, draw: Callable[[], float]) -> Toll:
-    """What happens to a message; ``draw`` gives numbers in [0, 1), one for each drop on the way."""
+    """Return the faults' combined effect on a message. ``draw`` supplies a number in [0, 1) for each drop fault."""
     delay, lost = 0.0, False
     for fault in faults:
         if not _concerns(fault, sender, receiver):

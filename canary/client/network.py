@@ -1,4 +1,4 @@
-"""What goes between one host and the world, with the faults that are in force (shell)."""
+"""Apply injected network faults (delay, loss, isolation) to one canary host's traffic (shell)."""
 
 import asyncio
 import errno
@@ -11,12 +11,12 @@ from canary.client.path import Map
 
 
 class Network:
-    """One host's network. Without faults in force it costs one comparison a message."""
+    """The fault injection point for one host's messages. Without active faults it costs one comparison per message."""
 
     def __init__(self, host: Component, faults: Mapping[str, Fault], paths: Map, seed: object = None) -> None:
         self._host = host
         self.faults = faults
-        """Those in force now, by id; empty almost always."""
+        """The active faults by id; almost always empty."""
         self._paths = paths
         self._random = random.Random(f"{host.name}/{seed}")
         self._seeded: Fault | None = None
@@ -24,41 +24,41 @@ class Network:
 
     @property
     def sick(self) -> bool:
-        """Nothing gets out of this host (but its reports)."""
+        """True if a fault blocks all of this host's traffic except its reports to collectors."""
         return bool(self.faults) and is_sick(self.faults.values(), self._host.name)
 
     @property
     def skew_seconds(self) -> float:
-        """How far the wall clock is off."""
+        """The injected skew of the host's wall clock."""
         return skew_seconds(self.faults.values(), self._host.name) if self.faults else 0.0
 
     def refuse_if_sick(self) -> None:
-        """The host's looks at itself fail at once when it is sick; its attempts hang, as on a dead line."""
+        """Raise "network unreachable" if the host is cut off. Self-checks fail at once this way, while probes hang."""
         if self.sick:
             raise OSError(errno.ENETUNREACH, os.strerror(errno.ENETUNREACH))
 
     async def name_service(self) -> None:
-        """A question to the name server leaves the host; a sick host's is never answered."""
+        """Let a DNS query pass, or hang forever if the host is cut off."""
         if self.sick:
             await _silence()
 
     async def outbound(self, address: str) -> None:
-        """A message leaves for ``address``: returns when it would arrive, never if it is lost."""
+        """Wait out the injected delay of a message to ``address``. Never returns if the message is lost."""
         if self.faults:  # an empty dict: the usual case, and the probes' hot path
             await self._pass(address, outbound=True)
 
     async def inbound(self, address: str) -> None:
-        """An answer from ``address``: returns when it would be here, never if it is lost."""
+        """Wait out the injected delay of a response from ``address``. Never returns if the response is lost."""
         if self.faults:
             await self._pass(address, outbound=False)
 
     async def _pass(self, address: str, *, outbound: bool) -> None:
         if self.sick:
             await _silence()
-        toll = self._toll(address, outbound=outbound)
-        if toll.delay_seconds:
-            await asyncio.sleep(toll.delay_seconds)
-        if toll.lost:
+        effect = self._toll(address, outbound=outbound)
+        if effect.delay_seconds:
+            await asyncio.sleep(effect.delay_seconds)
+        if effect.lost:
             await _silence()
 
     def _toll(self, address: str, *, outbound: bool) -> Toll:
@@ -69,7 +69,10 @@ class Network:
         return toll(self.faults.values(), *ends, self._draws(f"{ends[0].name}>{ends[1].name}"))
 
     def _draws(self, way: str) -> Callable[[], float]:
-        """A drop with a seed draws from it on each way by itself, from the start each time that it is put in force."""
+        """Return the random source for drops.
+
+        A seeded drop fault has its own sequence for each direction, which restarts whenever the fault is installed.
+        """
         seeded = next((f for f in self.faults.values() if f.kind == "drop" and f.seed is not None), None)
         if seeded is None:
             return self._random.random
@@ -81,5 +84,5 @@ class Network:
 
 
 async def _silence() -> None:
-    """Wait for what never comes; the attempt's deadline ends it."""
+    """Wait until the attempt's deadline cancels the task."""
     await asyncio.get_running_loop().create_future()

@@ -1,4 +1,4 @@
-"""Whether this machine has any network but itself, and IPv6 (shell)."""
+"""Read Linux's routing tables to find out if this machine has a network at all, and if it has IPv6 (shell)."""
 
 from pathlib import Path
 
@@ -6,7 +6,7 @@ PROC = Path("/proc/net")
 
 
 def has_network(tables: Path = PROC) -> bool:
-    """Whether a route leads over another interface than the loopback: proc(5), /proc/net. Systems that do not tell have one."""
+    """Return True if any route uses a non-loopback interface, or if /proc/net (see proc(5)) cannot be read."""
     try:
         interfaces = {line.split()[0] for line in (tables / "route").read_text().splitlines()[1:]}
     except OSError:
@@ -18,13 +18,15 @@ def has_network(tables: Path = PROC) -> bool:
 
 
 def has_ipv6(tables: Path = PROC) -> bool:
-    """Whether IPv6 leads to the internet: a global address (2000::/3) and a default route. With less, programs prefer IPv4 (RFC 6724, section 5).
+    """Return True if the machine has a global IPv6 address (2000::/3) and a default IPv6 route.
 
-    Systems that do not tell have none.
+    Without both, programs prefer IPv4 (RFC 6724, section 5). Returns False if /proc/net cannot be read.
     """
     try:
         addresses = (tables / "if_inet6").read_text().splitlines()
         routes = [line.split() for line in (tables / "ipv6_route").read_text().splitlines()]
     except OSError:
         return False
-    return any(line[0] in "23" for line in addresses) and any(one[1] == "00" and one[-1] != "lo" for one in routes)
+    return any(line[0] in "23" for line in addresses) and any(
+        route[1] == "00" and route[-1] != "lo" for route in routes
+    )

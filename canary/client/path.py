@@ -1,4 +1,8 @@
-"""Which router, which node, which zones an attempt went through, as far as is known (pure)."""
+"""Work out the router, storage node and zones that a probe attempt went through (pure).
+
+The sources are the configured ``path_hops`` and the response headers. The alarm engine uses the path to locate a
+failure.
+"""
 
 import msgspec
 
@@ -8,16 +12,19 @@ from canary.config.checks import HttpCheck
 from fivenines_core.wire.versions import GATE_ONLY, Versions, header_text, version_text
 
 KNOWN_MAX = 10_000
-"""Ways that are remembered: there are few, and each is gone again and again."""
+"""The size limit of the path cache. There are normally few paths, each used many times."""
 
 ADDRESSES_MAX = 16
-"""Addresses of a check that are told apart in a day: a name may have ever new ones, and each becomes a dimension of its counts."""
+"""The most addresses of one check that are counted separately per day.
+
+A name may keep resolving to new addresses, and each creates new series.
+"""
 
 DAY_SECONDS = 86400.0
 
 
 class Path(msgspec.Struct, frozen=True, gc=False):
-    """The way of one attempt; None where nobody said."""
+    """The components that one attempt went through; None where unknown."""
 
     router: str | None = None
     router_zone: str | None = None
@@ -28,7 +35,7 @@ class Path(msgspec.Struct, frozen=True, gc=False):
 
 
 class Map:
-    """What the configuration says about addresses and names."""
+    """Maps addresses and response headers to paths, using the configured routers and zones."""
 
     def __init__(self, config: CanaryConfig) -> None:
         self._router_at = {hop.address: hop.router for hop in config.path_hops}
@@ -37,35 +44,35 @@ class Map:
         self._day = 0.0
         self._listed = {check.name: getattr(check, "addresses", ()) for check in config.checks}
         self._addresses: dict[str, set[str]] = {}
-        """Of each check: those that are listed there, and those of today."""
+        """For each check, its configured addresses and those seen today."""
         self._versions = {
             check.name: (check.version_header, Versions())
             for check in config.checks
             if isinstance(check, HttpCheck) and check.version_header
         }
-        # Longest first: eu-west-node-1 is of zone eu-west, though there may be a zone eu.
+        # Longest first: eu-west-node-1 is in zone eu-west, even if there is also a zone eu.
         self._prefixes = tuple((f"{zone}-", zone) for zone in sorted(config.zones, key=len, reverse=True))
 
     def component_at(self, address: str) -> Component | None:
-        """The router behind ``IP:port``, if the configuration knows it."""
+        """Return the router at ``IP:port``, if it is configured."""
         router = self._router(address)
         return Component(router, self._zone_of[router], "router") if router else None
 
     def path(self, address: str | None, headers: dict[str, str], partition: str | None) -> Path:
-        """The way of an attempt: the address says which router was meant, the answer's headers correct it."""
-        said = (
+        """Return an attempt's path. The address gives the intended router; the response headers override it."""
+        key = (
             address,
             headers.get("x-router"),
             headers.get("x-replica"),
             headers.get("x-partition") or partition,
             headers.get("x-fivenines-version"),
         )
-        known = self._known.get(said)
-        if known is None:
+        cached = self._known.get(key)
+        if cached is None:
             if len(self._known) >= KNOWN_MAX:
                 self._known.clear()
-            known = self._known[said] = self._path(*said)
-        return known
+            cached = self._known[key] = self._path(*key)
+        return cached
 
     def _path(
         self,
@@ -90,9 +97,10 @@ class Map:
         return self._router_at.get(address) or self._router_at.get(_ip(address))
 
     def path_of_check(self, check: str, address: str | None, headers: dict[str, str], at: float) -> Path:
-        """The way of a check's attempt at UTC ``at``. An address that no hop names is its own router, if the check has others, too.
+        """Return the path of a check's attempt at UTC time ``at``.
 
-        The only one tells nothing that the check's name does not, and would stand in a page in its place.
+        If the check has several addresses, one that is not a configured hop counts as its own router. A sole address
+        does not: it adds nothing to the check's name, and would replace that name in a page.
         """
         path = self.path(address, headers, None)
         if check in self._versions:
@@ -110,10 +118,10 @@ class Map:
         return msgspec.structs.replace(path, router=ip) if ip in known and len(known) > 1 else path
 
     def _node_zone(self, node: str) -> str | None:
-        """Nodes are named after a zone that is configured; any other name says nothing."""
+        """Return the configured zone that the node's name starts with, if any."""
         return next((zone for prefix, zone in self._prefixes if node.startswith(prefix)), None)
 
 
 def _ip(address: str) -> str:
-    """Without the port, as in the configuration."""
+    """Return the address without its port, as the configuration writes it."""
     return address.rpartition(":")[0].strip("[]")

@@ -1,19 +1,19 @@
-"""Connections and addresses that one host keeps, as an SDK would (shell)."""
+"""A canary host's connection pool and address cache, like those of an SDK (shell)."""
 
 from canary.client.connection import HttpConnection
 from canary.client.resolver import Places
 
 Slot = tuple[str, str, int]
-"""Endpoint, IP address, port."""
+"""Endpoint name, IP address and port."""
 
 IDLE_SECONDS = 60.0
 IDLE_PER_SLOT = 4
 
 
 class Pool:
-    """Idle connections by (endpoint, address), and each endpoint's last good addresses.
+    """Idle connections by endpoint and address, and each endpoint's last resolved addresses.
 
-    The addresses outlive a name service that is down; that is why pooled probes survive it.
+    The addresses are kept while DNS is down, so pooled probes survive a DNS outage.
     """
 
     def __init__(self) -> None:
@@ -21,11 +21,11 @@ class Pool:
         self._places: dict[str, Places] = {}
 
     def places(self, endpoint: str) -> Places | None:
-        """The last good addresses, None before the first."""
+        """Return the endpoint's last resolved addresses, or None if there are none yet."""
         return self._places.get(endpoint)
 
     def learn(self, endpoint: str, places: Places) -> None:
-        """Addresses of an endpoint as the name service has them now; connections to others are let go."""
+        """Store the endpoint's current addresses, and close idle connections to any others."""
         if self._places.get(endpoint) == places:
             return
         self._places[endpoint] = places
@@ -34,7 +34,7 @@ class Pool:
                 connection.abort()
 
     def take(self, slot: Slot, now: float) -> HttpConnection | None:
-        """The connection used last that is still open, None when there is none."""
+        """Remove and return the most recently used open connection, or None."""
         idle = self._idle.get(slot)
         while idle:
             connection = idle.pop()
@@ -44,7 +44,7 @@ class Pool:
         return None
 
     def give(self, slot: Slot, connection: HttpConnection, now: float) -> None:
-        """Keep a connection for the next probe if it can be used again."""
+        """Keep the connection for the next probe if it is reusable, else close it."""
         idle = self._idle.get(slot)
         if idle is None:
             idle = self._idle[slot] = []
@@ -55,7 +55,7 @@ class Pool:
         idle.append(connection)
 
     def close(self) -> None:
-        """Close everything."""
+        """Close all idle connections."""
         for idle in self._idle.values():
             for connection in idle:
                 connection.abort()

@@ -1,4 +1,7 @@
-"""An attempt over a connection that is open already (shell): a message out, one back, and no task of its own."""
+"""The fast path of a probe: one request on an open pooled connection, run by callbacks without a task (shell).
+
+Also maps exceptions to failure reasons for all attempts.
+"""
 
 import errno
 import ssl
@@ -18,7 +21,7 @@ from fivenines_core.wire.observation import Phase
 
 
 class Ways(msgspec.Struct, frozen=True):
-    """What a host's attempts share."""
+    """The network, connection pool and deadline timer that a host's attempts share."""
 
     network: Network
     pool: Pool
@@ -26,27 +29,34 @@ class Ways(msgspec.Struct, frozen=True):
 
 
 class PooledAttempt:
-    """One attempt, made ready before it is due: when it starts and when it lands, there is as little to do as can be."""
+    """An attempt that is prepared before it is due, so that starting and finishing it take as little work as possible."""
 
     __slots__ = ("_answer", "_connection", "_ended", "_guard", "_landed", "_request", "_slot", "_ways", "began")
 
-    def __init__(self, ways: Ways, slot: Slot, request: bytes, deadline: float, landed: Callable[[], None]) -> None:
-        """``landed`` is called once it is over; then :meth:`trace` can be asked for."""
-        self._ways = ways
+    def __init__(
+        self, resources: Ways, slot: Slot, request: bytes, deadline: float, on_done: Callable[[], None]
+    ) -> None:
+        """Prepare the attempt. ``on_done`` is called when it is over; :meth:`trace` is available from then on."""
+        self._ways = resources
         self._slot = slot
         self._request = request
-        self._guard = ways.deadlines.call(deadline, self._expire)
+        self._guard = resources.deadlines.call(deadline, self._expire)
         self._connection: HttpConnection | None = None
-        self._landed = landed
+        self._landed = on_done
         self._answer: Response | Exception | None = None
         self._ended = 0.0
         self.began = 0.0
-        """Monotonic."""
+        """The monotonic start time."""
 
     def start(self) -> bool:
-        """Send the request. False: nothing was done and nothing will be, for there is no open connection, a fault is in force, or it is too late."""
-        ways, self.began = self._ways, monotonic()
-        connection = None if ways.network.faults or self._guard.fired else ways.pool.take(self._slot, self.began)
+        """Send the request, or return False and abandon the attempt.
+
+        It is abandoned if there is no open connection, a fault is active, or the deadline has passed.
+        """
+        resources, self.began = self._ways, monotonic()
+        connection = (
+            None if resources.network.faults or self._guard.fired else resources.pool.take(self._slot, self.began)
+        )
         if connection is None:
             self._guard.end()
             return False
@@ -55,7 +65,7 @@ class PooledAttempt:
         return True
 
     def _heard(self, answer: Response | Exception) -> None:
-        """What the connection says came of it."""
+        """Store the response or error, and return the connection to the pool."""
         self._answer, self._ended = answer, monotonic()
         if self._connection is not None:
             self._ways.pool.give(self._slot, self._connection, self._ended)
@@ -63,36 +73,36 @@ class PooledAttempt:
         self._landed()
 
     def _expire(self) -> None:
-        """The deadline has passed; if it was never started, :meth:`start` will see that."""
+        """End the attempt at its deadline. If it has not started yet, :meth:`start` will notice."""
         if self._connection is not None:
             self._connection.drop()
             self._ended = monotonic()
             self._landed()
 
     def trace(self, call_id: str) -> Trace:
-        """What the attempt learned. ``call_id``: the request's own name."""
+        """Return the finished attempt's trace. ``call_id`` is the request's own id."""
         _, ip, port = self._slot
-        answer, trace = (
+        result, trace = (
             self._answer,
             Trace(phase=Phase.WAIT, call_id=call_id, address=address_of(ip, port), ended=self._ended),
         )
-        if isinstance(answer, Response):
+        if isinstance(result, Response):
             trace.phase, trace.http_ms = Phase.HTTP, (self._ended - self.began) * 1000
-            trace.status, trace.headers, trace.body = answer.status, answer.headers, answer.body
-        elif answer is None:
+            trace.status, trace.headers, trace.body = result.status, result.headers, result.body
+        elif result is None:
             trace.fail(timeout_reason(trace.phase))
         else:
-            explain(trace, answer)
+            explain(trace, result)
         return trace
 
 
 def address_of(ip: str, port: int) -> str:
-    """As people write it."""
+    """Return ``IP:port``, with an IPv6 address in brackets."""
     return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
 
 
 def explain(trace: Trace, error: Exception) -> None:
-    """The step under way failed with this error; one that is no answer of the network's is raised again."""
+    """Record in ``trace`` that the current step failed with ``error``. Re-raise anything but a network error."""
     match error:
         case AttemptFailed():
             trace.fail(error.reason, error.detail)

@@ -1,7 +1,7 @@
-"""AWS Signature Version 4 for one request shape: ``POST /`` with a JSON body (pure).
+"""Sign DynamoDB requests (``POST /`` with a JSON body) with AWS Signature Version 4 (pure).
 
-After the AWS General Reference, "Create a signed AWS API request". Signs the same headers in the same order as botocore
-does for DynamoDB, so that a canary's request cannot be told from an SDK's.
+Follows the AWS General Reference, "Create a signed AWS API request". It signs the same headers in the same order as
+botocore does for DynamoDB, so that a canary's signature is indistinguishable from an SDK's.
 """
 
 import hashlib
@@ -12,7 +12,7 @@ CONTENT_TYPE = "application/x-amz-json-1.0"
 
 
 def amz_date(at: float) -> str:
-    """UTC epoch seconds as ``20261123T090000Z``."""
+    """Format UTC epoch seconds as ``20261123T090000Z``."""
     return datetime.fromtimestamp(int(at), UTC).strftime("%Y%m%dT%H%M%SZ")
 
 
@@ -21,23 +21,26 @@ def _hmac(key: bytes, text: str) -> bytes:
 
 
 def signing_key(secret: str, day: str, region: str, service: str) -> bytes:
-    """The key that signs all requests of a day (``20261123``)."""
+    """Derive the key that signs all requests of one day (``20261123``)."""
     key = _hmac(f"AWS4{secret}".encode(), day)
     return _hmac(_hmac(_hmac(key, region), service), "aws4_request")
 
 
 def _block(key: bytes, pad: int) -> "hashlib._Hash":
-    """SHA-256 after one of HMAC's two key blocks (RFC 2104); copied for each message, so that the key is mixed in once a day."""
+    """Return the SHA-256 state after one of HMAC's two key blocks (RFC 2104).
+
+    The state is copied for each message, so the key is hashed only once a day.
+    """
     return hashlib.sha256(bytes(byte ^ pad for byte in key.ljust(64, b"\0")))
 
 
 class Signer:
-    """Signs requests with one access key at a time; keeps the day's derived key and the second's date text."""
+    """Signs requests with one access key at a time, caching the day's derived key and the second's date string."""
 
     def __init__(self, access_key_id: str, secret: str, region: str, service: str = "dynamodb") -> None:
         self._access_key_id = self._secret = ""
         self.token: str | None = None
-        """Of a temporary key: the value of ``X-Amz-Security-Token``."""
+        """The ``X-Amz-Security-Token`` of a temporary key."""
         self._region = region
         self._service = service
         self._day = ""
@@ -48,7 +51,7 @@ class Signer:
 
     @property
     def has_key(self) -> bool:
-        """Whether there is anything to sign with."""
+        """True if an access key is set."""
         return bool(self._access_key_id)
 
     def use(self, access_key_id: str, secret: str, token: str | None = None) -> None:
@@ -57,7 +60,7 @@ class Signer:
         self._day, self._second = "", -1
 
     def sign(self, *, host: str, target: str, body_sha256: str, at: float) -> tuple[str, str]:
-        """The values of ``X-Amz-Date`` and ``Authorization`` at UTC ``at``."""
+        """Return the values of ``X-Amz-Date`` and ``Authorization`` at UTC time ``at``."""
         date = self._at(int(at))
         scope, token = self._scope, f"x-amz-security-token:{self.token}\n" if self.token else ""
         canonical = (

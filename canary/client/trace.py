@@ -1,4 +1,4 @@
-"""What one attempt learned on its way, filled in step by step (pure)."""
+"""The record of one probe attempt: step timings, response and failure, filled in as it proceeds (pure)."""
 
 import msgspec
 
@@ -7,7 +7,7 @@ from fivenines_core.wire.observation import Phase
 
 
 class AttemptFailed(Exception):
-    """A step could not be done: a reason of the outcome table."""
+    """A step of an attempt failed. ``reason`` is a code from :data:`canary.client.classify.OUTCOMES`."""
 
     def __init__(self, reason: str, detail: str | None = None) -> None:
         super().__init__(reason)
@@ -19,7 +19,7 @@ _SENT = frozenset({Phase.SEND, Phase.WAIT, Phase.HTTP})
 
 
 class Trace(msgspec.Struct):
-    """Times in milliseconds. ``phase`` is the step under way; ``verdict`` is set when one failed."""
+    """The timings (in ms) and response of one attempt. ``phase`` is the current step; ``verdict`` is set on failure."""
 
     phase: Phase = Phase.DNS
     call_id: str = ""
@@ -32,18 +32,18 @@ class Trace(msgspec.Struct):
     tls_ms: float | None = None
     http_ms: float | None = None
     certificate_days: float | None = None
-    """Until the certificate ends; only TLS checks look."""
+    """Days until the certificate expires. Only TLS checks set it."""
     warning: Verdict | None = None
-    """What somebody should see to though the attempt succeeded."""
+    """A problem that needs attention although the attempt succeeded."""
     ended: float = 0.0
     verdict: Verdict | None = None
 
     @property
     def request_id(self) -> str | None:
-        """The server's name for the request; without an answer the one that the request itself bore, once it was sent."""
-        theirs = self.headers.get("x-amzn-requestid")
-        return theirs or (self.call_id if self.phase in _SENT and self.call_id else None)
+        """The server's request id, or failing that our own call id if the request was sent."""
+        server_id = self.headers.get("x-amzn-requestid")
+        return server_id or (self.call_id if self.phase in _SENT and self.call_id else None)
 
     def fail(self, reason: str, detail: str | None = None) -> None:
-        """The step under way failed."""
+        """Record that the current step failed."""
         self.verdict = failed(reason, self.phase, detail)

@@ -1,4 +1,4 @@
-"""The canaries' section of ``fivenines.yaml``."""
+"""Models of the ``canary`` section of ``fivenines.yaml``: endpoints, checks, probe rates and collectors."""
 
 from collections import Counter
 from itertools import count
@@ -18,13 +18,13 @@ Seconds = Annotated[float, Field(gt=0)]
 
 
 class Frozen(BaseModel):
-    """Configuration is read once and never changed."""
+    """Base of the configuration models, which are read once and never changed."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 class EndpointConfig(Frozen):
-    """A public name that customers use."""
+    """A public DynamoDB endpoint that customers use and canaries probe."""
 
     name: str = Field(description="short name: standard, fips, dualstack, account")
     host: HostName = Field(description="DNS name, also sent as SNI and Host")
@@ -53,7 +53,7 @@ class EndpointConfig(Frozen):
 
 
 class PathHop(Frozen):
-    """What is known beforehand about an address behind an endpoint."""
+    """The router and zone behind one of an endpoint's addresses."""
 
     address: str = Field(description="IP:port, or IP for all its ports")
     router: str
@@ -61,7 +61,7 @@ class PathHop(Frozen):
 
 
 class SdkConfig(Frozen):
-    """One stream of calls a zone that does what an SDK does by default: several attempts a call, backing off between them."""
+    """One stream of calls per zone that retries with backoff, as an SDK does by default."""
 
     cadence_seconds: float = Field(
         5.0, ge=0, description="a call this often, endpoints and operations in turn; 0: none"
@@ -71,7 +71,7 @@ class SdkConfig(Frozen):
 
 
 class CanaryConfig(Frozen):
-    """Where canaries run, whom they ask, how often, and to whom they report."""
+    """Settings of the canaries: their zones, their targets, their probe rates and their collectors."""
 
     region: str = "local"
     zones: tuple[str, ...] = ("az1", "az2", "az3")
@@ -99,7 +99,7 @@ class CanaryConfig(Frozen):
     )
     fresh_cadence_seconds: Seconds | None = Field(
         None,
-        le=30,  # the alarm engine misses a quick operation's cell that has not answered for a minute
+        le=30,  # the alarm engine reports a frequent operation's cell as missing after a minute without a response
         description="cells on fresh connections are asked no more often than this; up sets 6 for its store",
     )
     deadline_seconds: float = Field(2.0, gt=0, description="an attempt without an answer by then is a timeout")
@@ -146,21 +146,21 @@ class CanaryConfig(Frozen):
     read_token_file: Path | None = Field(None, description="token for /metrics; none: everyone may read")
 
     def cadence_of(self, operation: str) -> float:
-        """How often a cell of this operation is asked."""
+        """Return the seconds between probes of this operation."""
         return self.operation_cadence_seconds.get(operation, self.cadence_seconds)  # type: ignore[call-overload, no-any-return]
 
     def admin_port(self, zone: str) -> int:
-        """Where the canary process of ``zone`` listens."""
-        taken = {self.admin_ports.get(one) for one in self.zones}
+        """Return the port on which the canary process of ``zone`` listens."""
+        taken = {self.admin_ports.get(name) for name in self.zones}
         free = (port for port in count(FIRST_ADMIN_PORT) if port not in taken)
-        return {one: self.admin_ports[one] if one in self.admin_ports else next(free) for one in self.zones}[zone]
+        return {name: self.admin_ports[name] if name in self.admin_ports else next(free) for name in self.zones}[zone]
 
     def echoes(self, zone: str) -> dict[str, tuple[str, int]]:
-        """Where a host of ``zone`` finds the canaries of its own and of other zones; none that would be its own again."""
+        """Return the ``/echo`` address of each zone's canary, omitting other zones that have the address of ``zone``."""
         own = (self.admin_host, self.admin_port(zone))
-        found = {other: (self.admin_host, self.admin_port(other)) for other in self.zones}
-        found |= {other: host_and_port(place, self.admin_port(other)) for other, place in self.peers.items()}
-        return {other: place for other, place in found.items() if place != own} | {zone: own}
+        addresses = {other: (self.admin_host, self.admin_port(other)) for other in self.zones}
+        addresses |= {other: host_and_port(peer, self.admin_port(other)) for other, peer in self.peers.items()}
+        return {other: address for other, address in addresses.items() if address != own} | {zone: own}
 
     @model_validator(mode="after")
     def _check_peers(self) -> Self:

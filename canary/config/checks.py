@@ -1,4 +1,7 @@
-"""The generic probes' part of ``fivenines.yaml``: ``canary.checks`` (docs/reference/canary.md has an example of each kind)."""
+"""Models of ``canary.checks`` in ``fivenines.yaml``: HTTP, TCP, TLS, DNS and Python checks.
+
+``docs/reference/canary.md`` has an example of each kind.
+"""
 
 import ipaddress
 import re
@@ -57,7 +60,7 @@ Address = Annotated[str, AfterValidator(_address)]
 
 
 class Check(BaseModel):
-    """What all kinds have."""
+    """Settings common to all kinds of check."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -68,22 +71,22 @@ class Check(BaseModel):
 
     @property
     def connection(self) -> Literal["fresh", "pooled"]:
-        """``fresh`` unless the kind knows better."""
+        """The connection type: ``fresh`` unless a subclass overrides it."""
         return "fresh"
 
     @property
     def places(self) -> int:
-        """How many places are asked in turn, each at the check's cadence."""
+        """The number of addresses probed in rotation, each at the check's cadence."""
         return 1
 
     @property
     def asked(self) -> str:
-        """What is asked, for people."""
+        """A short description of the request, for messages."""
         return self.name
 
 
 class AddressedCheck(Check):
-    """A check of something that may be served at several addresses."""
+    """A check of a target that may have several addresses."""
 
     addresses: tuple[Address, ...] = Field(
         (), description="IP addresses that are asked in turn; none: those that the name has"
@@ -91,7 +94,7 @@ class AddressedCheck(Check):
 
     @property
     def places(self) -> int:
-        """Each of its own addresses."""
+        """The number of configured addresses, or 1 if there are none."""
         return len(self.addresses) or 1
 
 
@@ -100,7 +103,7 @@ _QUERY_SAFE = "/%:@!$&'()*+,;=-._~?"
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """Where a URL points."""
+    """The host, port, scheme and request path of a URL."""
 
     host: str
     port: int
@@ -110,7 +113,7 @@ class Target:
 
 @lru_cache(maxsize=1024)
 def target(url: str) -> Target:
-    """The parts of a URL that is known to be good."""
+    """Split an already validated URL into its parts."""
     parts = urlsplit(url)
     tls = parts.scheme == "https"
     path = quote(parts.path or "/", safe="/%:@!$&'()*+,;=-._~")
@@ -119,7 +122,7 @@ def target(url: str) -> Target:
 
 
 class HttpCheck(AddressedCheck):
-    """One HTTP request; redirects are answers, not followed."""
+    """A check that sends one HTTP request. Redirects are not followed."""
 
     kind: Literal["http"]
     url: Line = Field(description="http:// or https://, with path and query")
@@ -144,12 +147,12 @@ class HttpCheck(AddressedCheck):
 
     @property
     def connection(self) -> Literal["fresh", "pooled"]:
-        """As configured."""
+        """The connection type that the ``pooled`` setting selects."""
         return "pooled" if self.pooled else "fresh"
 
     @property
     def asked(self) -> str:
-        """Method and URL, without the query, which may hold a secret."""
+        """The method and URL, without the query string, which may hold a secret."""
         return f"{self.method} {urlsplit(self.url)._replace(query='', fragment='').geturl()}"
 
     @model_validator(mode="after")
@@ -176,7 +179,7 @@ class HttpCheck(AddressedCheck):
 
 
 class TcpCheck(AddressedCheck):
-    """A connection; then, if wanted, something sent and something expected."""
+    """A check that opens a TCP connection, and optionally sends text and expects a reply."""
 
     kind: Literal["tcp"]
     host: HostName
@@ -188,12 +191,12 @@ class TcpCheck(AddressedCheck):
 
     @property
     def asked(self) -> str:
-        """Where to."""
+        """The protocol, host and port."""
         return f"TCP {self.host}:{self.port}"
 
 
 class TlsCheck(AddressedCheck):
-    """A handshake: chain and host name verified, days until the certificate ends."""
+    """A TLS handshake that verifies the chain and host name, and checks the days until the certificate expires."""
 
     kind: Literal["tls"]
     host: HostName
@@ -208,12 +211,12 @@ class TlsCheck(AddressedCheck):
 
     @property
     def asked(self) -> str:
-        """Where to."""
+        """The protocol, host and port."""
         return f"TLS {self.host}:{self.port}"
 
 
 class DnsCheck(Check):
-    """One question to one name server, over UDP, over TCP when the answer is cut."""
+    """A check that sends one query to one name server, over UDP, or TCP if the response is truncated."""
 
     kind: Literal["dns"]
     query: HostName = Field(description="the name")
@@ -230,12 +233,12 @@ class DnsCheck(Check):
 
     @property
     def asked(self) -> str:
-        """Kind of record and name."""
+        """The record type and name."""
         return f"DNS {self.type} {self.query}"
 
 
 class PythonCheck(Check):
-    """An async function of an installed package, by its name in the entry point group ``fivenines.probes``."""
+    """A check that calls an async function, registered by a package in the entry point group ``fivenines.probes``."""
 
     kind: Literal["python"]
     probe: str = Field(min_length=1, max_length=100, description="entry point's name")

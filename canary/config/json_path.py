@@ -1,6 +1,7 @@
-"""A small, strict way to point into JSON: ``status``, ``nodes[0].state``, ``$.nodes[-1]["with.dot"]`` (pure).
+"""Parse and evaluate the paths of ``expect_json``: ``status``, ``nodes[0].state``, ``$.nodes[-1]["a.b"]`` (pure).
 
-A subset of JSONPath (RFC 9535) that always points at one value: names, ``["quoted names"]`` and indices; no wildcards, no filters.
+They are a strict subset of JSONPath (RFC 9535) that always selects one value: names, ``["quoted names"]`` and indices,
+without wildcards or filters.
 """
 
 import re
@@ -10,7 +11,7 @@ _STEP = re.compile(r"""\.?([A-Za-z_][A-Za-z0-9_-]*)|\[(-?\d+)\]|\["((?:[^"\\]|\\
 
 
 class _Missing:
-    """There is nothing there."""
+    """The type of ``MISSING``, the result of a path that matches nothing."""
 
     def __repr__(self) -> str:
         return "nothing"
@@ -20,24 +21,24 @@ MISSING: Final = _Missing()
 
 
 def steps(path: str) -> tuple[str | int, ...]:
-    """The path's names and indices; raises ValueError when it is none."""
+    """Split a path into its names and indices. Raises ValueError if it is invalid."""
     text = path.removeprefix("$")
-    found: list[str | int] = []
+    parsed: list[str | int] = []
     at = 0
     while at < len(text):
         step = _STEP.match(text, at)
-        if step is None or (text[at] != "[" and (text[at] == ".") != bool(found or path.startswith("$"))):
+        if step is None or (text[at] != "[" and (text[at] == ".") != bool(parsed or path.startswith("$"))):
             raise ValueError(f"not a path at '{text[at:]}': names joined by dots, [0] and [\"name\"]")
         name, index, quoted = step.groups()
-        found.append(int(index) if index else name or re.sub(r"\\(.)", r"\1", quoted))
+        parsed.append(int(index) if index else name or re.sub(r"\\(.)", r"\1", quoted))
         at = step.end()
-    if not found and path != "$":
+    if not parsed and path != "$":
         raise ValueError("an empty path; '$' is the whole document")
-    return tuple(found)
+    return tuple(parsed)
 
 
 def find(document: object, path: str) -> object:
-    """The value at ``path``, or :data:`MISSING`."""
+    """Return the value at ``path``, or :data:`MISSING`."""
     value = document
     for step in steps(path):
         has = isinstance(step, str) and step in value if isinstance(value, dict) else _holds(value, step)
@@ -52,7 +53,7 @@ def _holds(value: object, index: str | int) -> bool:
 
 
 def equal(found: object, wanted: object) -> bool:
-    """As JSON compares: ``true`` is not 1, but 1 is 1.0."""
+    """Compare two values as JSON does: ``true`` is not 1, but 1 is 1.0."""
     if isinstance(found, bool) or isinstance(wanted, bool):
         return found is wanted
     if isinstance(found, list) and isinstance(wanted, list):

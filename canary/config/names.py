@@ -1,4 +1,4 @@
-"""Names of hosts and name servers as people write them, in the form that the wire has (pure)."""
+"""Validate and normalize the host names, name servers and ``HOST:PORT`` values in the configuration (pure)."""
 
 import ipaddress
 from typing import Annotated
@@ -11,9 +11,10 @@ DNS_PORT = 53
 
 
 def a_labels(name: str) -> str:
-    """``müller.example`` as ``xn--mller-kva.example``, in questions, Host headers and TLS: RFC 5891, section 4.4; RFC 3986, section 3.2.2.
+    """Convert a name such as ``müller.example`` to ``xn--mller-kva.example``, for DNS, Host headers and TLS.
 
-    Labels of ASCII alone stay as they are, also those that no host may have, such as ``_sip``.
+    See RFC 5891, section 4.4, and RFC 3986, section 3.2.2. ASCII labels are unchanged, even those that are invalid in a
+    host name, such as ``_sip``.
     """
     if name.isascii():
         return name
@@ -28,7 +29,7 @@ def _host(text: str) -> str:
 
 
 def _name_server(text: str) -> str:
-    """With port 53 unless it says another: RFC 1035, section 4.2."""
+    """Return the name server as ``IP:port``, with port 53 by default (RFC 1035, section 4.2)."""
     try:
         address = ipaddress.ip_address(text.strip("[]"))
     except ValueError:
@@ -40,7 +41,10 @@ def _name_server(text: str) -> str:
 
 
 def host_and_port(text: str, port: int) -> tuple[str, int]:
-    """The parts of ``HOST`` or ``HOST:PORT``, with ``port`` unless it says another; IPv6 as in URLs, or bare: RFC 3986, section 3.2."""
+    """Split ``HOST`` or ``HOST:PORT``, with ``port`` as the default.
+
+    An IPv6 address may be bare, or bracketed as in URLs (RFC 3986, section 3.2).
+    """
     try:
         return str(ipaddress.ip_address(text.strip("[]"))), port
     except ValueError:

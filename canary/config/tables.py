@@ -1,4 +1,7 @@
-"""The tables that ``canary.endpoints`` lead to, each with the key that signs its requests: what an endpoint leaves out, all share."""
+"""Group ``canary.endpoints`` by the DynamoDB table they reach and the access key that signs their requests.
+
+Settings that an endpoint omits default to those of the ``canary`` section.
+"""
 
 import re
 from dataclasses import dataclass
@@ -12,9 +15,10 @@ _AWS_HOST = re.compile(r"(?:^|\.)(?:dynamodb|ddb)(?:-fips)?\.([a-z0-9-]+)\.(?:am
 
 @dataclass(frozen=True, slots=True)
 class KeySettings:
-    """Where the key comes from, and the region that it signs for. ``as_sdks_do``: neither id nor file, but by ``profile`` or environment.
+    """The source of an access key, and the region it signs for.
 
-    ``is_named``: somebody has set one; else that of the environment signs, if there is one.
+    ``as_sdks_do`` means that the key is found by ``profile`` or the environment instead of an id and a file.
+    ``is_named`` means that a key is configured explicitly; otherwise the environment's key is used, if there is one.
     """
 
     access_key_id: str
@@ -27,10 +31,10 @@ class KeySettings:
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A table, and the endpoints that lead to it with the same key.
+    """A table, and the endpoints that reach it with the same access key.
 
-    ``region``: what the names of the canaries' items begin with. Of a global table another region's canaries write the same keys, and the
-    last writer wins ("Global tables", Amazon DynamoDB Developer Guide).
+    ``region`` is the prefix of the canaries' item names. Without it, other regions' canaries would write the same keys
+    of a global table, where the last writer wins ("Global tables", Amazon DynamoDB Developer Guide).
     """
 
     service: str | None
@@ -41,34 +45,37 @@ class Table:
 
     @property
     def label(self) -> str:
-        """What counts call it."""
+        """The table name under which results are counted."""
         return f"{self.service}/{self.name}" if self.service else self.name
 
     @property
     def other_regions(self) -> list[str]:
-        """Those whose canaries write to other replicas of a global table."""
+        """The other regions whose canaries write to replicas of this global table."""
         return sorted({name for endpoint in self.endpoints for name in endpoint.replicas} - {self.key.region})
 
 
 def tables(config: CanaryConfig) -> tuple[Table, ...]:
-    """In the order of their first endpoints."""
-    found: dict[tuple[str | None, str, KeySettings], list[EndpointConfig]] = {}
+    """Return the configured tables, in the order of their first endpoints."""
+    endpoints_by_table: dict[tuple[str | None, str, KeySettings], list[EndpointConfig]] = {}
     for endpoint in config.endpoints:
-        place = (endpoint.service, endpoint.table or config.table, _key(endpoint, config))
-        found.setdefault(place, []).append(endpoint)
+        identity = (endpoint.service, endpoint.table or config.table, _key(endpoint, config))
+        endpoints_by_table.setdefault(identity, []).append(endpoint)
     return tuple(
         Table(service, name, key, tuple(endpoints), f"{config.region}/{key.region}")
-        for (service, name, key), endpoints in found.items()
+        for (service, name, key), endpoints in endpoints_by_table.items()
     )
 
 
 def _key(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings:
-    named = re.search(_AWS_HOST, endpoint.host)
-    own = endpoint.signing_region or (
-        named.group(1) if named and "signing_region" not in config.model_fields_set else None
+    aws_match = re.search(_AWS_HOST, endpoint.host)
+    endpoint_region = endpoint.signing_region or (
+        aws_match.group(1) if aws_match and "signing_region" not in config.model_fields_set else None
     )
-    region, secret = own or config.signing_region, endpoint.secret_access_key_file or config.secret_access_key_file
-    if endpoint.profile is not None or (named and secret is None):
+    region, secret = (
+        endpoint_region or config.signing_region,
+        endpoint.secret_access_key_file or config.secret_access_key_file,
+    )
+    if endpoint.profile is not None or (aws_match and secret is None):
         return KeySettings("", None, region, as_sdks_do=True, profile=endpoint.profile)
     is_named = bool(endpoint.access_key_id or secret) or "access_key_id" in config.model_fields_set
     return KeySettings(endpoint.access_key_id or config.access_key_id, secret, region, is_named=is_named)

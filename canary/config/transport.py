@@ -1,4 +1,4 @@
-"""Configuration of the spool, and of JetStream as the way to the collectors."""
+"""Settings for delivering results to collectors: the on-disk spool, TLS and NATS JetStream."""
 
 from pathlib import Path
 from typing import Self
@@ -9,7 +9,7 @@ from fivenines_core.io.nats_access import NatsAccess
 
 
 class SpoolConfig(BaseModel):
-    """Where reports wait that no collector has taken yet."""
+    """The spool, which holds results until a collector has acknowledged them."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -28,7 +28,7 @@ class SpoolConfig(BaseModel):
 
 
 class CollectorTlsConfig(BaseModel):
-    """How collectors at https addresses are known, and how the canary shows who it is."""
+    """TLS for https collectors: the CA that verifies them, and the canary's client certificate."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 

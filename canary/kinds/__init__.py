@@ -1,1 +1,1 @@
-"""How to ask each kind of target, and how to read its answer."""
+"""The kinds of probe (DynamoDB, HTTP, TCP, TLS, DNS and Python): their requests and response validation."""

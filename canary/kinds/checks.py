@@ -1,6 +1,7 @@
-"""Carries out the generic checks of one host: HTTP, TCP, TLS, DNS and Python functions (shell).
+"""Run one canary host's generic checks: HTTP, TCP, TLS, DNS and Python functions (shell).
 
-Each is one attempt with one deadline, timed step by step like the store's probes; every failure is a reason of the outcome table.
+Each check is one attempt with one deadline, timed step by step like the DynamoDB probes. Every failure gets a reason
+code from :mod:`canary.client.classify`.
 """
 
 import asyncio
@@ -38,7 +39,7 @@ DAY_SECONDS = 86400.0
 
 
 class Checks:
-    """One host's generic checks. Raises ValueError when a Python check names no installed function, or a login cannot be read."""
+    """Runs one host's checks. Raises ValueError if a Python check's function or a check's credentials are missing."""
 
     def __init__(self, checks: tuple[AnyCheck, ...], host: Host, network: Network, resolver: Resolver) -> None:
         self._host = host
@@ -56,7 +57,7 @@ class Checks:
     async def run(
         self, check: AnyCheck, number: int, deadline: float, address: str | None = None
     ) -> tuple[Trace, Verdict]:
-        """One attempt; ``number`` picks the address, unless it is to be ``address`` (``IP:port``). The deadline is monotonic."""
+        """Make one attempt by the monotonic ``deadline``, at ``address`` (``IP:port``) or the one ``number`` selects."""
         if isinstance(check, HttpCheck):
             return await self._http(check, number, deadline, address)
         trace = Trace()
@@ -80,20 +81,20 @@ class Checks:
         endpoint = _endpoint(check)
         connection = Connection.POOLED if check.pooled else Connection.FRESH
         build = lambda host: http_request(check, host)  # noqa: E731
-        asker = self._asker(str(check.ca_file) if check.ca_file else None)
-        trace = await asker.attempt(Request(endpoint, connection, number, build, deadline, address=address))
+        client = self._asker(str(check.ca_file) if check.ca_file else None)
+        trace = await client.attempt(Request(endpoint, connection, number, build, deadline, address=address))
         if trace.verdict is not None:
             return trace, trace.verdict
-        wrong = http_problem(check, trace.status or 0, trace.headers, trace.body)
-        if wrong is None:
+        problem = http_problem(check, trace.status or 0, trace.headers, trace.body)
+        if problem is None:
             return trace, SUCCESS
-        phase = Phase.HTTP if wrong[0] in ("unexpected_status", "header_mismatch") else Phase.SEMANTIC
-        return trace, failed(wrong[0], phase, wrong[1])
+        phase = Phase.HTTP if problem[0] in ("unexpected_status", "header_mismatch") else Phase.SEMANTIC
+        return trace, failed(problem[0], phase, problem[1])
 
     async def refresh(self, seconds: float) -> None:
-        """Look up anew where pooled checks go: a service that moves would else be asked at its old address for ever."""
-        asker = self._asker(None)
-        await asyncio.gather(*(asker.refresh(_endpoint(check), seconds) for check in self._pooled))
+        """Re-resolve the addresses of pooled checks, so that a service that moves is not probed at its old address."""
+        client = self._asker(None)
+        await asyncio.gather(*(client.refresh(_endpoint(check), seconds) for check in self._pooled))
 
     def _asker(self, ca_file: str | None) -> Asker:
         if ca_file not in self._askers:
@@ -116,24 +117,24 @@ class Checks:
     async def _expect(
         self, loop: asyncio.AbstractEventLoop, sock: socket.socket, pattern: re.Pattern[bytes], trace: Trace
     ) -> None:
-        """Read until the pattern is there; an answer that ends or is too long without it is another answer."""
-        said = b""
-        while not pattern.search(said):
+        """Read until ``pattern`` matches. Fail if the response ends or grows too long without a match."""
+        received = b""
+        while not pattern.search(received):
             piece = await loop.sock_recv(sock, 4096)
-            said += piece
-            if not piece or len(said) > MAX_ANSWER_BYTES:
+            received += piece
+            if not piece or len(received) > MAX_ANSWER_BYTES:
                 trace.phase = Phase.SEMANTIC
-                raise AttemptFailed("answer_mismatch", f"{said[:80]!r}, expected /{pattern.pattern.decode()}/")
+                raise AttemptFailed("answer_mismatch", f"{received[:80]!r}, expected /{pattern.pattern.decode()}/")
         await self._network.inbound(trace.address or "")
 
     @contextlib.asynccontextmanager
     async def _connected(
         self, check: TcpCheck | TlsCheck, number: int, address: str | None, trace: Trace
     ) -> AsyncIterator[socket.socket]:
-        """A TCP connection to one of the check's addresses, closed afterwards."""
+        """Connect to one of the check's addresses for the duration of the block."""
         endpoint = EndpointConfig(name=check.name, host=check.host, port=check.port, addresses=check.addresses)
-        places = await self._asker(None).resolve(endpoint, trace)
-        ip, port = place(places, number, address)
+        addresses = await self._asker(None).resolve(endpoint, trace)
+        ip, port = place(addresses, number, address)
         trace.address = address_of(ip, port)
         trace.phase = Phase.TCP
         began = monotonic()
@@ -157,14 +158,17 @@ class Checks:
             )
             trace.tls_ms = (monotonic() - began) * 1000
             try:
-                shown = transport.get_extra_info("ssl_object").getpeercert(binary_form=True)
+                der = transport.get_extra_info("ssl_object").getpeercert(binary_form=True)
             finally:
                 transport.abort()
-        certificate = x509.load_der_x509_certificate(shown)
-        ends, life = certificate.not_valid_after_utc, certificate.not_valid_after_utc - certificate.not_valid_before_utc
-        left = trace.certificate_days = (ends.timestamp() - time.time()) / DAY_SECONDS
-        if left < least_days(check, life.total_seconds() / DAY_SECONDS):
-            trace.warning = failed("certificate_expires_soon", Phase.TLS, f"ends at {ends:%Y-%m-%d %H:%M} UTC")
+        certificate = x509.load_der_x509_certificate(der)
+        expiry, validity = (
+            certificate.not_valid_after_utc,
+            certificate.not_valid_after_utc - certificate.not_valid_before_utc,
+        )
+        days_left = trace.certificate_days = (expiry.timestamp() - time.time()) / DAY_SECONDS
+        if days_left < least_days(check, validity.total_seconds() / DAY_SECONDS):
+            trace.warning = failed("certificate_expires_soon", Phase.TLS, f"ends at {expiry:%Y-%m-%d %H:%M} UTC")
 
     async def _dns(self, check: DnsCheck, trace: Trace) -> None:
         trace.phase = Phase.DNS
@@ -174,12 +178,12 @@ class Checks:
         await self._network.name_service()
         wire = await resolver.exchange(check.query, check.type)
         trace.dns_ms = (monotonic() - began) * 1000
-        wrong = dns_problem(check, wire)
-        if wrong is not None:
-            raise AttemptFailed(*wrong)
+        problem = dns_problem(check, wire)
+        if problem is not None:
+            raise AttemptFailed(*problem)
 
     def _name_server(self, check: DnsCheck) -> Resolver:
-        """The check's own, the canaries' for this name, or the machine's first."""
+        """Return the check's own name server, else the one configured for this name, else the system's first."""
         common = self._resolver.of(check.query)
         if check.server is None and common.server is not None:
             return common
@@ -201,26 +205,26 @@ class Checks:
             raise AttemptFailed("check_raised", f"{type(error).__name__}: {error}") from error
 
     def close(self) -> None:
-        """Close kept connections and sockets."""
+        """Close pooled connections and DNS sockets."""
         self._pool.close()
         for resolver in self._resolvers.values():
             resolver.close()
 
 
 def _endpoint(check: HttpCheck) -> EndpointConfig:
-    where = target(check.url)
-    return EndpointConfig(name=check.name, host=where.host, port=where.port, tls=where.tls, addresses=check.addresses)
+    url = target(check.url)
+    return EndpointConfig(name=check.name, host=url.host, port=url.port, tls=url.tls, addresses=check.addresses)
 
 
 @lru_cache(maxsize=1024)
 def _request(method: str, url: str, headers: tuple[tuple[str, str], ...], body: str | None, host: str) -> bytes:
-    given = {name.lower() for name, _ in headers}
+    header_names = {name.lower() for name, _ in headers}
     lines = [f"{method} {target(url).path} HTTP/1.1"]
-    if "host" not in given:
+    if "host" not in header_names:
         lines.append(f"Host: {host}")
-    if "user-agent" not in given:
+    if "user-agent" not in header_names:
         lines.append("User-Agent: fivenines-canary")
-    if "accept-encoding" not in given:  # without it any coding would do: RFC 9110, section 12.5.3
+    if "accept-encoding" not in header_names:  # without it any coding would do: RFC 9110, section 12.5.3
         lines.append("Accept-Encoding: identity")
     lines += [f"{name}: {value}" for name, value in headers]
     payload = (body or "").encode()
@@ -230,22 +234,22 @@ def _request(method: str, url: str, headers: tuple[tuple[str, str], ...], body: 
 
 
 def http_request(check: HttpCheck, host: str) -> bytes:
-    """The HTTP/1.1 request; ``host``: the Host header unless the check sets its own. Built once."""
+    """Return the HTTP/1.1 request bytes (cached). ``host`` is the Host header unless the check sets its own."""
     return _request(check.method, check.url, (*check.headers.items(), *secret_headers(check).items()), check.body, host)
 
 
 def _machines_name_server() -> str:
     try:
-        found = dns.resolver.get_default_resolver().nameservers
+        servers = dns.resolver.get_default_resolver().nameservers
     except dns.resolver.NoResolverConfiguration as error:
         raise AttemptFailed("dns_unreachable", "this machine has no name server: name one in the check") from error
-    address = str(found[0])
+    address = str(servers[0])
     return f"[{address}]:53" if ":" in address else f"{address}:53"
 
 
 @contextlib.contextmanager
 def _failures(trace: Trace) -> Iterator[None]:
-    """Whatever a step raises is the attempt's verdict."""
+    """Record a timeout or network error raised in the block as the attempt's verdict."""
     try:
         yield
     except TimeoutError:
@@ -255,7 +259,7 @@ def _failures(trace: Trace) -> Iterator[None]:
 
 
 def load_probe(name: str) -> Probe:
-    """The async function that an installed package offers under this name; raises ValueError with what there is."""
+    """Load the async function registered under ``name``. Raises ValueError, listing the available names."""
     offered = {entry.name: entry for entry in entry_points(group=GROUP)}
     if name not in offered:
         raise ValueError(
@@ -264,4 +268,4 @@ def load_probe(name: str) -> Probe:
     probe = offered[name].load()
     if not inspect.iscoroutinefunction(probe):
         raise ValueError(f"probe {name!r} is no async function")
-    return probe  # type: ignore[no-any-return]  # what an entry point holds is not known before
+    return probe  # type: ignore[no-any-return]  # an entry point's type is not known statically

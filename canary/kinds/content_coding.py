@@ -1,6 +1,6 @@
-"""What an HTTP answer's body says, whatever it was packed in (pure): RFC 9110, section 8.4.1.
+"""Decompress an HTTP response body according to its Content-Encoding, RFC 9110, section 8.4.1 (pure).
 
-Canaries ask for ``identity``. Some servers compress all the same: those that keep their pages compressed know no other form.
+Canaries request ``identity``, but some servers store their pages compressed and send them that way regardless.
 """
 
 import gzip
@@ -9,7 +9,10 @@ from io import BytesIO
 
 
 def unpacked(body: bytes, coding: str, most: int) -> bytes:
-    """The content, cut after ``most`` bytes and one more: a small body may hold a huge one. Raises ValueError when it cannot be read."""
+    """Return the decoded body. Raises ValueError if it cannot be decoded.
+
+    Decompression stops after ``max_bytes + 1`` bytes, because a small body may expand to a huge one.
+    """
     match coding.strip().lower():
         case "" | "identity":
             return body

@@ -1,4 +1,4 @@
-"""What the answers to HTTP and DNS checks must hold (pure). DNS messages are read by dnspython."""
+"""Compare the results of HTTP, TLS and DNS checks with their configured expectations (pure)."""
 
 import codecs
 import re
@@ -21,7 +21,7 @@ _SHOWN = 80
 
 
 def http_problem(check: HttpCheck, status: int, headers: Mapping[str, str], body: bytes) -> tuple[str, str] | None:
-    """The first thing that is not as expected: a reason of the outcome table and the detail; header names in lower case."""
+    """Return the reason code and detail of the first unmet expectation, or None. Header names must be lower case."""
     if status not in check.expect_status:
         return "unexpected_status", f"status {status}, expected {', '.join(map(str, check.expect_status))}"
     for name, pattern in check.expect_headers.items():
@@ -43,16 +43,17 @@ def http_problem(check: HttpCheck, status: int, headers: Mapping[str, str], body
 
 
 def _text(body: bytes, content_type: str) -> str:
-    """By its byte-order mark, its header, or the page's own first 1024 bytes: HTML, "Determining the character encoding".
+    """Decode a body by its byte order mark, its header or its first 1024 bytes.
 
-    Valid UTF-8 is taken as that first, because many servers name ISO-8859-1 whatever they send.
+    See HTML, "Determining the character encoding". Valid UTF-8 is tried first, because many servers declare ISO-8859-1
+    whatever they send.
     """
     if body.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return body.decode("utf-16", "replace")
-    named = re.search(
+    declared = re.search(
         r"""(?i)(?:charset|encoding)\s*=\s*["']?([\w-]+)""", f"{content_type} {body[:1024].decode('latin-1')}"
     )
-    charset = named[1].lower() if named else "utf-8"
+    charset = declared[1].lower() if declared else "utf-8"
     if not charset.startswith(("utf-16", "iso-2022")):
         with suppress(UnicodeDecodeError):
             return body.decode("utf-8-sig")
@@ -76,19 +77,19 @@ def _json_problem(check: HttpCheck, text: str) -> tuple[str, str] | None:
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
         return "json_mismatch", f"not JSON: {error}"
     for path, wanted in check.expect_json.items():
-        found = find(document, path)
-        if not equal(found, wanted):
-            return "json_mismatch", f"{path} is {_short(found)}, expected {_short(wanted)}"
+        actual = find(document, path)
+        if not equal(actual, wanted):
+            return "json_mismatch", f"{path} is {_short(actual)}, expected {_short(wanted)}"
     return None
 
 
-def least_days(check: TlsCheck, life_days: float) -> float:
-    """How many days a certificate that lives ``life_days`` must have left.
+def least_days(check: TlsCheck, validity_days: float) -> float:
+    """Return the days that a certificate valid for ``validity_days`` must have left.
 
-    Certbot renews with a third of the life left, or half if it lives less than ten days (EFF, "Certbot 4.0: Long Live Short-Lived Certs!"):
-    with a sixth left that is overdue.
+    Certbot renews with a third of the validity left, or half if that is under ten days (EFF, "Certbot 4.0: Long Live
+    Short-Lived Certs!"). So with a sixth left, renewal is overdue.
     """
-    return min(14.0, life_days / 6) if check.min_days is None else check.min_days
+    return min(14.0, validity_days / 6) if check.min_days is None else check.min_days
 
 
 def _short(value: object) -> str:
@@ -97,7 +98,7 @@ def _short(value: object) -> str:
 
 
 def dns_problem(check: DnsCheck, wire: bytes) -> tuple[str, str] | None:
-    """The first thing that is not as expected: a reason of the outcome table and the detail."""
+    """Return the reason code and detail of the first unmet expectation, or None."""
     try:
         message = dns.message.from_wire(wire, ignore_trailing=True)
     except (dns.exception.DNSException, ValueError) as error:
@@ -106,25 +107,28 @@ def dns_problem(check: DnsCheck, wire: bytes) -> tuple[str, str] | None:
     if rcode != check.expect_rcode:
         return _unanswered(rcode), f"{rcode}, expected {check.expect_rcode}"
     kind = dns.rdatatype.from_text(check.type)
-    found = {record.to_text().lower() for rrset in message.answer if rrset.rdtype == kind for record in rrset}
+    actual = {record.to_text().lower() for rrset in message.answer if rrset.rdtype == kind for record in rrset}
     wanted = {_canonical(check, text) for text in check.expect_answers}
-    if wanted - found:
-        return "dns_wrong_answers", f"no {', '.join(sorted(wanted - found))} among {', '.join(sorted(found)) or 'none'}"
-    if check.only and found - wanted:
-        return "dns_wrong_answers", f"unexpected: {', '.join(sorted(found - wanted))}"
-    least = check.min_answers if check.min_answers is not None else int(check.expect_rcode == "NOERROR")
-    if len(found) < least:
-        return ("dns_too_few_answers" if found else "dns_empty"), f"{len(found)} answers, expected {least}"
+    if wanted - actual:
+        return (
+            "dns_wrong_answers",
+            f"no {', '.join(sorted(wanted - actual))} among {', '.join(sorted(actual)) or 'none'}",
+        )
+    if check.only and actual - wanted:
+        return "dns_wrong_answers", f"unexpected: {', '.join(sorted(actual - wanted))}"
+    minimum = check.min_answers if check.min_answers is not None else int(check.expect_rcode == "NOERROR")
+    if len(actual) < minimum:
+        return ("dns_too_few_answers" if actual else "dns_empty"), f"{len(actual)} answers, expected {minimum}"
     return None
 
 
 def _unanswered(rcode: str) -> str:
-    words = {"NXDOMAIN": "dns_nxdomain", "SERVFAIL": "dns_servfail", "REFUSED": "dns_refused"}
-    return words.get(rcode, "dns_wrong_rcode")
+    reasons = {"NXDOMAIN": "dns_nxdomain", "SERVFAIL": "dns_servfail", "REFUSED": "dns_refused"}
+    return reasons.get(rcode, "dns_wrong_rcode")
 
 
 def _canonical(check: DnsCheck, text: str) -> str:
-    """A record as dnspython writes it, so that spelling does not matter; text that is no record stays as it is."""
+    """Normalize a record to dnspython's spelling, in lower case. Text that is not a record is only lower-cased."""
     try:
         return str(dns.rdata.from_text(dns.rdataclass.IN, check.type, text)).lower()
     except (dns.exception.DNSException, ValueError):

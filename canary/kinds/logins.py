@@ -1,4 +1,4 @@
-"""The headers of a check that come from files: its token, its password, and others (shell)."""
+"""Build an HTTP check's secret headers from files: bearer token, Basic auth and custom headers (shell)."""
 
 from base64 import b64encode
 
@@ -7,14 +7,14 @@ from fivenines_core.io.secret_file import secret_in, token_in
 
 
 def secret_headers(check: HttpCheck) -> dict[str, str]:
-    """As the files have them now. Raises ``ValueError`` for a file that was never usable."""
+    """Return the headers from the files' current contents. Raises ``ValueError`` if a file has never been usable."""
     try:
-        found = {name: token_in(file) for name, file in check.header_files.items()}
+        headers = {name: token_in(file) for name, file in check.header_files.items()}
         if check.token_file:
-            found["Authorization"] = f"Bearer {token_in(check.token_file)}"
+            headers["Authorization"] = f"Bearer {token_in(check.token_file)}"
         if check.password_file:  # RFC 7617, section 2
             login = f"{check.username}:{secret_in(check.password_file)}"
-            found["Authorization"] = f"Basic {b64encode(login.encode()).decode()}"
+            headers["Authorization"] = f"Basic {b64encode(login.encode()).decode()}"
     except (OSError, ValueError) as error:
         raise ValueError(f"the login of the check {check.name}: {error}") from error
-    return found
+    return headers

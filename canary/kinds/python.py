@@ -1,7 +1,8 @@
-"""The contract of probes written in Python: an async function in the entry point group ``fivenines.probes`` (pure).
+"""The interface for probes written in Python: async functions in the entry point group ``fivenines.probes`` (pure).
 
-The function takes a :class:`ProbeContext`, returns nothing when all is well, and raises when it is not: :class:`ProbeFailed` with a
-text of its own, or anything else. It must not block, and it is cancelled at its deadline.
+The function takes a :class:`ProbeContext`. It returns nothing if the target is healthy, and otherwise raises
+:class:`ProbeFailed` with its own message, or any other exception. It must not block, and it is cancelled at its
+deadline.
 """
 
 from collections.abc import Awaitable, Callable, Mapping
@@ -11,12 +12,12 @@ GROUP = "fivenines.probes"
 
 
 class ProbeFailed(Exception):
-    """What was probed is not well; the text says why and reaches the page (200 characters)."""
+    """The target is unhealthy. The first 200 characters of the message appear in the page."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProbeContext:
-    """What a function gets. ``deadline``: loop-monotonic seconds (``time.monotonic()``) after which it is cancelled."""
+    """The argument of a probe function. It is cancelled at ``deadline``, a ``time.monotonic()`` time."""
 
     name: str
     host: str

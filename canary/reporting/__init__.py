@@ -1,1 +1,1 @@
-"""What was observed, on its way to the collectors: nothing lost in silence, nothing told twice."""
+"""Count probe results and deliver them to the collectors, without duplicates or unreported losses."""

@@ -1,6 +1,6 @@
-"""What a host meant to ask while it was not there (pure): a gap that nobody tells would look like nothing was wrong.
+"""Count the probes that a canary host missed while it was down, so that the gap does not look healthy (pure).
 
-The schedule follows from the configuration and the time alone, so a host's next life knows what its last one missed.
+The schedule depends only on the configuration and the time, so a restarted host can compute what it missed.
 """
 
 import math
@@ -15,11 +15,11 @@ from fivenines_core.wire.series import Unobserved
 
 CANARY_DOWN = "canary_down"
 TELL_MOST_SECONDS = 6 * 86400.0
-"""The ledger takes nothing older than a week."""
+"""The longest downtime that is reported, since the collector accepts nothing older than a week."""
 
 
 def absent(config: CanaryConfig, host: Host, host_count: int, *, since: float, until: float) -> tuple[Unobserved, ...]:
-    """The intended probes of ``host`` in ``[since, until)`` (UTC), by cell and five minutes."""
+    """Return the probes planned for ``host`` in ``[since, until)`` (UTC), counted by cell and five-minute interval."""
     since = max(since, until - TELL_MOST_SECONDS)
     counts: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
     for cell, phase, cadence in _cells(config, host, host_count):
@@ -37,6 +37,6 @@ def absent(config: CanaryConfig, host: Host, host_count: int, *, since: float, u
 
 def _cells(config: CanaryConfig, host: Host, host_count: int) -> Iterator[tuple[Cell, float, float]]:
     for group in groups(config):
-        shares = phases(len(group.cells), host_count, host.rank)
-        for cell, phase in zip(group.cells, shares, strict=True):
+        group_phases = phases(len(group.cells), host_count, host.rank)
+        for cell, phase in zip(group.cells, group_phases, strict=True):
             yield cell, phase, group.cadence_seconds

@@ -1,7 +1,7 @@
-"""What waits to be sent, oldest first and bounded; what the bound drops is counted (pure).
+"""The bounded queue of results that a canary host has yet to send, and its in-memory implementation (pure).
 
-:class:`Store` is the port behind which contents wait and bound batches are remembered. :class:`MemoryStore` forgets all
-with its process; :class:`canary.reporting.spool_files.DiskStore` does not.
+Results dropped at the size limit are counted as unobserved. :class:`SpoolStorage` is the interface that the spool uses.
+:class:`MemoryStore` loses everything when its process ends; :class:`canary.reporting.spool_files.DiskStore` does not.
 """
 
 from collections import deque
@@ -15,7 +15,7 @@ from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.series import Reading, Unobserved
 
 MAX_BATCH_COST = 900 * 1024
-"""Below the megabyte that a NATS server takes by default, headers included."""
+"""The size limit of a batch: below a NATS server's default of one megabyte, headers included."""
 
 MAX_MEMORY_COST = 32 * 1024 * 1024
 DROPPED_ROWS_MAX = 2000
@@ -25,7 +25,7 @@ _READING_COST, _FAILURE_COST, _UNOBSERVED_COST = 900, 1500, 200
 
 @dataclass(frozen=True, slots=True)
 class Bound:
-    """A batch that belongs to a stream, because it was (or may have been) offered there. ``body``: the batch as it travels."""
+    """A batch tied to the stream (collector) that it was, or may have been, sent to. ``body`` is its encoding."""
 
     stream: str
     batch: Batch
@@ -33,35 +33,35 @@ class Bound:
 
 
 class Store(Protocol):
-    """Where contents wait, and where it is remembered which batch belongs to which stream. Nothing here raises for I/O."""
+    """Storage for queued results and for each stream's current batch. No method raises on I/O errors."""
 
     def __len__(self) -> int:
-        """How many contents wait."""
+        """Return the number of queued entries."""
         ...
 
     def put(self, content: Content, *, now: float, keep: bool) -> None:
-        """Add at the end. ``keep``: it will not be taken at once, so it must survive the process from now on."""
+        """Append an entry. ``keep`` means that it will not be sent at once, so it must survive a process exit."""
         ...
 
     def take(self, most: int) -> list[Content]:
-        """The oldest contents, up to a cost of ``most`` (one at least, if there is one); a :meth:`bind` must follow at once."""
+        """Remove and return the oldest entries up to ``max_cost``, but at least one. Call :meth:`bind` right after."""
         ...
 
     def bind(self, bound: Bound, *, now: float, instead_of: str | None = None) -> None:
-        """Remember that what was taken last (or the stream ``instead_of``'s batch) is this batch now."""
+        """Record that the entries last taken, or the batch of the stream ``instead_of``, now form this batch."""
         ...
 
     def settle(self, bound: Bound) -> None:
-        """Forget the batch: it is durable elsewhere, or counted as lost."""
+        """Forget the batch, which is now durable elsewhere or counted as lost."""
         ...
 
     def close(self) -> None:
-        """No more is put or taken."""
+        """Close the storage."""
         ...
 
 
 def cost(content: Content) -> int:
-    """An upper estimate of its JSON bytes."""
+    """Return an upper estimate of the content's size as JSON, in bytes."""
     failures = sum(len(reading.failures) for reading in content.readings)
     return (
         200
@@ -72,22 +72,22 @@ def cost(content: Content) -> int:
 
 
 def dropped(contents: Iterable[Content], reason: str) -> Content:
-    """Contents that will never be sent, as counts of unobserved probes."""
-    lost = [one for content in contents for one in (*content.unobserved, *given_up(content.readings, reason))]
+    """Convert contents that will never be sent into counts of unobserved probes."""
+    lost = [row for content in contents for row in (*content.unobserved, *given_up(content.readings, reason))]
     return Content(unobserved=folded(lost))
 
 
 def folded(lost: Sequence[Unobserved], most: int = DROPPED_ROWS_MAX) -> tuple[Unobserved, ...]:
-    """The same counts in at most ``most`` rows where that can be: by five minutes, else by hour, by day, or all in one."""
+    """Merge counts by five minutes, else by hour, by day or entirely, until they fit in ``max_rows`` if possible."""
     rows = lost
     for seconds in (INTERVAL_SECONDS, 3600, 86400, 1 << 40):
         counts: dict[tuple[object, ...], Unobserved] = {}
-        for one in rows:
-            start = one.at // seconds * seconds
-            key = (one.endpoint, one.connection, one.operation, start, one.reason)
+        for row in rows:
+            start = row.at // seconds * seconds
+            key = (row.endpoint, row.connection, row.operation, start, row.reason)
             before = counts.get(key)
-            known = replace(one, at=start if seconds == INTERVAL_SECONDS else one.at)
-            counts[key] = replace(before, count=before.count + one.count) if before else known
+            first_row = replace(row, at=start if seconds == INTERVAL_SECONDS else row.at)
+            counts[key] = replace(before, count=before.count + row.count) if before else first_row
         rows = tuple(counts.values())
         if len(rows) <= most:
             break
@@ -95,10 +95,10 @@ def folded(lost: Sequence[Unobserved], most: int = DROPPED_ROWS_MAX) -> tuple[Un
 
 
 def pieces(content: Content, size: int = 300) -> list[Content]:
-    """Content cut into pieces that each fit into one batch, whatever happened in one second."""
+    """Split content into pieces that each fit into one batch, however many failures one second had."""
     if len(content.readings) <= size and len(content.unobserved) <= size and cost(content) <= MAX_BATCH_COST:
         return [content]
-    cut = _gathered([r for r in content.readings if len(r.failures) <= size], size)
+    result = _gathered([r for r in content.readings if len(r.failures) <= size], size)
     for reading in content.readings:
         chunks = [reading.failures[i : i + size] for i in range(0, len(reading.failures), size)]
         if len(chunks) <= 1:
@@ -108,31 +108,31 @@ def pieces(content: Content, size: int = 300) -> list[Content]:
             counts = {outcome: sum(f.outcome is outcome for f in chunk) for outcome in {f.outcome for f in chunk}}
             for outcome, count in counts.items():
                 rest[outcome] -= count
-            cut.append(Content(readings=(replace(reading, counts=counts, latency=(), failures=chunk),)))
+            result.append(Content(readings=(replace(reading, counts=counts, latency=(), failures=chunk),)))
         left = {outcome: count for outcome, count in rest.items() if count}
         if left:
-            cut.append(Content(readings=(replace(reading, counts=left, failures=()),)))
-    cut += [Content(unobserved=content.unobserved[i : i + size]) for i in range(0, len(content.unobserved), size)]
-    return cut
+            result.append(Content(readings=(replace(reading, counts=left, failures=()),)))
+    result += [Content(unobserved=content.unobserved[i : i + size]) for i in range(0, len(content.unobserved), size)]
+    return result
 
 
 def _gathered(readings: list[Reading], size: int) -> list[Content]:
-    """As few pieces as the limits allow: each costs a write and a read of the spool, and a pause of the probes meanwhile."""
-    cut: list[Content] = []
-    few: list[Reading] = []
+    """Pack readings into as few pieces as the limits allow. Each costs a spool write and read that pause the probes."""
+    packed: list[Content] = []
+    current: list[Reading] = []
     total = 0
     for reading in readings:
-        more = _READING_COST + _FAILURE_COST * len(reading.failures)
-        if few and (len(few) >= size or total + more > MAX_BATCH_COST - 200):
-            cut.append(Content(readings=tuple(few)))
-            few, total = [], 0
-        few.append(reading)
-        total += more
-    return [*cut, Content(readings=tuple(few))] if few else cut
+        reading_cost = _READING_COST + _FAILURE_COST * len(reading.failures)
+        if current and (len(current) >= size or total + reading_cost > MAX_BATCH_COST - 200):
+            packed.append(Content(readings=tuple(current)))
+            current, total = [], 0
+        current.append(reading)
+        total += reading_cost
+    return [*packed, Content(readings=tuple(current))] if current else packed
 
 
 class MemoryStore:
-    """Contents in memory alone: a killed process takes them with it."""
+    """A queue in memory only, which is lost if the process is killed."""
 
     def __init__(self, max_cost: int = MAX_MEMORY_COST) -> None:
         self._max_cost = max_cost
@@ -144,7 +144,7 @@ class MemoryStore:
         return len(self._waiting) + bool(self._lost.unobserved)
 
     def put(self, content: Content, *, now: float, keep: bool) -> None:
-        """Add at the end; the oldest make room."""
+        """Append an entry, dropping the oldest ones if the limit is exceeded."""
         del now, keep
         size = cost(content)
         self._waiting.append((content, size))
@@ -158,24 +158,24 @@ class MemoryStore:
             self._lost = dropped([self._lost, *gone], SPOOL_FULL)
 
     def take(self, most: int) -> list[Content]:
-        """What was dropped first, then the oldest."""
-        found = pieces(self._lost)[:1] if self._lost.unobserved else []
-        if found:
-            rows = self._lost.unobserved[len(found[0].unobserved) :]
+        """Remove and return the counts of dropped entries first, then the oldest entries."""
+        contents = pieces(self._lost)[:1] if self._lost.unobserved else []
+        if contents:
+            rows = self._lost.unobserved[len(contents[0].unobserved) :]
             self._lost = Content(unobserved=rows)
-        total = sum(map(cost, found))
-        while self._waiting and (not found or total + self._waiting[0][1] <= most):
+        total = sum(map(cost, contents))
+        while self._waiting and (not contents or total + self._waiting[0][1] <= most):
             content, size = self._waiting.popleft()
             self._cost -= size
             total += size
-            found.append(content)
-        return found
+            contents.append(content)
+        return contents
 
     def bind(self, bound: Bound, *, now: float, instead_of: str | None = None) -> None:
-        """Nothing: the spool itself remembers as long as memory does."""
+        """Do nothing, since the spool already holds the batch in memory."""
 
     def settle(self, bound: Bound) -> None:
-        """Nothing to forget."""
+        """Do nothing, since batches are not stored here."""
 
     def close(self) -> None:
-        """Nothing to close."""
+        """Do nothing, since there are no resources to release."""

@@ -1,4 +1,7 @@
-"""A host's way to the ledger, by configuration: its streams, and the spool before them (shell)."""
+"""Build a canary host's link to the collectors from the configuration: HTTP or JetStream, and the spool (shell).
+
+The spool queues results until a collector has acknowledged them.
+"""
 
 import logging
 import ssl
@@ -28,21 +31,24 @@ from fivenines_core.io.renewal import Renewed
 logger = logging.getLogger("canary")
 
 Secret = Callable[[], str | None]
-"""What a file holds at this moment."""
+"""A callable that returns a secret file's current contents."""
 
 
 @dataclass(frozen=True, slots=True)
 class Way:
-    """``told_until``: up to this UTC time earlier lives of the host have told everything; None for its first life."""
+    """A host's spool and its transports to the collectors.
+
+    ``told_until`` is the UTC time up to which earlier runs of the host have reported everything; None on its first run.
+    """
 
     spool: Spool
     transports: Sequence[Transport]
     told_until: float | None
 
     def report_absence(self, config: CanaryConfig, host: Host, host_count: int, now: float) -> None:
-        """Probes that were meant to be asked between the last life and ``now`` are unobserved; call it when asking begins.
+        """Report the probes planned between the previous run and ``now`` as unobserved. Call it when probing begins.
 
-        Those that were under way when the last life ended are among them, so its last ``deadline_seconds`` are counted, too.
+        The previous run's last ``deadline_seconds`` are included, to cover the probes in flight when it ended.
         """
         if self.told_until is None:
             return
@@ -53,23 +59,23 @@ class Way:
 
 
 def way_of(config: CanaryConfig, host: Host, boot: str, token: Secret) -> Way:
-    """Raises ``OSError`` when the spool's folder cannot be had."""
-    ways = transports(config, token, host.rank)
-    names = [transport.name for transport in ways]
+    """Build the host's spool and transports. Raises ``OSError`` if the spool's folder is unusable."""
+    host_transports = transports(config, token, host.rank)
+    names = [transport.name for transport in host_transports]
     store: Store = MemoryStore()
     earlier: Sequence[Bound] = ()
-    told_until = None
+    reported_until = None
     if config.spool.dir is not None:
         folder = config.spool.dir / host.name
         store = disk = DiskStore(folder, max_bytes=config.spool.max_bytes, fsync=config.spool.fsync)
-        earlier, told_until = disk.earlier, disk.last_at
+        earlier, reported_until = disk.earlier, disk.last_at
     doubt = config.spool.doubt_seconds
     spool = Spool(host.name, host.zone, boot, names, store=store, earlier=earlier, doubt_seconds=doubt)
-    return Way(spool, ways, told_until)
+    return Way(spool, host_transports, reported_until)
 
 
 def transports(config: CanaryConfig, token: Secret, rank: int) -> list[Transport]:
-    """The host's streams, the preferred one first; hosts begin at different collectors, so that these share the load.
+    """Return the host's transports, preferred first. Hosts prefer different collectors, to spread the load.
 
     Raises ``ValueError`` when JetStream is configured and its client is not installed.
     """
@@ -83,7 +89,7 @@ def transports(config: CanaryConfig, token: Secret, rank: int) -> list[Transport
 
 
 def confirmation_sources(config: CanaryConfig, token: Secret) -> list[ConfirmationSource]:
-    """Where a host hears what other zones ask it to look at; none without a budget for it."""
+    """Return the sources of requests to confirm other zones' failures, or none if the budget for that is 0."""
     if not config.confirm_probes_per_minute:
         return []
     if config.jetstream is not None:

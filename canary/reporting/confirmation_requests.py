@@ -1,4 +1,4 @@
-"""Hears what other zones' hosts ask us to look at: a long poll to each collector, or a NATS subject (shell)."""
+"""Receive requests to confirm failures seen by other canaries, by long-polling collectors or over NATS (shell)."""
 
 import asyncio
 import contextlib
@@ -22,21 +22,21 @@ logger = logging.getLogger("canary")
 WAIT_SECONDS = 20.0
 ANSWER_SECONDS = 3.0
 AGAIN_SECONDS = 2.0
-"""A collector that does not answer, or knows no asks, is tried again so much later."""
+"""The delay before retrying a collector that does not respond or does not support confirmation requests."""
 
 Hear = Callable[[Ask], None]
 
 
 class ConfirmationSource(Protocol):
-    """Where asks come from."""
+    """A source of confirmation requests."""
 
-    async def run(self, hear: Hear) -> None:
-        """Until cancelled; whatever is wrong with the source is waited for."""
+    async def run(self, on_request: Hear) -> None:
+        """Pass each request to ``on_request`` until cancelled, retrying after any failure of the source."""
         ...
 
 
 class HttpConfirmationSource:
-    """One collector's board, on a connection of its own."""
+    """Long-polls one collector on a dedicated connection."""
 
     def __init__(self, url: str, token: Callable[[], str | None], tls: Callable[[], ssl.SSLContext] | None) -> None:
         parts = urlsplit(url)
@@ -48,77 +48,77 @@ class HttpConfirmationSource:
         self._token = token
         self._rest = f" HTTP/1.1\r\nHost: {parts.netloc}\r\n"
 
-    async def run(self, hear: Hear) -> None:
-        """Poll, and poll again."""
+    async def run(self, on_request: Hear) -> None:
+        """Poll until cancelled, reconnecting after errors."""
         while True:
             try:
-                await self._listen(hear)
+                await self._listen(on_request)
             except (OSError, MalformedHttp, ValueError) as error:
                 logger.debug("no asks of %s: %r", self._url, error)
             await asyncio.sleep(AGAIN_SECONDS)
 
-    async def _listen(self, hear: Hear) -> None:
+    async def _listen(self, on_request: Hear) -> None:
         connection = await self._connected()
         try:
             after: int | None = None
             while True:
                 query = "" if after is None else f"?after={after}&wait={WAIT_SECONDS:g}"
                 async with asyncio.timeout(ANSWER_SECONDS + WAIT_SECONDS):
-                    answer = await connection.ask(
+                    response = await connection.ask(
                         f"GET {self._path}{query}{self._rest}{bearer(self._token())}\r\n".encode()
                     )
-                after = self._tell(answer, hear)
+                after = self._tell(response, on_request)
         finally:
             connection.abort()
 
     @staticmethod
-    def _tell(answer: Response, hear: Hear) -> int:
+    def _tell(answer: Response, on_request: Hear) -> int:
         if answer.status != 200:
             raise ValueError(f"status {answer.status}")
-        said = decode_asks(answer.body)
-        for ask in said.asks:
-            hear(ask)
-        return said.after
+        decoded = decode_asks(answer.body)
+        for request in decoded.asks:
+            on_request(request)
+        return decoded.after
 
     async def _connected(self) -> HttpConnection:
         async with asyncio.timeout(ANSWER_SECONDS):
             loop = asyncio.get_running_loop()
-            found = await loop.getaddrinfo(self._host, self._port, type=1)
-            sock = await open_tcp(loop, str(found[0][4][0]), self._port)
+            addresses = await loop.getaddrinfo(self._host, self._port, type=1)
+            sock = await open_tcp(loop, str(addresses[0][4][0]), self._port)
             return await open_http(loop, sock, None if self._tls is None else self._tls(), self._host)
 
 
 class JetStreamConfirmationSource:
-    """What collectors publish beside the stream; nobody keeps it."""
+    """Subscribes to the requests that collectors publish over core NATS, which does not store them."""
 
     def __init__(self, config: JetStreamConfig) -> None:
         self._config = config
 
-    async def run(self, hear: Hear) -> None:
-        """Subscribe, and again when the connection was lost."""
+    async def run(self, on_request: Hear) -> None:
+        """Subscribe until cancelled, reconnecting after a lost connection."""
         from nats.errors import Error  # noqa: PLC0415 - an extra
 
         while True:
             try:
-                await self._listen(hear)
+                await self._listen(on_request)
             except (Error, OSError) as error:
                 logger.debug("no asks of %s: %r", self._config.servers, error)
             await asyncio.sleep(AGAIN_SECONDS)
 
-    async def _listen(self, hear: Hear) -> None:
+    async def _listen(self, on_request: Hear) -> None:
         closed = asyncio.Event()
 
-        async def take(message: "Msg") -> None:
+        async def on_message(message: "Msg") -> None:
             with contextlib.suppress(ValueError):
-                for ask in decode_asks(message.data).asks:
-                    hear(ask)
+                for request in decode_asks(message.data).asks:
+                    on_request(request)
 
-        async def end() -> None:
+        async def on_closed() -> None:
             closed.set()
 
-        client = await connect(self._config, error_cb=_note, closed_cb=end)
+        client = await connect(self._config, error_cb=_note, closed_cb=on_closed)
         try:
-            await client.subscribe(SUBJECT, cb=take)
+            await client.subscribe(SUBJECT, cb=on_message)
             await closed.wait()
         finally:
             await client.close()

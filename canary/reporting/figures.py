@@ -1,6 +1,7 @@
-"""What a process counts with every probe, as plain integers (pure); :mod:`canary.reporting.metrics` shows them to Prometheus.
+"""Cheap per-probe counters and histograms, which :mod:`canary.reporting.metrics` exports to Prometheus (pure).
 
-A metrics library's own counters take a lock, labels and a float for each: more than the signature of a request.
+They are plain integers, because a metrics library's lock, labels and float would cost more per probe than signing the
+request.
 """
 
 from bisect import bisect_left
@@ -11,7 +12,7 @@ from fivenines_core.wire.observation import Outcome
 
 
 class Delays:
-    """A histogram of times. ``bounds``: upper ends of its buckets in seconds; one more bucket holds what is longer."""
+    """A histogram of durations. ``bounds`` are the buckets' upper limits in seconds; a last bucket holds the rest."""
 
     __slots__ = ("bounds", "buckets", "seconds")
 
@@ -21,39 +22,39 @@ class Delays:
         self.seconds = 0.0
 
     def note(self, seconds: float) -> None:
-        """One more."""
+        """Add one duration."""
         self.note_in(bisect_left(self.bounds, seconds), seconds)
 
     def note_in(self, bucket: int, seconds: float) -> None:
-        """One more, by someone who knows the bucket already."""
+        """Add one duration whose bucket is already known."""
         self.buckets[bucket] += 1
         self.seconds += seconds
 
     def cumulative(self) -> list[int]:
-        """How many were at most as long as each bound, then how many there are."""
+        """Return the cumulative count at each bound, followed by the total."""
         return list(accumulate(self.buckets))
 
 
 class Figures:
-    """What the attempts of one cell (or the calls of one operation) came to."""
+    """Outcome counts and success latencies for one endpoint, operation and connection type."""
 
     __slots__ = ("good", "others")
 
     def __init__(self, bounds: Sequence[float]) -> None:
         self.good = Delays(bounds)
         self.others: dict[Outcome, int] = {}
-        """How many were not good."""
+        """The counts of all outcomes other than success."""
 
     @property
     def outcomes(self) -> dict[Outcome, int]:
-        """How many there were of each kind that has come."""
+        """The count of each outcome that has occurred."""
         good = sum(self.good.buckets)
         return {Outcome.SUCCESS: good, **self.others} if good else dict(self.others)
 
     def success(self, bucket: int, seconds: float) -> None:
-        """A good one, so long after its intended start; ``bucket``: of the latency histogram."""
+        """Count a success that ended ``seconds`` after its intended start, in the latency bucket ``bucket``."""
         self.good.note_in(bucket, seconds)
 
     def failure(self, outcome: Outcome) -> None:
-        """A bad or an excluded one."""
+        """Count a bad or excluded attempt."""
         self.others[outcome] = self.others.get(outcome, 0) + 1

@@ -1,4 +1,4 @@
-"""Batches to one collector over HTTP, on one kept connection (shell)."""
+"""Send batches of results to one collector over a persistent HTTP connection (shell)."""
 
 import asyncio
 import json
@@ -18,11 +18,14 @@ CONNECT_TIMEOUT_SECONDS = 1.0
 POST_TIMEOUT_SECONDS = 3.0
 REFUSALS = frozenset({400, 413, 422})
 NOT_KEPT = frozenset({"busy", "unauthorized"})
-"""Error words of a collector that has surely not kept the batch; after ``storage_unavailable`` a commit may still turn out whole."""
+"""Error codes that guarantee the batch was not stored. After ``storage_unavailable`` it may still have been."""
 
 
 class HttpTransport:
-    """One collector. ``name`` is its URL; ``tls`` is used when that begins with https. Both secrets are asked for each time: they are renewed."""
+    """The HTTP transport to one collector. ``name`` is its URL.
+
+    ``tls`` is used for https URLs. ``token`` and ``tls`` are called on each use, because their files may change.
+    """
 
     def __init__(
         self, url: str, token: Callable[[], str | None], tls: Callable[[], ssl.SSLContext] | None = None
@@ -39,7 +42,7 @@ class HttpTransport:
         self._connection: HttpConnection | None = None
 
     async def offer(self, bound: Bound) -> Answer:
-        """POST it; what was not even written to a connection is surely not taken."""
+        """POST the batch. If no connection can be opened, it is certainly not stored."""
         request = f"{self._head}{bearer(self._token())}Content-Length: {len(bound.body)}\r\n\r\n".encode() + bound.body
         try:
             connection = await self._connected()
@@ -55,7 +58,7 @@ class HttpTransport:
         return self._meaning(response)
 
     async def probe(self) -> bool:
-        """Whether ``/ready`` says so."""
+        """Return True if the collector's ``/ready`` responds with 200."""
         try:
             connection = await self._connected()
             async with asyncio.timeout(POST_TIMEOUT_SECONDS):
@@ -64,7 +67,7 @@ class HttpTransport:
             return False
 
     async def close(self) -> None:
-        """Close the kept connection."""
+        """Close the persistent connection."""
         self._abort()
 
     def _meaning(self, response: Response) -> Answer:
@@ -77,14 +80,14 @@ class HttpTransport:
         return Answer.NOT_TAKEN if _word(text) in NOT_KEPT else Answer.IN_DOUBT
 
     async def _connected(self) -> HttpConnection:
-        """The kept connection, or a new one; raises OSError."""
+        """Return the open connection, or a new one. Raises OSError."""
         if self._connection is not None and self._connection.usable:
             return self._connection
         self._abort()
         async with asyncio.timeout(CONNECT_TIMEOUT_SECONDS):
             loop = asyncio.get_running_loop()
-            found = await loop.getaddrinfo(self._host, self._port, type=1)
-            sock = await open_tcp(loop, str(found[0][4][0]), self._port)
+            addresses = await loop.getaddrinfo(self._host, self._port, type=1)
+            sock = await open_tcp(loop, str(addresses[0][4][0]), self._port)
             self._connection = await open_http(loop, sock, None if self._tls is None else self._tls(), self._host)
         return self._connection
 
@@ -102,13 +105,13 @@ class HttpTransport:
 
 
 def bearer(token: str | None) -> str:
-    """The header that shows it; empty without one."""
+    """Return the ``Authorization`` header line, or an empty string without a token."""
     return f"Authorization: Bearer {token}\r\n" if token else ""
 
 
 def _word(text: str) -> str:
     try:
-        said = json.loads(text)
+        document = json.loads(text)
     except ValueError:
         return ""
-    return str(said.get("error", "")) if isinstance(said, dict) else ""
+    return str(document.get("error", "")) if isinstance(document, dict) else ""

@@ -1,7 +1,7 @@
-"""Batches into a NATS JetStream: acknowledged when the server has stored them (shell).
+"""Publish batches of results to NATS JetStream, which acknowledges them once they are stored (shell).
 
-The message id is the batch's identity, so that the server drops a second offer within its window; after it the
-collector's ledger does. Needs the extra ``nats``.
+The message id is the batch's identity, so the server drops a resent batch within its deduplication window, and the
+collector drops it after that. Requires the ``nats`` extra.
 """
 
 import asyncio
@@ -25,12 +25,12 @@ ACK_TIMEOUT_SECONDS = 3.0
 
 
 def subject_of(host: str, shards: int) -> str:
-    """The subject of a host's batches: always the same, so that one collector sees all of its numbering."""
+    """Return the subject for a host's batches. It is fixed, so that one collector sees the host's entire sequence."""
     return f"fivenines.batches.{zlib.crc32(host.encode()) % shards}"
 
 
 class JetStreamTransport:
-    """JetStream, as one stream of the spool. The connection is made with the first offer, and again when it was lost."""
+    """The JetStream transport, one stream of the spool. It connects on first use, and again after a lost connection."""
 
     def __init__(self, config: JetStreamConfig) -> None:
         self.name = f"jetstream:{config.stream}"
@@ -39,7 +39,7 @@ class JetStreamTransport:
         self._stream: JetStreamContext | None = None
 
     async def offer(self, bound: Bound) -> Answer:
-        """Publish it; only the server's acknowledgement counts."""
+        """Publish the batch and wait for the server's acknowledgement."""
         from nats.errors import Error, MaxPayloadError, NoRespondersError  # noqa: PLC0415 - an extra
         from nats.js.errors import APIError, NoStreamResponseError  # noqa: PLC0415
 
@@ -65,7 +65,7 @@ class JetStreamTransport:
         return Answer.TAKEN
 
     async def probe(self) -> bool:
-        """Whether there is a server."""
+        """Return True if a server can be reached."""
         from nats.errors import Error  # noqa: PLC0415
 
         try:
@@ -75,13 +75,13 @@ class JetStreamTransport:
         return True
 
     async def close(self) -> None:
-        """End the connection."""
+        """Close the connection."""
         if self._client is not None:
             await self._client.close()
             self._client = None
 
     async def _connected(self) -> "JetStreamContext":
-        """The stream's context; raises when there is no connection now, so that nothing is left in the client's own buffer."""
+        """Return the JetStream context. Raise if disconnected, so that no batch is left in the client's own buffer."""
         from nats.errors import ConnectionClosedError  # noqa: PLC0415
 
         if self._client is None or self._client.is_closed:

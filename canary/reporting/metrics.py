@@ -1,4 +1,4 @@
-"""What a canary process says about itself to Prometheus (shell)."""
+"""The Prometheus metrics of a canary process (shell)."""
 
 from collections import Counter as Sum
 from collections.abc import Iterator, Mapping, Sequence
@@ -20,7 +20,7 @@ _LATENESS_SECONDS = (0.001, 0.002, 0.005, 0.01, 0.05, 0.25, 1.0)
 
 
 class _Probes(Collector):
-    """Shows what is counted with every probe."""
+    """Exports the per-probe counters to Prometheus."""
 
     def __init__(self) -> None:
         self.attempts: dict[Cell, Figures] = {}
@@ -30,23 +30,23 @@ class _Probes(Collector):
         self.lateness = Delays(_LATENESS_SECONDS)
 
     def collect(self) -> Iterator[Metric]:
-        """As prometheus_client asks for it."""
+        """Yield the current metrics to prometheus_client."""
         attempts = CounterMetricFamily("canary_probe_attempts", "Attempts by outcome", labels=(*_CELL, "outcome"))
         duration = HistogramMetricFamily(
             "canary_probe_duration_seconds", "Good attempts, from the intended start to the last byte", labels=_CELL
         )
-        for cell, figures in list(self.attempts.items()):
+        for cell, stats in list(self.attempts.items()):
             labels = (cell.endpoint, cell.operation, cell.connection)
-            for outcome, count in figures.outcomes.items():
+            for outcome, count in stats.outcomes.items():
                 attempts.add_metric((*labels, outcome), count)
-            _add(duration, labels, figures.good)
+            _add(duration, labels, stats.good)
         calls = CounterMetricFamily(
             "canary_sdk_calls",
             "Calls of the stream that retries as an SDK does, by outcome of the whole call",
             labels=("endpoint", "operation", "outcome"),
         )
-        for cell, figures in list(self.calls.items()):
-            for outcome, count in figures.outcomes.items():
+        for cell, stats in list(self.calls.items()):
+            for outcome, count in stats.outcomes.items():
                 calls.add_metric((cell.endpoint, cell.operation, outcome), count)
         lateness = HistogramMetricFamily(
             "canary_probe_lateness_seconds", "From the intended to the real start", labels=()
@@ -60,27 +60,27 @@ class _Probes(Collector):
             "Attempts made because another zone's had failed, by outcome",
             labels=(*_CELL, "outcome"),
         )
-        for cell, figures in list(self.confirmations.items()):
-            for outcome, count in figures.outcomes.items():
+        for cell, stats in list(self.confirmations.items()):
+            for outcome, count in stats.outcomes.items():
                 probes.add_metric((cell.endpoint, cell.operation, cell.connection, outcome), count)
-        asks = CounterMetricFamily(
+        requests = CounterMetricFamily(
             "canary_confirm_asks", "Asks of other zones, by what became of them", labels=("result",)
         )
         total = Sum[str]()
         for counts in self.asks:
             total.update(counts)
         for result, count in total.items():
-            asks.add_metric((result,), count)
-        yield from (probes, asks)
+            requests.add_metric((result,), count)
+        yield from (probes, requests)
 
 
-def _add(family: HistogramMetricFamily, labels: tuple[str, ...], delays: Delays) -> None:
-    bounds = [*map(str, delays.bounds), "+Inf"]
-    family.add_metric(labels, list(zip(bounds, delays.cumulative(), strict=True)), delays.seconds)
+def _add(family: HistogramMetricFamily, labels: tuple[str, ...], histogram: Delays) -> None:
+    bounds = [*map(str, histogram.bounds), "+Inf"]
+    family.add_metric(labels, list(zip(bounds, histogram.cumulative(), strict=True)), histogram.seconds)
 
 
 class Metrics:
-    """All metrics of one process; names live here alone."""
+    """All metrics of one process. Metric names are defined only in this module."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         registry.register(PROCESS)
@@ -109,22 +109,22 @@ class Metrics:
         self.refused = Counter("canary_admin_refused", "Refused admin requests", ("reason",), registry=registry)
 
     def figures(self, cell: Cell, level: Level = Level.ATTEMPT) -> Figures:
-        """Where the attempts of a cell are counted; the calls of the stream that retries as an SDK does; what was asked for others."""
+        """Return the counters of a cell at a level: scheduled attempts, complete SDK calls or confirmations."""
         probes = self._probes
-        kept = {Level.ATTEMPT: probes.attempts, Level.CALL: probes.calls, Level.CONFIRM: probes.confirmations}[level]
-        found = kept.get(cell)
-        if found is None:
-            found = kept[cell] = Figures(_SECONDS)
-        return found
+        by_cell = {Level.ATTEMPT: probes.attempts, Level.CALL: probes.calls, Level.CONFIRM: probes.confirmations}[level]
+        stats = by_cell.get(cell)
+        if stats is None:
+            stats = by_cell[cell] = Figures(_SECONDS)
+        return stats
 
     def show_asks(self, counts: Sequence[Mapping[str, int]]) -> None:
-        """What became of asks, as each host counts it."""
+        """Export each host's counts of confirmation requests by result."""
         self._probes.asks = counts
 
     def started(self, lateness_seconds: float) -> None:
-        """One attempt began."""
+        """Record how late an attempt started."""
         self._probes.lateness.note(lateness_seconds)
 
     def unobserved(self, reason: str, count: int) -> None:
-        """Intended probes that say nothing about the target."""
+        """Count planned probes that gave no information about the target."""
         self._unobserved.labels(reason).inc(count)

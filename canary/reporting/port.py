@@ -1,4 +1,4 @@
-"""The port to whoever makes batches durable, and what came of an offer (pure)."""
+"""The interface for sending a batch of results to a collector, and the possible results of sending (pure)."""
 
 from enum import StrEnum
 from typing import Protocol
@@ -7,34 +7,34 @@ from canary.reporting.backlog import Bound
 
 
 class Answer(StrEnum):
-    """What came of one offer."""
+    """The result of one attempt to send a batch."""
 
     TAKEN = "taken"
-    """Durable there, now or since an earlier offer."""
+    """The batch is durably stored, by this attempt or an earlier one."""
     REFUSED = "refused"
-    """Will never be taken: its contents are at fault."""
+    """The batch will never be accepted, because its contents are invalid."""
     NOT_TAKEN = "not_taken"
-    """Surely not kept: nothing was sent, or the answer says so."""
+    """The batch is certainly not stored: nothing was sent, or the response says so."""
     IN_DOUBT = "in_doubt"
-    """It may have been kept, and the answer was lost."""
+    """The batch may have been stored and the response lost."""
 
 
 class Transport(Protocol):
-    """One collector, or one stream that collectors read. No method raises for I/O."""
+    """A link to one collector, or to one stream that collectors read. No method raises on I/O errors."""
 
     @property
     def name(self) -> str:
-        """What it is called in the spool, in all lives of a host."""
+        """The name that identifies this transport in the spool, stable across restarts."""
         ...
 
     async def offer(self, bound: Bound) -> Answer:
-        """Send one batch and wait until it is durable, within some seconds."""
+        """Send one batch and wait a few seconds at most until it is durable."""
         ...
 
     async def probe(self) -> bool:
-        """Whether it would answer, without sending anything."""
+        """Return True if the receiver is available, without sending a batch."""
         ...
 
     async def close(self) -> None:
-        """End the connection."""
+        """Close the connection."""
         ...

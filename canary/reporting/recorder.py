@@ -1,4 +1,7 @@
-"""Tells tally, metrics, reporter and self-check what came of a probe (shell)."""
+"""Record each probe result in the counts for the collector and in the Prometheus metrics (shell).
+
+A failure also triggers an immediate report and, if it may be this host's fault, a self-check.
+"""
 
 from collections.abc import Callable
 from time import monotonic
@@ -18,13 +21,16 @@ from fivenines_core.wire.observation import Level, Observation, OperationClass, 
 from fivenines_core.wire.series import Series
 
 STOOD_STILL_SECONDS = 5.0
-"""After so long (a suspended machine, a stopped process) a peer has hung up and an answer is out of date: no failure of theirs at all."""
+"""After a stall this long (a suspended machine, a stopped process), no failure is blamed on the target.
+
+By then a peer has hung up and a response is out of date.
+"""
 
 
 class Seen(msgspec.Struct, frozen=True, kw_only=True):
-    """One probe that came back. ``intended``, ``started``: monotonic; ``at``: the intended start in UTC.
+    """A finished probe. ``intended`` and ``started`` are monotonic; ``at`` is the intended start in UTC.
 
-    ``table``: the store's, or a check's service.
+    ``table`` is the DynamoDB table or a check's service. ``asked`` describes a check's request.
     """
 
     cell: Cell
@@ -41,7 +47,7 @@ class Seen(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def _round(milliseconds: float) -> float:
-    """To the microsecond: more is noise on the wire."""
+    """Round to the microsecond, since more digits are only noise on the wire."""
     return round(milliseconds, 3)
 
 
@@ -50,7 +56,7 @@ def _optional(milliseconds: float | None) -> float | None:
 
 
 class Recorder:
-    """One host's pen."""
+    """Records one host's probe results."""
 
     def __init__(
         self,
@@ -75,40 +81,40 @@ class Recorder:
         self._known: dict[tuple[Cell, str, Level, Path], tuple[Account, Figures]] = {}
 
     def record(self, seen: Seen) -> bool:
-        """Count it; False when it says nothing, for the host itself was too slow or has no network."""
+        """Count the result. Return False if it is discarded because this host stalled or has no network."""
         verdict, trace = seen.verdict, seen.trace
-        least = 0.0 if verdict.reason in TIMEOUT_REASONS else STOOD_STILL_SECONDS
-        is_late = verdict.outcome.is_bad and self._ticker.spoiled(seen.intended, trace.ended, least)
+        min_stall = 0.0 if verdict.reason in TIMEOUT_REASONS else STOOD_STILL_SECONDS
+        is_late = verdict.outcome.is_bad and self._ticker.spoiled(seen.intended, trace.ended, min_stall)
         if is_late or verdict.reason == "no_network":
             if seen.level is Level.ATTEMPT:
                 self.unobserved(seen.cell, seen.intended, "host_lag" if is_late else verdict.reason)
             return False
         path = self.path(seen)
-        account, figures = self._books(seen, path)
+        counter, stats = self._books(seen, path)
         total_ms = (trace.ended - seen.intended) * 1000
         if verdict.outcome is Outcome.SUCCESS:
             bucket = bucket_of(total_ms)
-            figures.success(bucket, total_ms / 1000)
-            account.success(seen.at, bucket)
+            stats.success(bucket, total_ms / 1000)
+            counter.success(seen.at, bucket)
             if trace.warning is not None:
-                account.warning(self._observation(msgspec.structs.replace(seen, verdict=trace.warning), path))
+                counter.warning(self._observation(msgspec.structs.replace(seen, verdict=trace.warning), path))
             if self._tally.is_full:
                 self._hurry()
             return True
-        figures.failure(verdict.outcome)
-        account.failure(self._observation(seen, path))
+        stats.failure(verdict.outcome)
+        counter.failure(self._observation(seen, path))
         self._hurry()
         self._doubt(seen)
         return True
 
     def _doubt(self, seen: Seen) -> None:
-        """A store that cannot be reached may be our own fault."""
+        """Trigger a self-check if a store was unreachable or timed out, which may be this host's own fault."""
         lost = seen.verdict.outcome in (Outcome.UNREACHABLE, Outcome.TIMEOUT)
         if lost and seen.cell.operation is not OperationClass.CHECK:
             self._selfcheck.doubt()
 
     def path(self, seen: Seen) -> Path:
-        """The way of the attempt. An answer about several partitions names one only when it failed there."""
+        """Return the attempt's path. A request to several partitions is attributed to one only if it failed there."""
         trace = seen.trace
         if seen.cell.operation is OperationClass.CHECK:
             return self._paths.path_of_check(seen.cell.endpoint, trace.address, trace.headers, seen.at)
@@ -119,26 +125,26 @@ class Recorder:
         return msgspec.structs.replace(path, node=None, node_zone=None, partition=None)
 
     def unobserved(self, cell: Cell, intended: float, reason: str, count: int = 1) -> None:
-        """``count`` intended probes, the first at monotonic ``intended``, that say nothing about the target."""
+        """Count ``count`` planned probes as unobserved, the first of them due at monotonic time ``intended``."""
         self._tally.unobserved(cell, self._clock.wall(intended), reason, count)
         self._metrics.unobserved(reason, count)
 
     def started(self, intended: float, now: float | None = None) -> float:
-        """A probe started at monotonic ``now`` (left out: it starts at this moment); how late, the metrics say."""
+        """Record the lateness of a probe that started at monotonic ``now`` (default: this moment), and return ``now``."""
         now = monotonic() if now is None else now
         self._metrics.started(max(0.0, now - intended))
         return now
 
     def _books(self, seen: Seen, path: Path) -> tuple[Account, Figures]:
-        """Where it is counted; looked up once for all probes of a kind."""
+        """Return the counters for the result's series, cached for all probes of the same kind."""
         key = (seen.cell, seen.table, seen.level, path)
-        known = self._known.get(key)
-        if known is None:
+        counters = self._known.get(key)
+        if counters is None:
             if len(self._known) >= KNOWN_MAX:
                 self._known.clear()
-            account = self._tally.account(self._new_series(seen, path))
-            known = self._known[key] = (account, self._metrics.figures(seen.cell, seen.level))
-        return known
+            counter = self._tally.account(self._new_series(seen, path))
+            counters = self._known[key] = (counter, self._metrics.figures(seen.cell, seen.level))
+        return counters
 
     def _new_series(self, seen: Seen, path: Path) -> Series:
         return Series(

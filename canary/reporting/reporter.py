@@ -1,4 +1,7 @@
-"""Brings one host's reports to the collectors: one sender a stream, each batch until it is settled (shell)."""
+"""Deliver one canary host's results to the collectors, resending each batch until it is settled (shell).
+
+Results wait in the spool, a queue with one stream per collector. Each stream has its own sender task.
+"""
 
 import asyncio
 import logging
@@ -19,9 +22,9 @@ PAUSE_SECONDS = (0.1, 0.2, 0.5, 1.0, 2.0)
 
 
 class Reporter:
-    """Flushes the tally (failures at once, the rest each second) into the spool, and the spool to the collectors.
+    """Flushes the counts into the spool (failures at once, the rest each second), and sends the spool's batches.
 
-    ``transports``: one for each of the spool's streams, in their order.
+    ``transports`` has one entry for each of the spool's streams, in the same order.
     """
 
     def __init__(
@@ -40,14 +43,14 @@ class Reporter:
         self._urgent = asyncio.Event()
         self._work = [asyncio.Event() for _ in transports]
         self.acknowledged = asyncio.Event()
-        """Set with the first acknowledged batch."""
+        """Set once the first batch is acknowledged."""
 
     def hurry(self) -> None:
-        """There is something that must not wait for the second to end."""
+        """Request a flush without waiting for the end of the second."""
         self._urgent.set()
 
     async def run(self) -> None:
-        """Until cancelled; what was not sent by then is left to the spool."""
+        """Flush and send until cancelled. Unsent results are then left in the spool."""
         try:
             async with asyncio.TaskGroup() as group:
                 group.create_task(self._flush())
@@ -60,14 +63,14 @@ class Reporter:
                 await transport.close()
 
     async def _flush(self) -> None:
-        shared_until = -math.inf
+        next_urgent_at = -math.inf
         next_second = monotonic()
         while True:
             try:
                 async with asyncio.timeout(next_second - monotonic()):
                     await self._urgent.wait()
-                await asyncio.sleep(max(0.0, shared_until - monotonic()))
-                shared_until = monotonic() + SHARE_SECONDS
+                await asyncio.sleep(max(0.0, next_urgent_at - monotonic()))
+                next_urgent_at = monotonic() + SHARE_SECONDS
             except TimeoutError:
                 next_second = max(next_second + 1.0, monotonic())
             self._urgent.clear()
@@ -79,7 +82,7 @@ class Reporter:
             work.set()
 
     async def _send(self, stream: int, transport: Transport) -> None:
-        """One stream's batches, one after the other; while the collector is away, patiently."""
+        """Send one stream's batches in order, backing off while its collector is down."""
         failures = 0
         while True:
             self._work[stream].clear()
@@ -87,18 +90,18 @@ class Reporter:
             if bound is None and self._spool.streams[stream].well:
                 await self._wait(stream)
                 continue
-            answer = await transport.offer(bound) if bound else await self._probe(transport)
-            if self._note(stream, answer):
+            result = await transport.offer(bound) if bound else await self._probe(transport)
+            if self._note(stream, result):
                 failures = 0
-                if answer is Answer.REFUSED:
+                if result is Answer.REFUSED:
                     await asyncio.sleep(PAUSE_SECONDS[2])
             else:
                 failures += 1
-                self._wake()  # what this stream has not told anybody is another's now
+                self._wake()  # another stream may now send what this one certainly has not delivered
                 await asyncio.sleep(PAUSE_SECONDS[min(failures, len(PAUSE_SECONDS)) - 1])
 
     async def _wait(self, stream: int) -> None:
-        """For something to send, or for a better stream's answer to take too long."""
+        """Wait for new results, or until a preferred stream has taken too long to respond."""
         hesitation = None if self._spool.idle or stream == 0 else HESITATION_SECONDS
         try:
             async with asyncio.timeout(hesitation):
@@ -110,7 +113,7 @@ class Reporter:
         return None if await transport.probe() else Answer.NOT_TAKEN
 
     def _note(self, stream: int, answer: Answer | None) -> bool:
-        """Whether the collector answered as it should."""
+        """Pass a send result (None: a successful readiness probe) to the spool. Return True if the collector is up."""
         match answer:
             case None:
                 self._spool.recovered(stream)

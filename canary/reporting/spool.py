@@ -1,9 +1,9 @@
-"""What one host still has to tell, and to whom each batch belongs, so that nothing is counted twice (pure).
+"""Queue a canary host's unsent results and assign each batch to one collector, so none is counted twice (pure).
 
-A host has one *stream* per collector: a numbering of its own (boot id and sequence), so that every collector sees one
-without holes. A batch belongs to the stream where it was first offered. While its fate is in doubt (it was sent and no
-answer came) it is offered there again and nowhere else: that collector recognises what it has. What surely was not
-taken, and what was never offered, may go to any stream. The reasons are in ``docs/internals/decisions/0016-lanes-and-the-spool.md``.
+A host has one *stream* per collector, each with its own boot id and sequence numbers, so that no collector sees gaps. A
+batch belongs to the stream on which it was first offered (sent). While it is *in doubt*, meaning sent without a
+response, it is resent only there, because that collector recognizes duplicates. A batch that was never sent or
+certainly not stored may go to any stream. The reasons are in ``docs/internals/decisions/0016-lanes-and-the-spool.md``.
 """
 
 from collections import deque
@@ -18,20 +18,20 @@ from fivenines_core.wire.codec import Batch, encode
 from fivenines_core.wire.series import Health, Reading, Unobserved
 
 HESITATION_SECONDS = 0.3
-"""A stream that has not answered for so long is passed over: what is new goes through the next one."""
+"""If a stream has not responded for this long, new results go through the next one."""
 
 DOUBT_SECONDS = 900.0
-"""How long a batch in doubt holds back its count, if another stream can tell that it is missing."""
+"""The time after which a batch in doubt is reported as unobserved, if another stream is available."""
 
 EARLIER_MOST = 100
-"""Batches of earlier lives that a stream holds; more come only from a host that dies again and again."""
+"""The limit of batches from earlier process runs per stream. Only a host that keeps crashing exceeds it."""
 
 IN_DOUBT = "in_doubt"
 
 
 @dataclass(slots=True)
 class _Offer:
-    """A batch bound to a stream; ``doubtful``: it may have arrived; ``under_way``: it is being offered right now."""
+    """A batch bound to a stream. ``doubtful`` means it may have arrived; ``under_way`` that it is being sent now."""
 
     bound: Bound
     since: float
@@ -42,7 +42,11 @@ class _Offer:
 
 @dataclass(slots=True)
 class Stream:
-    """One collector as this host sees it. ``well``: its last offer was answered, or it was never asked."""
+    """The sending state for one collector.
+
+    ``well`` means that it responded to the last batch or has not been tried yet. ``earlier`` holds batches from earlier
+    process runs, and ``own`` the current batch of this run.
+    """
 
     name: str
     boot: str
@@ -53,12 +57,12 @@ class Stream:
 
     @property
     def offer(self) -> _Offer | None:
-        """What is to be offered now: batches of earlier lives come first."""
+        """The batch to send next. Batches from earlier process runs come first."""
         return self.earlier[0] if self.earlier else self.own
 
 
 class Spool:
-    """The queue of one host in one boot. ``streams``: the collectors' names, the preferred one first."""
+    """One host's queue during one process run. ``streams`` are the collectors' names, the preferred one first."""
 
     def __init__(
         self,
@@ -80,7 +84,7 @@ class Spool:
         self._inherit(earlier)
 
     def _inherit(self, earlier: Sequence[Bound]) -> None:
-        """Batches of earlier lives, to the streams that they belong to; without that collector they are in doubt for ever."""
+        """Assign batches from earlier runs to their streams. Report those whose collector is gone as unobserved."""
         streams = {stream.name: stream for stream in self.streams}
         for bound in earlier:
             stream = streams.get(bound.stream)
@@ -92,21 +96,21 @@ class Spool:
                 stream.earlier.append(_Offer(bound, at, doubtful=True))
 
     def __len__(self) -> int:
-        """How many contents and batches wait, those under way included."""
+        """Return the number of queued entries and batches, including those in flight."""
         return len(self._store) + sum(len(stream.earlier) + (stream.own is not None) for stream in self.streams)
 
     @property
     def idle(self) -> bool:
-        """Nothing new to send."""
+        """True if there is nothing new to send."""
         return not len(self._store) and self._health is None
 
     @property
     def in_doubt(self) -> int:
-        """How many batches wait for the answer of the one collector that may have them."""
+        """The number of batches that await a response from the one collector that may have them."""
         return sum(len(stream.earlier) + bool(stream.own and stream.own.doubtful) for stream in self.streams)
 
     def add(self, content: Content, health: Health | None, now: float = 0.0, *, last: bool = False) -> None:
-        """Put content at the end; of the host's own verdict only the newest matters. ``last``: nobody will send it in this life."""
+        """Append content, keeping only the newest health report. ``last`` means that this run will not send it."""
         self._health = health or self._health
         if content.readings or content.unobserved:
             for piece in pieces(content):
@@ -116,34 +120,34 @@ class Spool:
         return any(stream.well and stream.offer is None for stream in self.streams)
 
     def next(self, now: float, stream: int = 0) -> Bound | None:
-        """What to offer now in this stream: the same until it is settled; None when there is nothing for it.
+        """Return the batch to send on this stream, or None. The same batch is returned until it is settled.
 
-        Tell what came of it (:meth:`acknowledge`, :meth:`refuse`, :meth:`failed`) before asking again.
+        Report the result with :meth:`acknowledge`, :meth:`refuse` or :meth:`failed` before calling again.
         """
-        mine = self.streams[stream]
-        if mine.offer is None and self._may_take(stream, now) and not self._take_over(mine, now):
-            self._take(mine, now)
-        if mine.offer is None:
+        state = self.streams[stream]
+        if state.offer is None and self._may_take(stream, now) and not self._take_over(state, now):
+            self._take(state, now)
+        if state.offer is None:
             return None
-        self._give_up_if_old(mine, mine.offer, now)
-        mine.offer.under_way = True
-        return mine.offer.bound
+        self._give_up_if_old(state, state.offer, now)
+        state.offer.under_way = True
+        return state.offer.bound
 
     def _may_take(self, stream: int, now: float) -> bool:
-        """A stream that is well takes what is new unless a better one is about to."""
+        """Return True if the stream is healthy and no preferred stream is about to send the new results."""
         return self.streams[stream].well and all(self._passed_over(better, now) for better in self.streams[:stream])
 
     def _passed_over(self, stream: Stream, now: float) -> bool:
         return not stream.well or (stream.offer is not None and now - stream.offer.since > HESITATION_SECONDS)
 
     def _take_over(self, mine: Stream, now: float) -> bool:
-        """Whether there was a batch that another, ill stream surely has not told anybody; it is ours then."""
+        """Move an unhealthy stream's certainly undelivered batch to ``stream``. Return True if there was one."""
         for other in self.streams:
             offer = other.own
             if other is mine or other.well or offer is None or offer.doubtful or offer.given_up or offer.under_way:
                 continue
             other.own = None
-            other.sequence -= 1  # the number was never seen by anybody
+            other.sequence -= 1  # no collector has seen this number
             self._bind(mine, offer.bound.batch, now, instead_of=other)
             return True
         return False
@@ -176,40 +180,41 @@ class Spool:
         self._store.bind(bound, now=now, instead_of=instead_of.boot if instead_of else None)
         stream.own = _Offer(bound, now, doubtful=False)
 
-    # --- what came of an offer --------------------------------------------------------------------------------------------
+    # --- results of sending
+    # -----------------------------------------------------------------------------------------------
 
     def acknowledge(self, stream: int = 0) -> None:
-        """The stream's batch is durable at its collector."""
-        mine = self.streams[stream]
-        mine.well = True
-        if mine.offer is not None:
-            self._store.settle(mine.offer.bound)
-            self._remove(mine)
+        """Record that the stream's batch is durable at its collector."""
+        state = self.streams[stream]
+        state.well = True
+        if state.offer is not None:
+            self._store.settle(state.offer.bound)
+            self._remove(state)
 
     def refuse(self, reason: str, now: float = 0.0, stream: int = 0) -> None:
-        """The collector will never take the stream's batch: its number goes out again with only the count of what was lost."""
-        mine = self.streams[stream]
-        mine.well = True
-        if mine.offer is not None:
-            mine.offer.under_way = False
-            batch = mine.offer.bound.batch
+        """Handle a permanently rejected batch: reuse its sequence number for just the count of the lost results."""
+        state = self.streams[stream]
+        state.well = True
+        if state.offer is not None:
+            state.offer.under_way = False
+            batch = state.offer.bound.batch
             lost = folded(given_up(batch.readings, reason), 1000) if batch.readings else ()
-            self._replace(mine.offer, lost, now)
+            self._replace(state.offer, lost, now)
 
     def failed(self, stream: int = 0, *, doubtful: bool) -> None:
-        """The collector did not take the stream's batch; ``doubtful``: or it did, and its answer was lost."""
-        mine = self.streams[stream]
-        mine.well = False
-        if mine.offer is not None:
-            mine.offer.under_way = False
-            mine.offer.doubtful = mine.offer.doubtful or doubtful
+        """Record that sending failed. ``doubtful`` means that the collector may have stored the batch anyway."""
+        state = self.streams[stream]
+        state.well = False
+        if state.offer is not None:
+            state.offer.under_way = False
+            state.offer.doubtful = state.offer.doubtful or doubtful
 
     def recovered(self, stream: int) -> None:
-        """The collector answers again."""
+        """Mark the stream's collector as healthy again."""
         self.streams[stream].well = True
 
     def close(self) -> None:
-        """The end of this life."""
+        """Close the storage at the end of the process run."""
         self._store.close()
 
     def _remove(self, stream: Stream) -> None:
@@ -219,13 +224,13 @@ class Spool:
             stream.own = None
 
     def _replace(self, offer: _Offer, unobserved: tuple[Unobserved, ...], now: float) -> None:
-        """The same number, without what was in it."""
+        """Replace a batch's contents with ``unobserved``, keeping its sequence number."""
         batch = msgspec.structs.replace(offer.bound.batch, readings=(), unobserved=unobserved, health=None)
         offer.bound = Bound(offer.bound.stream, batch, encode(batch))
         self._store.bind(offer.bound, now=now)
 
     def _give_up_if_old(self, mine: Stream, offer: _Offer, now: float) -> None:
-        """Say through another stream that this batch may be missing; its number stays, empty, so that there is no hole."""
+        """Report a batch long in doubt as unobserved via another stream. It stays, emptied, to avoid a sequence gap."""
         others = any(stream.well for stream in self.streams if stream is not mine)
         if mine.well or offer.given_up or not others or now - offer.since <= self._doubt_seconds:
             return

@@ -1,9 +1,10 @@
-"""The spool on disk: a queue of segments, and one slot for each stream's batch (shell).
+"""Store a canary host's spool, its queue of unsent results, on disk so that it survives a crash (shell).
 
-Folder of a host: ``lock``; ``queue-N`` (append-only segments of what waits); ``bound-BOOT`` (the batch that a stream of
-one life offers, written before it is offered). A batch and the place up to which the queue is taken are one record, so a
-kill -9 between any two writes neither loses nor doubles anything. Without ``fsync`` a power cut may do both to the last
-half minute. A disk that does not take a write is logged once; contents then wait in memory, bounded as well.
+A host's folder holds ``lock``, ``queue-N`` (append-only segments of the queue) and ``bound-BOOT`` (a *slot*: the
+current batch for one collector in one process run, written before it is sent). A batch and the queue's read position
+are one record, so a kill -9 between any two writes neither loses nor duplicates anything. Without ``fsync``, a power
+failure may do both to the last half minute. A failing write is logged once, and results then wait in memory, which is
+also bounded.
 """
 
 import contextlib
@@ -40,9 +41,10 @@ class _Segment:
 
 
 class DiskStore:
-    """See :class:`canary.reporting.backlog.Store`. ``earlier``: batches of earlier lives; ``last_at``: until when they told everything.
+    """The on-disk implementation of :class:`canary.reporting.backlog.SpoolStorage`.
 
-    Raises ``OSError`` when the folder cannot be had: it is in use by another canary, or not writable.
+    ``earlier`` holds unsettled batches from earlier process runs, and ``last_at`` the time up to which those runs
+    reported everything. Raises ``OSError`` if the folder is in use by another canary or not writable.
     """
 
     def __init__(self, folder: Path, *, max_bytes: int, fsync: bool = False) -> None:
@@ -76,11 +78,11 @@ class DiskStore:
 
     @property
     def bytes_on_disk(self) -> int:
-        """Of what waits."""
+        """The total size of the queue's segments."""
         return sum(segment.size for segment in self._segments)
 
     def close(self) -> None:
-        """Write down what is in memory, let go of the folder."""
+        """Write the entries in memory to disk, and unlock the folder."""
         self._spill(self._put_at)
         for fd, _ in self._slots.values():
             os.close(fd)
@@ -91,7 +93,7 @@ class DiskStore:
     # --- the queue --------------------------------------------------------------------------------------------------------
 
     def put(self, content: Content, *, now: float, keep: bool) -> None:
-        """In memory if it will be taken at once; what was not taken since the last time goes to the disk, too."""
+        """Append an entry. It stays in memory only if it will be sent at once and no earlier one is still there."""
         self._number += 1
         self._put_at = now
         size = cost(content)
@@ -101,30 +103,30 @@ class DiskStore:
             self._spill(now)
 
     def take(self, most: int) -> list[Content]:
-        """From the disk first, then from memory."""
-        found: list[Content] = []
+        """Remove and return the oldest entries, from disk first and then from memory."""
+        contents: list[Content] = []
         total = 0
         while (head := self._peek()) is not None:
             segment, frame = head
             content = _content(frame)
             size = cost(content)
-            if found and total + size > most:
-                return found
+            if contents and total + size > most:
+                return contents
             segment.read += HEAD_BYTES + len(frame.payload)
             segment.waiting -= 1
             self._taken = frame.number
-            found.append(content)
+            contents.append(content)
             total += size
-        while self._memory and not self._on_disk and (not found or total + self._memory[0][3] <= most):
+        while self._memory and not self._on_disk and (not contents or total + self._memory[0][3] <= most):
             number, _, content, size = self._memory.popleft()
             self._memory_cost -= size
             self._taken = number
             total += size
-            found.append(content)
-        return found
+            contents.append(content)
+        return contents
 
     def _peek(self) -> tuple[_Segment, Frame] | None:
-        """The oldest record on disk that was not taken. Files go when it is written down that they are taken: in :meth:`bind`."""
+        """Return the oldest unread record on disk. Files are deleted only once :meth:`bind` has recorded them as read."""
         for segment in self._segments:
             if segment.read >= segment.size:
                 continue
@@ -136,7 +138,7 @@ class DiskStore:
         return None
 
     def _spill(self, now: float) -> None:
-        """Everything in memory to the disk; what the disk does not take stays, within the bound."""
+        """Write all entries in memory to disk. Any that cannot be written stay in memory, up to its limit."""
         while self._memory:
             number, at, content, size = self._memory[0]
             if not self._append(pack(number, at or now, content), number):
@@ -184,7 +186,7 @@ class DiskStore:
         return self._tail
 
     def _open(self, path: Path, flags: int = 0) -> int:
-        """For writing. A file whose name may not last is not used: what was synced into it would go with the name."""
+        """Open a file for writing. Fail if its directory entry cannot be synced, since its data could vanish with it."""
         fd = os.open(path, os.O_WRONLY | os.O_CREAT | flags, 0o600)
         try:
             self._sync_names(self._folder)
@@ -199,7 +201,7 @@ class DiskStore:
             self._tail = None
 
     def _drop_oldest(self, now: float) -> None:
-        """The oldest segment makes room; one record at the end counts what was in it, and says which segment that was."""
+        """Drop the oldest segment, and append one record that names it and counts its results as unobserved."""
         segment = self._segments.popleft()
         rest = []
         while (frame := _read(segment)) is not None:
@@ -220,8 +222,8 @@ class DiskStore:
     # --- the slots --------------------------------------------------------------------------------------------------------
 
     def bind(self, bound: Bound, *, now: float, instead_of: str | None = None) -> None:
-        """One record: the batch, the place up to which the queue is taken, and until when all has been told."""
-        del now  # a batch may be made long after what it holds
+        """Write the batch, the queue's read position and the time reported up to, as one record."""
+        del now  # a batch may be built long after its results
         self._upto = max(self._upto, self._taken)
         replaced = self._slots.get(instead_of) if instead_of else None
         self._serial += 1
@@ -237,7 +239,7 @@ class DiskStore:
             self._forget(self._segments.popleft())
 
     def settle(self, bound: Bound) -> None:
-        """The slot is empty; that of an earlier life is of no more use."""
+        """Empty the batch's slot, or delete the slot if it is from an earlier process run."""
         boot = bound.batch.boot
         known = self._slots.get(boot)
         if known is None:
@@ -265,7 +267,8 @@ class DiskStore:
             logger.error("the spool cannot be written, reports wait in memory only: %s", error)
         self._healthy = error is None
 
-    # --- what an earlier life left ----------------------------------------------------------------------------------------
+    # --- recovery after a restart
+    # -----------------------------------------------------------------------------------------
 
     def _recover(self) -> None:
         slots = {path: read_slot(path.read_bytes()) for path in self._folder.glob("bound-*")}
@@ -287,7 +290,7 @@ class DiskStore:
         self._start_slots([path for path, slot in slots.items() if slot is None or not slot.body])
 
     def _start_slots(self, done: list[Path]) -> None:
-        """A slot that only says how far the queue was taken, before those that said so until now are removed."""
+        """Save the queue's read position in a slot of its own, then delete the finished slots that held it."""
         if self.last_at is not None:
             path = self._folder / "bound-nothing"
             data = pack_slot(Slot("", self._serial, self._upto, self.last_at))
@@ -302,22 +305,22 @@ class DiskStore:
                 path.unlink()
 
     def _read_segments(self) -> list[float]:
-        """The segments that hold something not yet taken; the times of their records."""
+        """Load the segments that have unread records, delete the others, and return the times of all records."""
         paths = {int(path.name.removeprefix("queue-")): path for path in self._folder.glob("queue-*")}
         contents = {number: list(frames(path.read_bytes())) for number, path in paths.items()}
         self._last_segment = max(paths, default=0)
-        gone = {frame.drops for found in contents.values() for _, frame in found}
+        gone = {frame.drops for records in contents.values() for _, frame in records}
         times: list[float] = []
         for number in sorted(paths):
-            found = contents[number]
+            records = contents[number]
             segment = _Segment(number, paths[number])
-            times += [frame.at for _, frame in found]
-            waiting = [frame for _, frame in found if frame.number > self._upto]
+            times += [frame.at for _, frame in records]
+            waiting = [frame for _, frame in records if frame.number > self._upto]
             if number in gone or not waiting:
                 self._forget(segment)
                 continue
-            segment.size, segment.last, segment.waiting = found[-1][0], found[-1][1].number, len(waiting)
-            end, first = next(one for one in found if one[1].number > self._upto)
+            segment.size, segment.last, segment.waiting = records[-1][0], records[-1][1].number, len(waiting)
+            end, first = next(record for record in records if record[1].number > self._upto)
             segment.read = end - HEAD_BYTES - len(first.payload)
             self._number = max(self._number, segment.last)
             self._segments.append(segment)
@@ -326,15 +329,15 @@ class DiskStore:
 
 def _lock(folder: Path) -> IO[str]:
     folder.mkdir(parents=True, exist_ok=True, mode=0o700)
-    held = (folder / "lock").open("w")
+    lock_file = (folder / "lock").open("w")
     try:
-        fcntl.flock(held, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        fcntl.flock(lock_file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:
-        held.close()
+        lock_file.close()
         raise OSError(
             error.errno, "in use by another canary: stop it or choose another spool.dir", str(folder)
         ) from error
-    return held
+    return lock_file
 
 
 def _write_whole(fd: int, data: bytes, offset: int) -> None:
@@ -345,7 +348,7 @@ def _write_whole(fd: int, data: bytes, offset: int) -> None:
 
 
 def _read(segment: _Segment) -> Frame | None:
-    """The next record that was not taken; None at the end, or at what is damaged."""
+    """Return the segment's next unread record, or None at its end or at a damaged record."""
     if segment.read >= segment.size:
         return None
     try:

@@ -1,6 +1,6 @@
-"""Records of the spool's files as bytes: length, checksum, number, time, then msgpack (pure).
+"""The record format of the spool, a canary's on-disk queue: length, checksum, number, time, then msgpack (pure).
 
-A record whose checksum is wrong ends what can be read of a file: it is the torn end of a process that was killed.
+Reading stops at a record with a wrong checksum, which is the torn last write of a killed process.
 """
 
 import struct
@@ -18,7 +18,7 @@ RECORD_BYTES_MAX = 16 * 1024 * 1024
 
 
 class Frame(NamedTuple):
-    """One content that waits. ``drops``: the number of the segment whose loss it counts, 0 for none."""
+    """One queue entry on disk. ``drops`` is the number of the dropped segment that it accounts for, or 0."""
 
     number: int
     at: float
@@ -27,15 +27,15 @@ class Frame(NamedTuple):
 
     @property
     def content(self) -> Content:
-        """What the payload holds; raises ValueError when it is none."""
+        """The decoded payload. Raises ValueError if it is malformed."""
         return msgspec.msgpack.decode(self.payload, type=Content)
 
 
 class Slot(msgspec.Struct, frozen=True, array_like=True):
-    """The last batch of one stream in one life; ``body`` is empty when it is settled.
+    """The last batch of one stream (collector) in one process run. ``body`` is empty once the batch is settled.
 
-    ``upto``: every content with a number up to this one was taken from the queue. ``serial`` names this binding,
-    ``instead_of`` the one (of another stream) that it replaces.
+    All entries numbered up to ``upto`` have been taken from the queue. ``serial`` identifies this binding of a batch to
+    a stream, and ``instead_of`` the binding of another stream that it replaces.
     """
 
     stream: str
@@ -47,12 +47,12 @@ class Slot(msgspec.Struct, frozen=True, array_like=True):
 
 
 def pack(number: int, at: float, content: Content, drops: int = 0) -> bytes:
-    """A content as one record."""
+    """Encode a queue entry as one record."""
     return _frame(number, at, drops, msgspec.msgpack.encode(content))
 
 
 def pack_slot(slot: Slot) -> bytes:
-    """A slot as one record."""
+    """Encode a slot as one record."""
     return _frame(slot.serial, slot.at, 0, msgspec.msgpack.encode(slot))
 
 
@@ -62,7 +62,7 @@ def _frame(number: int, at: float, drops: int, payload: bytes) -> bytes:
 
 
 def length_of(head: bytes) -> int:
-    """How many bytes follow a record's head; -1 when it is no head."""
+    """Return the payload length from a record's header, or -1 if the header is invalid."""
     if len(head) < HEAD_BYTES:
         return -1
     length = int(_HEAD.unpack_from(head)[0])
@@ -70,7 +70,7 @@ def length_of(head: bytes) -> int:
 
 
 def frames(data: bytes, offset: int = 0) -> Iterator[tuple[int, Frame]]:
-    """``(end, frame)`` of every whole record from ``offset`` on."""
+    """Yield ``(end offset, record)`` for each intact record from ``offset`` on."""
     while (length := length_of(data[offset : offset + HEAD_BYTES])) >= 0:
         end = offset + HEAD_BYTES + length
         _, crc, number, at, drops = _HEAD.unpack_from(data, offset)
@@ -81,7 +81,7 @@ def frames(data: bytes, offset: int = 0) -> Iterator[tuple[int, Frame]]:
 
 
 def read_slot(data: bytes) -> Slot | None:
-    """The slot in a file; None when it is torn or no slot."""
+    """Decode a slot file, or return None if it is torn or malformed."""
     for _, frame in frames(data):
         try:
             return msgspec.msgpack.decode(frame.payload, type=Slot)

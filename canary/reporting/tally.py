@@ -1,4 +1,7 @@
-"""One host's readings of the current moment: failures whole, successes as counts (pure)."""
+"""Accumulate a canary host's probe results until the next flush: failures in full, successes as counts (pure).
+
+Results are counted per second and per series, the combination of endpoint, operation, path and other dimensions.
+"""
 
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator
@@ -10,8 +13,10 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Series, Unobs
 
 BUCKETS = len(LATENCY_BOUNDS_MS) + 1
 FULL = 128
-"""Readings that are told at once. Telling them takes some 10 µs each, in which nothing else is done: a thousand at the end of
-a second would make the probes that are due then a hundredth of a second late."""
+"""The number of readings that triggers an early flush.
+
+Flushing blocks for about 10 µs per reading, so a thousand at the end of a second would delay due probes by 10 ms.
+"""
 
 
 class _Second:
@@ -21,25 +26,25 @@ class _Second:
         self.good = 0
         self.latency: list[int] | None = None
         self.counts: dict[Outcome, int] = {}
-        """Of all that is not good."""
+        """The counts of all outcomes other than success."""
         self.whole: list[Observation] = []
 
 
 @dataclass(frozen=True, slots=True)
 class Content:
-    """What a batch will carry."""
+    """Readings and unobserved counts that will go into a batch."""
 
     readings: tuple[Reading, ...] = ()
     unobserved: tuple[Unobserved, ...] = ()
 
 
 def bucket_of(total_ms: float) -> int:
-    """Where a latency belongs in the histogram of :data:`~fivenines_core.wire.series.LATENCY_BOUNDS_MS`."""
+    """Return a latency's bucket in the histogram of :data:`~fivenines_core.wire.series.LATENCY_BOUNDS_MS`."""
     return bisect_left(LATENCY_BOUNDS_MS, total_ms)
 
 
 class Account:
-    """One series' counts. Whoever counts keeps it from probe to probe: finding it by its series costs more than counting."""
+    """The counts of one series. Callers keep it between probes, because looking it up costs more than counting."""
 
     __slots__ = ("_opened", "_seconds", "series")
 
@@ -49,7 +54,7 @@ class Account:
         self._seconds: dict[int, _Second] = {}
 
     def success(self, at: float, bucket: int) -> None:
-        """One good attempt at UTC ``at``; ``bucket`` of its latency from the intended start (:func:`bucket_of`)."""
+        """Count a success at UTC ``at``. ``bucket`` is :func:`bucket_of` its latency from the intended start."""
         second = self._seconds.get(int(at)) or self._open(int(at))
         second.good += 1
         if second.latency is None:
@@ -57,14 +62,14 @@ class Account:
         second.latency[bucket] += 1
 
     def failure(self, observation: Observation) -> None:
-        """One bad or excluded attempt, kept whole."""
+        """Count a bad or excluded attempt, and keep its observation."""
         at = int(observation.at)
         second = self._seconds.get(at) or self._open(at)
         second.counts[observation.outcome] = second.counts.get(observation.outcome, 0) + 1
         second.whole.append(observation)
 
     def warning(self, observation: Observation) -> None:
-        """What a good attempt that was just counted brought to light beside its success."""
+        """Attach a warning to a success that was just counted."""
         self._seconds[int(observation.at)].whole.append(observation)
 
     def _open(self, at: int) -> _Second:
@@ -73,13 +78,13 @@ class Account:
         return second
 
     def taken(self) -> Iterator[Reading]:
-        """All that was counted since the last time."""
+        """Return and reset the readings counted since the last call."""
         seconds, self._seconds = self._seconds, {}
         return (_reading(self.series, at, second) for at, second in seconds.items())
 
 
 class Tally:
-    """Counts until flushed; the same series and second may appear in several flushes, and adds up."""
+    """One host's counts since the last flush. A series and second may appear in several flushes, which add up."""
 
     def __init__(self) -> None:
         self._opened: list[Account] = []
@@ -87,18 +92,18 @@ class Tally:
         self._unobserved: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
 
     def account(self, series: Series) -> Account:
-        """A place to count what is seen of a series, from now on."""
+        """Return a new counter for a series, which stays valid across flushes."""
         return Account(series, self._opened_by)
 
     def _opened_by(self, account: Account) -> None:
         self._opened.append(account)
 
     def success(self, series: Series, at: float, total_ms: float) -> None:
-        """One good attempt, by someone who counts too seldom to keep accounts; ``total_ms`` from its intended start."""
+        """Count a success for a caller that keeps no counter. ``total_ms`` is measured from the intended start."""
         self._of(series).success(at, bucket_of(total_ms))
 
     def failure(self, series: Series, observation: Observation) -> None:
-        """One bad or excluded attempt, likewise."""
+        """Count a bad or excluded attempt for a caller that keeps no counter."""
         self._of(series).failure(observation)
 
     def _of(self, series: Series) -> Account:
@@ -106,19 +111,19 @@ class Tally:
 
     @property
     def is_full(self) -> bool:
-        """There is so much that it is better told now than at the end of the second (:data:`FULL`)."""
+        """True if there are enough readings to flush now rather than at the end of the second."""
         return len(self._opened) >= FULL
 
     def unobserved(self, cell: Cell, at: float, reason: str, count: int = 1) -> None:
-        """``count`` intended probes that say nothing about the target."""
+        """Count ``count`` planned probes that gave no information about the target."""
         key = (cell.endpoint, cell.connection, cell.operation, int(at), reason)
         self._unobserved[key] = self._unobserved.get(key, 0) + count
 
     def flush(self) -> Content:
-        """All that was counted since the last time."""
+        """Return and reset everything counted since the last flush."""
         opened, self._opened, self._seldom = self._opened, [], {}
         unobserved, self._unobserved = self._unobserved, {}
-        return Content(tuple(reading for account in opened for reading in account.taken()), as_unobserved(unobserved))
+        return Content(tuple(reading for counter in opened for reading in counter.taken()), as_unobserved(unobserved))
 
 
 def _reading(series: Series, at: int, second: _Second) -> Reading:
@@ -128,7 +133,7 @@ def _reading(series: Series, at: int, second: _Second) -> Reading:
 
 
 def as_unobserved(counts: dict[tuple[str, Connection, OperationClass, int, str], int]) -> tuple[Unobserved, ...]:
-    """Counts by (endpoint, connection, operation, second, reason) as values of the contract."""
+    """Convert counts keyed by (endpoint, connection, operation, second, reason) to :class:`Unobserved` rows."""
     return tuple(
         Unobserved(endpoint=e, connection=c, operation=o, at=at, count=count, reason=reason)
         for (e, c, o, at, reason), count in counts.items()
@@ -136,7 +141,7 @@ def as_unobserved(counts: dict[tuple[str, Connection, OperationClass, int, str],
 
 
 def given_up(readings: Iterable[Reading], reason: str) -> tuple[Unobserved, ...]:
-    """Readings that will never be delivered, as unobserved probes: nothing vanishes without a count."""
+    """Convert readings that will never be delivered to unobserved counts, so that no loss goes unreported."""
     counts: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
     for reading in readings:
         series = reading.series

@@ -1,1 +1,1 @@
-"""What is asked, of whom, when, and what is asked more often."""
+"""Probe scheduling: the regular plan, and the extra probes that follow a failure."""

@@ -1,11 +1,14 @@
-"""What to ask again after a failure, beside the plan and within a budget (pure).
+"""Schedule extra probes after a failure, in addition to the regular plan and within a budget (pure).
 
-- :class:`Quarantine`: places that failed are asked again until they are well. These probes count like those of the plan.
-- :class:`Confirmer`: another zone has seen a failure, so this host asks the same cell once, at once.
-- :class:`CloseWatch`: cells that failed, here or in another zone, are asked often for a minute or so.
+A cell is one combination of endpoint, operation and connection type.
 
-The attempts of the last two are evidence, and no sample of what customers get: they are counted at a level of their own
-(:attr:`~fivenines_core.wire.observation.Level.CONFIRM`). The reasons: ``docs/internals/decisions/0025-confirm-burst.md``.
+- :class:`Quarantine` repeats a failed cell and key until it is healthy. These probes count like scheduled ones.
+- :class:`Confirmer` probes a cell once, immediately, when another zone has seen it fail.
+- :class:`CloseWatch` probes a cell frequently for about a minute after it failed in any zone.
+
+Attempts of the last two are evidence for alarms but not a sample of what customers get, so they are counted at their
+own level (:attr:`~fivenines_core.wire.observation.Level.CONFIRM`). The reasons are in
+``docs/internals/decisions/0025-confirm-burst.md``.
 """
 
 from collections import deque
@@ -25,19 +28,19 @@ MAX_PLACES = 256
 
 MINUTE_SECONDS = 60.0
 TWICE_SECONDS = 5.0
-"""The same cell again so soon: another collector reports the same fault."""
+"""A second request for a cell within this time is another collector reporting the same failure."""
 
 WATCH_SECONDS = 75.0
-"""After the last failure: longer than the minute within which its end is to be reported."""
+"""The watch's duration after the last failure: longer than the minute within which recovery must be reported."""
 WATCH_GAP_SECONDS = 0.2
-"""Between two looks at one cell."""
+"""The minimum time between two probes of one watched cell."""
 MAX_WATCHED = 256
 
 T = TypeVar("T")
 
 
 class Budget:
-    """A token bucket; it begins full."""
+    """A token bucket that starts full."""
 
     def __init__(self, per_second: float, most: float) -> None:
         self._rate = per_second
@@ -45,7 +48,7 @@ class Budget:
         self._filled_at: float | None = None
 
     def spend(self, wanted: Sequence[T], at: float) -> Sequence[T]:
-        """As many of the first as can be afforded at monotonic ``at``."""
+        """Return as many leading items as there are tokens at monotonic time ``at``, and spend those tokens."""
         if self._filled_at is not None:
             self._tokens = min(self._most, self._tokens + (at - self._filled_at) * self._rate)
         self._filled_at = at
@@ -55,7 +58,7 @@ class Budget:
 
 
 class Place(msgspec.Struct, frozen=True, gc=False):
-    """What is asked again in quarantine: a cell and a partition key."""
+    """A cell and partition key that the quarantine probes again."""
 
     cell: Cell
     key: Key
@@ -70,11 +73,12 @@ class _Stay:
 
 
 class Quarantine:
-    """One host's places that have failed, after the quarantine pool of CockroachDB's kvprober; ``per_second`` 0 keeps it empty.
+    """One host's recently failed targets, modelled on the quarantine pool of CockroachDB's kvprober.
 
-    A place comes in with a failure, is asked again ``QUARANTINE_GAP_SECONDS`` after its last answer, and leaves when it has been
-    well for ``CALM_SECONDS`` and at least ``CALM_ANSWERS`` answers. The one that waited longest comes first: a large outage is
-    asked evenly, and no more often than a small one.
+    A target enters on a failure, is probed again ``QUARANTINE_GAP_SECONDS`` after its last response, and leaves after
+    ``RECOVERY_SECONDS`` without failure and at least ``RECOVERY_SUCCESSES`` successes. The longest-waiting target goes
+    first, so a large outage is probed evenly, and no more often than a small one. ``per_second`` is the budget; 0
+    disables it.
     """
 
     def __init__(self, per_second: float) -> None:
@@ -83,53 +87,53 @@ class Quarantine:
         self._stays: dict[Place, _Stay] = {}
 
     def __len__(self) -> int:
-        """How many places are in quarantine."""
+        """Return the number of targets in quarantine."""
         return len(self._stays)
 
     def answered(self, place: Place, *, bad: bool, at: float) -> None:
-        """A probe of the plan, or an extra one, came back."""
-        stay = self._stays.get(place)
-        if stay is None:
+        """Record the result of a scheduled or extra probe."""
+        entry = self._stays.get(place)
+        if entry is None:
             if bad and self._is_on and len(self._stays) < MAX_PLACES:
                 self._stays[place] = _Stay(at, at)
             return
-        stay.under_way = False
-        stay.asked_at = max(stay.asked_at, at)
-        stay.good = 0 if bad else stay.good + 1
+        entry.under_way = False
+        entry.asked_at = max(entry.asked_at, at)
+        entry.good = 0 if bad else entry.good + 1
         if bad:
-            stay.failed_at = at
-        elif stay.good >= CALM_ANSWERS and at - stay.failed_at >= CALM_SECONDS:
+            entry.failed_at = at
+        elif entry.good >= CALM_ANSWERS and at - entry.failed_at >= CALM_SECONDS:
             del self._stays[place]
 
     def gave_up(self, place: Place) -> None:
-        """An extra probe said nothing (our own fault)."""
-        stay = self._stays.get(place)
-        if stay is not None:
-            stay.under_way = False
+        """Record that an extra probe gave no result, through the canary's own fault."""
+        entry = self._stays.get(place)
+        if entry is not None:
+            entry.under_way = False
 
     def keep(self, keys: frozenset[Key]) -> None:
-        """Keys were planned anew: others are not asked any more."""
-        self._stays = {place: stay for place, stay in self._stays.items() if place.key in keys}
+        """Drop the targets whose key is no longer in ``keys``."""
+        self._stays = {target: entry for target, entry in self._stays.items() if target.key in keys}
 
     def due(self, at: float) -> tuple[Place, ...]:
-        """The extra probes to start now; they count as under way."""
+        """Return the targets to probe now, and mark them as in flight."""
         waiting = sorted(
             (
-                (stay.asked_at, place.cell.index, place.key.pk, place)
-                for place, stay in self._stays.items()
-                if not stay.under_way and at - stay.asked_at >= QUARANTINE_GAP_SECONDS
+                (entry.asked_at, target.cell.index, target.key.pk, target)
+                for target, entry in self._stays.items()
+                if not entry.under_way and at - entry.asked_at >= QUARANTINE_GAP_SECONDS
             ),
             key=lambda waited: waited[:3],
         )
         chosen = tuple(waited[3] for waited in self._budget.spend(waiting, at))
-        for place in chosen:
-            self._stays[place].under_way = True
-            self._stays[place].asked_at = at
+        for target in chosen:
+            self._stays[target].under_way = True
+            self._stays[target].asked_at = at
         return chosen
 
 
 class Confirmation(msgspec.Struct, frozen=True):
-    """An extra attempt. ``key``, ``address``: where it failed for the other one; None: wherever the turn goes."""
+    """An extra attempt. ``key`` and ``address`` locate the original failure; None means the normal rotation."""
 
     cell: Cell
     key: Key | None = None
@@ -137,7 +141,7 @@ class Confirmation(msgspec.Struct, frozen=True):
 
 
 class Confirmer:
-    """One host's answers to asks; ``per_minute`` is its budget."""
+    """Selects the confirmation requests that one host acts on, at most ``per_minute`` a minute."""
 
     def __init__(self, zone: str, cells: Iterable[Cell], per_minute: int) -> None:
         self._zone = zone
@@ -146,28 +150,28 @@ class Confirmer:
         self._spent: deque[float] = deque()
         self._looked_at: dict[Cell, float] = {}
         self.counts = dict.fromkeys(("looked", "own_zone", "unknown_cell", "twice", "budget"), 0)
-        """What became of asks."""
+        """The number of requests by result."""
 
-    def cell(self, ask: Ask) -> Cell | None:
-        """The cell that an ask is about, if this host asks it at all."""
-        return self._cells.get((ask.endpoint, ask.operation, ask.connection))
+    def cell(self, request: Ask) -> Cell | None:
+        """Return the cell that a request refers to, or None if this host does not probe it."""
+        return self._cells.get((request.endpoint, request.operation, request.connection))
 
-    def take(self, ask: Ask, keys: Iterable[Key], at: float) -> Confirmation | None:
-        """The attempt to make at monotonic ``at``, None for none."""
-        cell = self.cell(ask)
-        why = self._why_not(ask, cell, at)
-        self.counts[why or "looked"] += 1
-        if why is not None or cell is None:
+    def take(self, request: Ask, keys: Iterable[Key], at: float) -> Confirmation | None:
+        """Return the attempt to make for a request at monotonic time ``at``, or None to skip it."""
+        cell = self.cell(request)
+        skip_reason = self._why_not(request, cell, at)
+        self.counts[skip_reason or "looked"] += 1
+        if skip_reason is not None or cell is None:
             return None
         self._spent.append(at)
         self._looked_at[cell] = at
-        key = next((key for key in keys if ask.partition is not None and key.partition == ask.partition), None)
-        return Confirmation(cell, key, ask.address)
+        key = next((key for key in keys if request.partition is not None and key.partition == request.partition), None)
+        return Confirmation(cell, key, request.address)
 
-    def _why_not(self, ask: Ask, cell: Cell | None, at: float) -> str | None:
+    def _why_not(self, request: Ask, cell: Cell | None, at: float) -> str | None:
         while self._spent and self._spent[0] <= at - MINUTE_SECONDS:
             self._spent.popleft()
-        if ask.zone == self._zone:
+        if request.zone == self._zone:
             return "own_zone"
         if cell is None:
             return "unknown_cell"
@@ -185,10 +189,10 @@ class _Watched:
 
 
 class CloseWatch:
-    """The cells that one host looks at closely; ``per_second`` is its budget for all of them together, 0: none.
+    """The cells that one host probes frequently after a failure. ``per_second`` is their total budget; 0 disables it.
 
-    Where one attempt in a hundred fails, the plan alone shows the end of it only after minutes. Two looks of three go to the address
-    that failed, the third goes by the turn, so that other addresses that are as ill are seen, too.
+    If one attempt in a hundred fails, scheduled probes alone take minutes to show the recovery. Two of three probes go
+    to the address that failed. The third follows the normal rotation, to find other addresses that fail too.
     """
 
     def __init__(self, per_second: float) -> None:
@@ -197,11 +201,11 @@ class CloseWatch:
         self._cells: dict[Cell, _Watched] = {}
 
     def __len__(self) -> int:
-        """How many cells are watched."""
+        """Return the number of watched cells."""
         return len(self._cells)
 
     def failed(self, cell: Cell, address: str | None, at: float) -> None:
-        """An attempt failed at monotonic ``at``: of this host, or of another zone's."""
+        """Start or extend the watch on a cell that failed at monotonic time ``at``, for this host or another zone."""
         known = self._cells.get(cell)
         if known is not None:
             known.address, known.until = address or known.address, at + WATCH_SECONDS
@@ -209,12 +213,12 @@ class CloseWatch:
             self._cells[cell] = _Watched(address, at + WATCH_SECONDS, at)
 
     def due(self, at: float) -> tuple[Confirmation, ...]:
-        """The looks to take now, those that waited longest first."""
+        """Return the probes to start now, longest-waiting first."""
         self._cells = {cell: watched for cell, watched in self._cells.items() if at < watched.until}
         waiting = [
             (w.looked_at, cell.index, cell) for cell, w in self._cells.items() if at - w.looked_at >= WATCH_GAP_SECONDS
         ]
-        chosen = self._budget.spend(sorted(waiting, key=lambda one: one[:2]), at)
+        chosen = self._budget.spend(sorted(waiting, key=lambda waited: waited[:2]), at)
         return tuple(self._look(cell, at) for _, _, cell in chosen)
 
     def _look(self, cell: Cell, at: float) -> Confirmation:

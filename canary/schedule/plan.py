@@ -1,13 +1,13 @@
-"""Which cells a host asks, when in the cadence, with which key and item and at which address (pure).
+"""Compute each canary host's probe plan: its cells, their timing, and each probe's key, item and address (pure).
 
-A cell is endpoint × operation × connection. Cells of one cadence form a group; with C cells and H hosts their cadence is cut into C·H
-slots and every (cell, host) gets a slot of its own, so that
+A cell is endpoint × operation × connection type, and its cadence is the time between its probes. Cells with the same
+cadence form a group. With C cells and H hosts, the cadence is cut into C·H slots, one for each (cell, host), so that
 
-* one cell is seen by the H hosts of the region exactly cadence/H apart,
-* one host asks the C cells of a group cadence/C apart (within gcd(C, H) slots),
-* nothing of a group is asked twice at the same instant.
+* the region's H hosts probe one cell exactly cadence/H apart,
+* one host probes a group's C cells cadence/C apart (within gcd(C, H) slots),
+* no two probes of a group start at the same instant.
 
-Everything follows from the configuration alone: hosts never talk to each other to agree.
+Everything follows from the configuration, so hosts never need to coordinate.
 """
 
 from collections.abc import Sequence
@@ -22,7 +22,7 @@ from fivenines_core.wire.observation import Connection, OperationClass
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """One witness; ``rank`` is its place among all hosts of the region, zones alternating."""
+    """One canary host. ``rank`` is its index among all hosts of the region, with zones alternating."""
 
     name: str
     zone: str
@@ -30,7 +30,7 @@ class Host:
 
 
 class Cell(msgspec.Struct, frozen=True, gc=False):
-    """One question that is asked again and again; ``index`` is its place among a host's cells. ``endpoint`` of a check: its name."""
+    """One recurring probe. ``index`` is its position among a host's cells. For a check, ``endpoint`` is its name."""
 
     index: int
     endpoint: str
@@ -39,7 +39,7 @@ class Cell(msgspec.Struct, frozen=True, gc=False):
 
 
 class Key(msgspec.Struct, frozen=True, gc=False):
-    """A partition key, and the partition that it is known to lie in (None: the target does not say)."""
+    """A partition key and the partition that it lies in, or None if the target does not report that."""
 
     pk: str
     partition: str | None
@@ -47,14 +47,14 @@ class Key(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Cells that are asked at the same cadence."""
+    """Cells that are probed at the same cadence."""
 
     cadence_seconds: float
     cells: tuple[Cell, ...]
 
 
 class Subject(StrEnum):
-    """Whose item a write or a read is about: one that stays, one that is deleted and written anew, or another zone's."""
+    """The item that a read or write uses: a permanent one, a repeatedly deleted one, or another zone's."""
 
     MAIN = "main"
     BRIEF = "brief"
@@ -62,13 +62,13 @@ class Subject(StrEnum):
 
 
 def hosts(config: CanaryConfig) -> tuple[Host, ...]:
-    """All hosts of the region, in the order of their ranks."""
+    """Return all hosts of the region, ordered by rank."""
     names = ((number, zone) for number in range(1, config.hosts_per_zone + 1) for zone in config.zones)
     return tuple(Host(f"{zone}-canary-{number}", zone, rank) for rank, (number, zone) in enumerate(names))
 
 
 def cells(config: CanaryConfig) -> tuple[Cell, ...]:
-    """A host's cells: the store's, endpoints alternating fastest, so that each is asked evenly over the cadence; then the checks."""
+    """Return a host's cells: first the tables', with endpoints alternating so each is probed evenly, then the checks."""
     named = [
         (endpoint.name, OperationClass(operation), Connection(connection))
         for operation in (config.operations if config.endpoints else ())
@@ -81,7 +81,7 @@ def cells(config: CanaryConfig) -> tuple[Cell, ...]:
 
 
 def groups(config: CanaryConfig) -> tuple[Group, ...]:
-    """A host's cells by cadence, quickest first; a check is asked so often that each of its addresses keeps the cadence."""
+    """Group a host's cells by cadence, fastest first. A check runs often enough to probe each address once a cadence."""
     checks = {check.name: check for check in config.checks}
     by_cadence: dict[float, list[Cell]] = {}
     for cell in cells(config):
@@ -89,14 +89,14 @@ def groups(config: CanaryConfig) -> tuple[Group, ...]:
             check = checks[cell.endpoint]
             cadence = (check.cadence_seconds or config.cadence_seconds) / check.places
         else:
-            least = config.fresh_cadence_seconds if cell.connection is Connection.FRESH else None
-            cadence = max(config.cadence_of(cell.operation), least or 0.0)
+            minimum = config.fresh_cadence_seconds if cell.connection is Connection.FRESH else None
+            cadence = max(config.cadence_of(cell.operation), minimum or 0.0)
         by_cadence.setdefault(cadence, []).append(cell)
     return tuple(Group(cadence, tuple(by_cadence[cadence])) for cadence in sorted(by_cadence))
 
 
 def quick_cells(config: CanaryConfig) -> int:
-    """How many of the store's cells are asked at the common cadence or oftener: those that must answer before the start is over."""
+    """Return the number of table cells at the default cadence or faster, which must respond before startup is over."""
     return sum(
         cell.operation is not OperationClass.CHECK and config.cadence_of(cell.operation) <= config.cadence_seconds
         for cell in cells(config)
@@ -104,34 +104,37 @@ def quick_cells(config: CanaryConfig) -> int:
 
 
 def slots(cell_count: int, host_count: int, rank: int) -> tuple[int, ...]:
-    """The slot, of ``cell_count × host_count`` in a cadence, of each cell of the host with this rank."""
+    """Return each cell's slot for the host with this rank, out of ``cell_count × host_count`` slots per cadence."""
     by_remainder = sorted(range(cell_count), key=lambda c: (c * host_count % cell_count, c))
-    place = {cell: j for j, cell in enumerate(by_remainder)}
+    position = {cell: j for j, cell in enumerate(by_remainder)}
     total = cell_count * host_count
-    return tuple(((c * host_count // cell_count + rank) * cell_count + place[c]) % total for c in range(cell_count))
+    return tuple(((c * host_count // cell_count + rank) * cell_count + position[c]) % total for c in range(cell_count))
 
 
 def phases(cell_count: int, host_count: int, rank: int) -> tuple[float, ...]:
-    """The slots as fractions of the cadence, in [0, 1)."""
+    """Return the slots as fractions of the cadence, in [0, 1)."""
     total = cell_count * host_count
     return tuple(slot / total for slot in slots(cell_count, host_count, rank))
 
 
 def key_index(tick: int, cell: int, rank: int, keys: int) -> int:
-    """Which key a cell asks at its ``tick``: the next one each time, other cells and hosts at other keys."""
+    """Return the index of the key to probe at ``tick``. It advances each tick, and is offset by cell and host."""
     return (tick + cell + rank) % keys
 
 
 def address_index(tick: int, cell: int, rank: int, keys: int) -> int:
-    """Where in the (sorted) addresses a cell is at its ``tick``; to be taken modulo their number.
+    """Return the index into the sorted addresses at ``tick``, to be taken modulo their number.
 
-    One further at each tick, and one more after each round over the keys, so that every key meets every address.
+    It advances each tick, and once more after each round over the keys, so that every key meets every address.
     """
     return tick % keys + tick // keys + cell + rank
 
 
 def subject(operation: OperationClass, tick: int, keys: int) -> Subject:
-    """Whose item a tick is about. Of four rounds over the keys, writes and reads spend one on the brief item, reads one on a peer's."""
+    """Return the kind of item that a tick uses.
+
+    Of every four rounds over the keys, writes and reads spend one on the brief item, and reads one on a peer's.
+    """
     turn = tick // keys % 4
     if operation not in SINGLE:
         return Subject.MAIN
@@ -145,32 +148,32 @@ SINGLE = frozenset({OperationClass.WRITE, OperationClass.STRONG_READ, OperationC
 
 
 def is_second_turn(tick: int, keys: int) -> bool:
-    """Every other time: brief items are deleted rather than written, transactions read rather than written."""
+    """Return True in every other cycle of four rounds, in which brief items are deleted rather than written."""
     return tick // keys // 4 % 2 == 1
 
 
-def peer(everyone: Sequence[Host], me: Host, tick: int, keys: int) -> Host | None:
-    """The host of another zone whose item is read at this tick, another one each time; None where there is one zone only."""
-    others = [host for host in everyone if host.zone != me.zone]
-    return others[(tick // keys // 4 + me.rank) % len(others)] if others else None
+def peer(everyone: Sequence[Host], own_host: Host, tick: int, keys: int) -> Host | None:
+    """Return the host in another zone whose item is read at this tick, in rotation, or None with only one zone."""
+    others = [host for host in everyone if host.zone != own_host.zone]
+    return others[(tick // keys // 4 + own_host.rank) % len(others)] if others else None
 
 
 def candidate_key(number: int) -> str:
-    """The partition keys that are tried, in this order, until every partition has one."""
+    """Return the n-th partition key to try when looking for a key in every partition."""
     return f"canary-{number}"
 
 
 def item_prefix(region: str, host: str, endpoint: str, connection: str) -> str:
-    """What the sort keys of a host's items begin with, for each endpoint and connection; one writer each, in every partition."""
+    """Return the sort key prefix of a host's items for an endpoint and connection type, so each item has one writer."""
     return f"{region}/{host}/{endpoint}/{connection}/"
 
 
 def goes_on(found: int, *, fruitless: int, wanted: int | None) -> bool:
-    """Whether to go on looking for keys.
+    """Return True if key discovery should continue after ``fruitless`` tries without a new partition.
 
-    ``wanted``: stop at so many partitions (their number is known), or after 60 tries without a new one. None: their number is not known
-    any more, for a partition was split: go on until six times as many tries as there are partitions brought nothing new (chance to
-    overlook one: about 1 in 400).
+    It stops at ``wanted`` partitions or after 60 such tries. ``wanted`` is None if a split has made the number unknown.
+    Then it also waits for six fruitless tries per partition found, which leaves a chance of about 1 in 400 of missing
+    one.
     """
     if wanted is None:
         return fruitless < max(FRUITLESS_TRIES, 6 * found)

@@ -1,7 +1,8 @@
-"""When a check that has failed is asked again, beside its plan (pure).
+"""Schedule extra attempts of a check that has failed, in addition to its regular plan (pure).
 
-A check may be asked once a minute, and one failure wakes nobody. So it is asked again at once, and the longer nothing changes, the more
-seldom: what is down for an hour has been asked again some 150 times by each host. Its end is looked at as closely as its beginning.
+A check may run only once a minute, and a single failure pages nobody. So a failed check is repeated at once, and then
+less often the longer its state stays the same: each host repeats it about 150 times in an hour's outage. Recovery is
+rechecked as closely as the onset.
 """
 
 from collections.abc import Mapping
@@ -11,11 +12,11 @@ from canary.schedule.extra_probes import Budget, Confirmation
 from canary.schedule.plan import Cell
 
 UNDER_WAY_AT_MOST = 8
-"""Attempts of one check, if all of them run into their deadline."""
+"""The limit of concurrent attempts of one check, reached if they all run until their deadline."""
 SLOWER = 20.0
-"""What has not changed for so long is asked again after a twentieth of that."""
+"""The gap between rechecks is the time since the last change of state, divided by this."""
 CALM_SECONDS = 75.0
-"""Well for so long: its plan is enough."""
+"""Rechecks stop once a check has been healthy for this long."""
 AT_ONCE = 4
 MAX_FOLLOWED = 256
 
@@ -31,7 +32,7 @@ class _Followed:
 
 
 class Rechecks:
-    """One host's; ``per_second``: its budget for all its checks together, 0: none. ``deadlines``: by check."""
+    """One host's rechecks. ``per_second`` is their total budget (0 disables them); ``deadlines`` is by check name."""
 
     def __init__(self, deadlines: Mapping[str, float], per_second: float) -> None:
         self._deadlines = deadlines
@@ -40,33 +41,35 @@ class Rechecks:
         self._followed: dict[Cell, _Followed] = {}
 
     def __len__(self) -> int:
-        """How many checks are followed."""
+        """Return the number of checks being rechecked."""
         return len(self._followed)
 
     def answered(self, cell: Cell, address: str | None, *, is_bad: bool, at: float) -> None:
-        """An attempt at ``address`` came back at monotonic ``at``."""
-        one = self._followed.get(cell)
-        if one is None:
+        """Record the result of an attempt at ``address`` that ended at monotonic time ``at``."""
+        state = self._followed.get(cell)
+        if state is None:
             if is_bad and self._is_on and len(self._followed) < MAX_FOLLOWED:
                 self._followed[cell] = _Followed(address, at, at, at, at)
             return
-        if is_bad and not one.is_bad:
-            one.address = address
-        elif one.address not in (None, address):
-            return  # that others are well is no news of the one that fails
-        one.failed_at = at if is_bad else one.failed_at
-        # What comes and goes all the time has not changed by that.
-        if one.is_bad != is_bad and at - one.changed_at >= (at - one.began_at) / 2:
-            one.changed_at = at
-        one.is_bad = is_bad
+        if is_bad and not state.is_bad:
+            state.address = address
+        elif state.address not in (None, address):
+            return  # results from other addresses say nothing about the failing one
+        state.failed_at = at if is_bad else state.failed_at
+        # Constant flapping does not count as a change of state.
+        if state.is_bad != is_bad and at - state.changed_at >= (at - state.began_at) / 2:
+            state.changed_at = at
+        state.is_bad = is_bad
 
     def due(self, at: float) -> tuple[Confirmation, ...]:
-        """What to ask again now, where it failed; what waited longest first."""
+        """Return the rechecks to start now, each at the address that failed, longest-waiting first."""
         self._followed = {
-            cell: one for cell, one in self._followed.items() if one.is_bad or at - one.failed_at < CALM_SECONDS
+            cell: state for cell, state in self._followed.items() if state.is_bad or at - state.failed_at < CALM_SECONDS
         }
         waiting = [
-            (one.asked_at, cell.index, cell) for cell, one in self._followed.items() if self._is_due(cell, one, at)
+            (state.asked_at, cell.index, cell)
+            for cell, state in self._followed.items()
+            if self._is_due(cell, state, at)
         ]
         chosen = self._budget.spend(sorted(waiting, key=lambda waited: waited[:2]), at)
         return tuple(self._again(cell, at) for _, _, cell in chosen)
@@ -76,6 +79,6 @@ class Rechecks:
         return at - one.asked_at >= gap
 
     def _again(self, cell: Cell, at: float) -> Confirmation:
-        one = self._followed[cell]
-        one.asked_at = at
-        return Confirmation(cell, None, one.address)
+        state = self._followed[cell]
+        state.asked_at = at
+        return Confirmation(cell, None, state.address)

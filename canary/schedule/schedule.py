@@ -1,8 +1,8 @@
-"""When each cell is asked: an open loop of intended start times (pure).
+"""Generate the ticks, or intended start times, of a canary host's recurring probes (pure).
 
-A tick is due at its intended time whether or not earlier probes have come back. One that could not be started within
-``patience`` (a cadence, or the deadline if that is shorter) is reported as missed; none vanishes.
-Times are loop-monotonic seconds.
+A tick is due at its intended time whether or not earlier probes have finished. One that cannot start within one
+cadence, or the probe deadline if that is shorter, is reported as missed rather than dropped. Times are monotonic
+seconds.
 """
 
 import heapq
@@ -17,7 +17,7 @@ MISSED_CHUNK_SECONDS = 60.0
 
 
 class Tick(msgspec.Struct, frozen=True, gc=False):
-    """One intended probe; ``number`` counts cadences since the epoch, so that keys go on walking after a restart."""
+    """One planned probe. ``number`` counts cadences since the epoch, so that key rotation continues after a restart."""
 
     cell: Cell
     number: int
@@ -25,7 +25,7 @@ class Tick(msgspec.Struct, frozen=True, gc=False):
 
 
 class Missed(msgspec.Struct, frozen=True):
-    """``count`` intended probes of a cell, the first at ``intended``, that were not started in time."""
+    """A run of ``count`` planned probes of a cell that did not start in time, the first due at ``intended``."""
 
     cell: Cell
     intended: float
@@ -33,7 +33,7 @@ class Missed(msgspec.Struct, frozen=True):
 
 
 class Step(msgspec.Struct, frozen=True):
-    """What is to be done now."""
+    """The ticks to start now, and those that were missed."""
 
     ticks: tuple[Tick, ...]
     missed: tuple[Missed, ...]
@@ -69,11 +69,11 @@ class Schedule:
 
     @property
     def next_at(self) -> float:
-        """When ``step`` has work next; infinite without cells."""
+        """The time at which ``step`` next has work; infinite without cells."""
         return self._due[0][0] if self._due else math.inf
 
     def step(self, now: float, ahead: float = 0.0) -> Step:
-        """The ticks that are due until ``ahead`` seconds from ``now``, by intended time, and those that are too late."""
+        """Return the ticks due up to ``ahead`` seconds from ``now``, in time order, and those that are too late."""
         ticks: list[Tick] = []
         missed: list[Missed] = []
         while self._due and self._due[0][0] <= now + ahead:
@@ -89,7 +89,7 @@ class Schedule:
         return Step(tuple(ticks), tuple(missed))
 
     def _too_late(self, lateness: float) -> int:
-        """How many ticks in a row, the first ``lateness`` seconds late, have outrun our patience (at most a minute's)."""
+        """Return how many consecutive ticks are missed if the first is ``lateness`` seconds late (a minute's at most)."""
         if lateness < self._patience:
             return 0
         chunk = max(1, int(MISSED_CHUNK_SECONDS / self._cadence))

@@ -1,1 +1,1 @@
-"""Whether a host may be believed."""
+"""A canary host's checks of its own network, clock and event loop, which decide if its results are trusted."""

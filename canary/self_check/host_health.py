@@ -1,10 +1,12 @@
-"""Whether this host is fit to be a witness (pure).
+"""Decide from a canary host's self-checks if its probe results can be trusted (pure).
 
-Each second the host looks at itself (:class:`SelfCheck`). It recuses itself when the same check fails twice in a row, at
-once when its event loop stood still for over half a second, and comes back after five good seconds.
+The host checks itself every second (:class:`SelfCheckResult`). It marks itself untrusted ("recused") when the same
+check fails twice in a row, or at once if its event loop stalled for over half a second. It is trusted again after five
+good seconds.
 
-An echo in another zone that *refuses* says that the network works and a process is gone: no reason to doubt oneself. Only
-silence counts, and only from two zones at once; one silent zone may well be that zone's fault.
+A *refused* echo request to another zone shows that the network works and a process is down, so it does not count
+against this host. Only a missing response counts, and only from two zones at once, since a single silent zone may
+itself be at fault.
 """
 
 from collections import deque
@@ -21,18 +23,22 @@ SILENT_ZONES = 2
 
 
 class Echo(StrEnum):
-    """How a self-probe went."""
+    """The result of an echo request."""
 
     ANSWERED = "answered"
     REFUSED = "refused"
     SILENT = "silent"
     UNKNOWN = "unknown"
-    """Nobody was asked: the name has no address."""
+    """No request was sent, because the name has no address."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SelfCheck:
-    """One look at oneself. ``clock_offset_ms`` is ours minus the others' (None: nobody answered)."""
+    """The measurements of one self-check.
+
+    ``clock_offset_ms`` is our clock minus the other canaries', or None if none responded. ``fd_share`` is the fraction
+    of the file descriptor limit in use.
+    """
 
     loopback: Echo
     own_zone: Echo
@@ -44,7 +50,7 @@ class SelfCheck:
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """The verdict: believed or not, why, and whether that is new."""
+    """A host's state after a self-check: untrusted (``recused``) or not, the reasons, and if that has just changed."""
 
     recused: bool
     reasons: tuple[str, ...]
@@ -52,10 +58,10 @@ class Standing:
 
 
 def complaints(check: SelfCheck) -> tuple[str, ...]:
-    """What is wrong in one look."""
+    """Return the names of the checks that failed in one self-check."""
     silent = sum(echo is Echo.SILENT for echo in check.other_zones.values())
     offset = check.clock_offset_ms
-    found = {
+    failed_by_name = {
         "loopback_failed": check.loopback is not Echo.ANSWERED,
         "control_echo_failed": check.own_zone is not Echo.ANSWERED,
         "zones_unreachable": silent >= SILENT_ZONES,
@@ -63,11 +69,11 @@ def complaints(check: SelfCheck) -> tuple[str, ...]:
         "clock_offset": offset is not None and abs(offset) > CLOCK_LIMIT_MS,
         "fd_exhausted": check.fd_share > FD_LIMIT_SHARE,
     }
-    return tuple(name for name, wrong in found.items() if wrong)
+    return tuple(name for name, wrong in failed_by_name.items() if wrong)
 
 
 class HostHealth:
-    """The standing of one host."""
+    """Tracks whether one host is trusted, across its self-checks."""
 
     def __init__(self) -> None:
         self._in_a_row: dict[str, int] = {}
@@ -76,16 +82,16 @@ class HostHealth:
 
     @property
     def recused(self) -> bool:
-        """Whether the host's word is not to be believed now."""
+        """True while the host's results are untrusted."""
         return bool(self._recused)
 
     def step(self, check: SelfCheck, at: float) -> Standing:
-        """Take one look into account; ``at`` in monotonic seconds."""
-        wrong = complaints(check)
-        self._in_a_row = {name: self._in_a_row.get(name, 0) + 1 for name in wrong}
+        """Apply one self-check, made at monotonic time ``at``."""
+        failed = complaints(check)
+        self._in_a_row = {name: self._in_a_row.get(name, 0) + 1 for name in failed}
         confirmed = tuple(n for n, times in self._in_a_row.items() if times >= FAILURES_IN_A_ROW or n == "loop_lag")
         before = self._recused
-        if wrong:
+        if failed:
             self._last_bad = at
         if confirmed:
             self._recused = confirmed
@@ -95,26 +101,29 @@ class HostHealth:
 
     @property
     def suspicious(self) -> bool:
-        """Something failed once: look again soon."""
+        """True if a check has failed once and should be repeated soon."""
         return bool(self._in_a_row) and not self._recused
 
 
 class LagLog:
-    """When the event loop stood still long enough to spoil the attempts that were under way."""
+    """Recent event loop stalls that were long enough to invalidate the attempts in flight."""
 
     def __init__(self, keep_seconds: float = 60.0) -> None:
         self._keep = keep_seconds
         self._stalls: deque[tuple[float, float, float]] = deque()
-        """From when, until when, and how long by a clock that never stands still itself."""
+        """Each stall's start, end and real duration, including any time that the machine was suspended."""
 
     def note(self, expected: float, woke: float, suspended: float = 0.0) -> None:
-        """The loop was to wake at ``expected`` and did at ``woke``; for ``suspended`` seconds more the machine slept, and its clock too."""
+        """Record that the loop was due to wake at ``expected`` and woke at ``woke``.
+
+        ``suspended`` is additional time for which the machine slept and its monotonic clock stood still.
+        """
         lost = woke - expected + suspended
         if lost * 1000 > LAG_SUSPECT_MS:
             self._stalls.append((expected, woke, lost))
         while self._stalls and self._stalls[0][1] < woke - self._keep:
             self._stalls.popleft()
 
-    def overlaps(self, start: float, end: float, least: float = 0.0) -> bool:
-        """Whether the loop stood still at any time within ``[start, end]``, for ``least`` seconds or more."""
-        return any(begin < end and start < stop and lost >= least for begin, stop, lost in self._stalls)
+    def overlaps(self, start: float, end: float, min_seconds: float = 0.0) -> bool:
+        """Return True if a stall of at least ``min_seconds`` overlaps ``[start, end]``."""
+        return any(begin < end and start < stop and lost >= min_seconds for begin, stop, lost in self._stalls)

@@ -1,4 +1,7 @@
-"""How a host looks at itself: echoes, lag of the event loop, clock, open files (shell)."""
+"""Run a canary host's self-checks: echo requests, event loop lag, clock offset and open files (shell).
+
+:mod:`canary.self_check.host_health` uses the results to decide if the host's probes can be trusted.
+"""
 
 import asyncio
 import contextlib
@@ -31,9 +34,10 @@ _OPEN_FILES = Path("/dev/fd")
 
 
 def suspended_seconds() -> float:
-    """How long this machine has slept since its start; its monotonic clock stood still meanwhile (clock_gettime(2), CLOCK_BOOTTIME).
+    """Return how long the machine has been suspended since boot (clock_gettime(2), CLOCK_BOOTTIME).
 
-    Never more than that. Less when another process came between the two looks, so there are three.
+    A measurement is never too high, but is too low if another process ran between the two clock reads. So the highest
+    of three is used.
     """
     if not hasattr(time, "CLOCK_BOOTTIME"):
         return 0.0
@@ -41,7 +45,7 @@ def suspended_seconds() -> float:
 
 
 class LagTicker:
-    """Wakes ten times a second and sees how late it is, also after the machine was suspended."""
+    """Measures event loop lag, including machine suspension, by waking ten times a second."""
 
     def __init__(self) -> None:
         self._log = LagLog()
@@ -50,7 +54,7 @@ class LagTicker:
         self._worst_ms: dict[str, float] = {}
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Measure the lag until cancelled."""
         while True:
             self._expected = monotonic() + LAG_TICK_SECONDS
             await asyncio.sleep(LAG_TICK_SECONDS)
@@ -59,27 +63,27 @@ class LagTicker:
     def _note(self, now: float) -> None:
         slept = max(0.0, suspended_seconds() - self._suspended)
         self._suspended += slept
-        # It slept at some time since the last tick.
+        # The suspension happened at some point since the last tick.
         self._log.note(self._expected - (LAG_TICK_SECONDS if slept > LAG_TICK_SECONDS else 0.0), now, slept)
         lag_ms = max(0.0, (now - self._expected + slept) * 1000)
         for reader, worst in self._worst_ms.items():
             self._worst_ms[reader] = max(worst, lag_ms)
 
-    def spoiled(self, start: float, end: float, least: float = 0.0) -> bool:
-        """Whether the loop stood still within ``[start, end]`` for ``least`` seconds; also sees a stall whose end the ticker has not seen yet."""
+    def spoiled(self, start: float, end: float, min_seconds: float = 0.0) -> bool:
+        """Return True if a stall of at least ``min_seconds`` overlaps ``[start, end]``, even one not yet recorded."""
         if self._expected:
             self._note(end)
-        return self._log.overlaps(start, end, least)
+        return self._log.overlaps(start, end, min_seconds)
 
     def worst_ms(self, reader: str) -> float:
-        """The worst lag since the same reader asked last."""
+        """Return the worst lag since this reader's last call."""
         worst = self._worst_ms.get(reader, 0.0)
         self._worst_ms[reader] = 0.0
         return worst
 
 
 async def serve_loopback() -> tuple[asyncio.Server, int]:
-    """A TCP echo on a free port of 127.0.0.1."""
+    """Start a TCP echo server on a free port of 127.0.0.1, and return it with its port."""
 
     async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(OSError, asyncio.IncompleteReadError):
@@ -93,7 +97,7 @@ async def serve_loopback() -> tuple[asyncio.Server, int]:
 
 
 class SelfCheckRunner:
-    """One host's look at itself each second; sooner after a doubt."""
+    """Runs one host's self-check every second, and sooner after a failed probe."""
 
     def __init__(
         self,
@@ -108,7 +112,10 @@ class SelfCheckRunner:
         on_change: Callable[[], None],
         peers: Collection[str] = (),
     ) -> None:
-        """``peers``: zones whose canary is on another machine, which may be dark and then refuses nothing."""
+        """Set up the checks.
+
+        ``peers`` are zones whose canary runs on another machine. That may be powered off, so their silence is ignored.
+        """
         self._host = host
         self._zone = zone
         self._network = network
@@ -127,17 +134,17 @@ class SelfCheckRunner:
 
     @property
     def recused(self) -> bool:
-        """Whether the host does not believe itself now."""
+        """True while the host's results are untrusted."""
         return self._host_health.recused
 
     def doubt(self) -> None:
-        """An attempt failed: look at oneself now rather than at the next second (in a long outage, not over and over)."""
+        """Request a self-check now, after a failed attempt. Requests are rate-limited for long outages."""
         if monotonic() >= self._calm_until:
             self._calm_until = monotonic() + DOUBT_GAP_SECONDS
             self._doubt.set()
 
     def health(self) -> Health | None:
-        """The host's verdict about itself; None before the first look."""
+        """Return the host's health report, or None before the first self-check."""
         check = self._last
         if check is None:
             return None
@@ -152,15 +159,15 @@ class SelfCheckRunner:
         )
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Run self-checks until cancelled."""
         while True:
             self._doubt.clear()
             check = await self._look()
-            standing = self._host_health.step(check, monotonic())
-            self._last, self._reasons = check, standing.reasons
-            if standing.changed:
-                word = f"recused: {', '.join(standing.reasons)}" if standing.recused else "believed again"
-                logger.warning("%s is %s", self._host, word)
+            status = self._host_health.step(check, monotonic())
+            self._last, self._reasons = check, status.reasons
+            if status.changed:
+                message = f"recused: {', '.join(status.reasons)}" if status.recused else "believed again"
+                logger.warning("%s is %s", self._host, message)
                 self._on_change()
             await self._pause()
 
@@ -177,17 +184,17 @@ class SelfCheckRunner:
         loopback, echoes = await asyncio.gather(
             self._loopback(), asyncio.gather(*(self._echo(*self._echoes[zone]) for zone in zones))
         )
-        seen = dict(zip(zones, echoes, strict=True))
-        own = seen.pop(self._zone, (Echo.ANSWERED, None))
-        offsets = [offset for _, offset in seen.values() if offset is not None]
+        by_zone = dict(zip(zones, echoes, strict=True))
+        own = by_zone.pop(self._zone, (Echo.ANSWERED, None))
+        offsets = [offset for _, offset in by_zone.values() if offset is not None]
         if not offsets and own[1] is not None:
             offsets = [own[1]]
         return SelfCheck(
             loopback=loopback,
             own_zone=own[0],
-            other_zones={zone: echo for zone, (echo, _) in seen.items() if zone not in self._peers},
+            other_zones={zone: echo for zone, (echo, _) in by_zone.items() if zone not in self._peers},
             lag_ms=self._ticker.worst_ms(self._host),
-            # One clock that agrees with ours is enough: then it is the other that is off.
+            # One clock that agrees with ours is enough: then the other one is wrong.
             clock_offset_ms=min(offsets, key=abs) if offsets else None,
             fd_share=_fd_share(),
         )
@@ -208,18 +215,21 @@ class SelfCheckRunner:
             return Echo.SILENT
 
     async def _address(self, host: str) -> str | None:
-        """Looked up anew after an echo without an answer; the last one holds while DNS is down, which is no reason to doubt oneself."""
+        """Return the host's address, resolving it again after a failed echo.
+
+        The last address is kept while DNS is down, which does not count against this host.
+        """
         if is_address(host):
             return host
         if host not in self._answered:
             with contextlib.suppress(AttemptFailed, OSError):
                 async with asyncio.timeout(LOOKUP_TIMEOUT_SECONDS):
-                    # IPv4 first: 0.0.0.0 listens there alone.
-                    self._addresses[host] = min(await machine_addresses(host), key=lambda one: ":" in one)
+                    # Prefer IPv4, because a server on 0.0.0.0 listens only there.
+                    self._addresses[host] = min(await machine_addresses(host), key=lambda address: ":" in address)
         return self._addresses.get(host)
 
     async def _echo(self, host: str, port: int) -> tuple[Echo, float | None]:
-        """How a control echo went, and by how many milliseconds our clock is ahead of its."""
+        """Request a canary's ``/echo``. Return the result, and the milliseconds by which our clock is ahead."""
         loop = asyncio.get_running_loop()
         address = await self._address(host)
         if address is None:
@@ -231,21 +241,21 @@ class SelfCheckRunner:
                 connection = await connect(loop, address, port)
                 try:
                     began = monotonic()
-                    answer = await connection.ask(f"GET /echo HTTP/1.1\r\nHost: {host}:{port}\r\n\r\n".encode())
+                    response = await connection.ask(f"GET /echo HTTP/1.1\r\nHost: {host}:{port}\r\n\r\n".encode())
                     middle = (began + monotonic()) / 2
                 finally:
                     connection.abort()
-            theirs = float(msgspec.json.decode(answer.body)["at"])
+            peer_time = float(msgspec.json.decode(response.body)["at"])
         except ConnectionError:
             return Echo.REFUSED, None
         except (OSError, MalformedHttp, ValueError, TypeError, KeyError):
             return Echo.SILENT, None
         self._answered.add(host)
-        return Echo.ANSWERED, (self._clock.wall(middle) - theirs) * 1000
+        return Echo.ANSWERED, (self._clock.wall(middle) - peer_time) * 1000
 
 
 def _fd_share() -> float:
-    """Open files as a share of the limit; 0 where the system does not tell."""
+    """Return the number of open files as a fraction of the limit, or 0 if the system does not report it."""
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     try:
         return sum(1 for _ in _OPEN_FILES.iterdir()) / limit if limit > 0 else 0.0

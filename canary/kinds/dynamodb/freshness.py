@@ -1,14 +1,14 @@
-"""How old the heartbeats of other regions are in this region's replica of a global table (pure)."""
+"""Track a global table's replication lag, as the age of other regions' heartbeat items in our replica (pure)."""
 
 from canary.client.classify import Verdict, failed
 from fivenines_core.wire.observation import Phase
 
 WARNING_GAP_SECONDS = 2.0
-"""Warnings are stored whole, so not every probe carries one."""
+"""The minimum time between warnings. Each is stored in full, so not every probe carries one."""
 
 
 class Freshness:
-    """``ages``: seconds by source region; a region is absent while its heartbeat cannot be read."""
+    """The replication lag of one table. ``ages`` has seconds by source region, omitting unreadable heartbeats."""
 
     def __init__(self, limit_seconds: float) -> None:
         self.ages: dict[str, float] = {}
@@ -18,9 +18,10 @@ class Freshness:
         self._warned = float("-inf")
 
     def read(self, source: str, written: float | None, *, wall: float, at: float) -> None:
-        """A read found the heartbeat of UTC ``written``, or none. ``at`` is monotonic.
+        """Record a read of the heartbeat written at UTC ``written``, or None if missing. ``at`` is monotonic.
 
-        A heartbeat is at least as old as we have seen it unchanged, so a writer's fast clock cannot hide a stop.
+        A heartbeat is at least as old as the time we have seen it unchanged, so a writer's fast clock cannot hide
+        stalled replication.
         """
         known = self._first_seen.get(source)
         if known is None or known[0] != written:
@@ -29,11 +30,11 @@ class Freshness:
         self._stale = self._stale | {source} if age > self._limit else self._stale - {source}
 
     def unreadable(self, source: str) -> None:
-        """Our own region did not answer. That neither starts nor ends a warning."""
+        """Record that our own region did not respond, which neither starts nor ends a warning."""
         self.ages.pop(source, None)
 
     def warning(self, at: float) -> Verdict | None:
-        """What a successful probe carries to the alarm engine: the stale regions."""
+        """Return a warning that names the stale regions, for a successful probe to carry to the alarm engine."""
         if not self._stale or at - self._warned < WARNING_GAP_SECONDS:
             return None
         self._warned = at

@@ -1,17 +1,18 @@
-"""Which versions of an item a read may return: write-then-read verdicts, in one zone and across zones (pure).
+"""Detect stale reads and lost writes by tracking the versions of an item that a read may return (pure).
 
-Each item has one writer. A write is *pending* from its start until it is acknowledged, or surely dead (``SETTLE_SECONDS``): until then it
-may take effect at any moment, even after a later write was acknowledged. The *floor* of a write is the lowest version that was pending when
-it began (its own when none was); what is below cannot take effect after it. The floor travels in the item, so that a host in another zone
-can judge by it as well.
+Each item has one writer. A write is *pending* from its start until it is acknowledged or ``SETTLE_SECONDS`` have
+passed. Until then it may take effect at any moment, even after a later write was acknowledged. The *floor* of a write
+is the lowest version that was pending when it began (its own if none was); no lower version can take effect after it.
+The floor is stored in the item, so that a host in another zone can use it too.
 
-A *fact* is a write known to have taken effect, and since when: an acknowledgement (own items), or a read that returned it (any item). From
-a fact follows what a read that *begins later* must not return: a version below the fact's floor.
+A *fact* is a write known to have taken effect, from an acknowledgement (own items) or a read that returned it (any
+item). A read that *begins later* must not return a version below the fact's floor:
 
-* strong read: every fact binds at once;
-* eventual read: a fact binds once it is older than ``eventual_age_seconds``, the bound that the user sets.
+* for a strong read, every fact applies at once;
+* for an eventual read, a fact applies once it is older than the user's ``eventual_age_seconds``.
 
-Soundness first: only what cannot be right is called wrong. Times are monotonic seconds.
+Only results that cannot be right are reported as wrong. Times are monotonic seconds. A *boot* is one run of the writing
+process.
 """
 
 from collections.abc import Iterator
@@ -22,14 +23,14 @@ import msgspec
 from canary.kinds.dynamodb.items import ItemKey, Stored
 
 SETTLE_SECONDS = 60.0
-"""After this long an unanswered write has surely been applied or lost: no server keeps a request so long."""
+"""After this long, an unacknowledged write has been applied or lost, since no server holds a request so long."""
 
 EVENTUAL_AGE_SECONDS = 60.0
 _FACTS_PER_BOUND = 8
 
 
 class Fact(msgspec.Struct, frozen=True, gc=False):
-    """A write that has taken effect; known ``since``. ``settled``: nothing of an earlier boot can turn up after it."""
+    """A write known to have taken effect ``since`` a time. If ``settled``, no write of an earlier boot can follow it."""
 
     version: int
     floor: int
@@ -43,15 +44,15 @@ class Fact(msgspec.Struct, frozen=True, gc=False):
 class _Item:
     attempted: int = 0
     pending: dict[int, tuple[float, int, bool]] = field(default_factory=dict)
-    """Version → when it began, its floor, whether it deletes."""
+    """By version: the write's start time, its floor, and True if it is a delete."""
     brief: bool = False
-    """Deleted now and then, by this boot or an earlier one."""
+    """True if the item is deleted periodically, by this boot or an earlier one."""
     last_delete: int = 0
     facts: tuple[Fact, ...] = ()
 
 
 class Before(msgspec.Struct, frozen=True, gc=False):
-    """What was known when a read began."""
+    """The facts known about an item when a read began."""
 
     at: float
     facts: tuple[Fact, ...] = ()
@@ -59,16 +60,16 @@ class Before(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(frozen=True, slots=True)
 class Wrong:
-    """Why an answer cannot be right: a reason of the outcome table, and the evidence."""
+    """The reason code and evidence for a response that cannot be right."""
 
     reason: str
     detail: str
 
 
 class History:
-    """All items of one host's boot, and what it has read of other hosts' items.
+    """The writes of one host since its boot, and the versions it has read of other hosts' items.
 
-    Versions grow over boots when ``first_version`` is the boot's time in milliseconds.
+    Versions keep increasing across boots if ``first_version`` is the boot time in milliseconds.
     """
 
     def __init__(
@@ -85,9 +86,9 @@ class History:
     def begin_write(
         self, *keys: ItemKey, at: float, written_ms: int = 0, brief: bool = False, deletes: bool = False
     ) -> Stored:
-        """The next version of these items (several: one transaction), which from now on may turn up.
+        """Register a pending write of these items (several mean a transaction), and return the value to write.
 
-        ``brief``: items that are deleted now and then; only those may be missing once they were written.
+        ``brief`` marks items that are deleted periodically. Only those may be missing after they were written.
         """
         self._next += 1
         items = [self._items.get(key) or self._items.setdefault(key, _Item(brief=brief)) for key in keys]
@@ -104,7 +105,7 @@ class History:
         return floor
 
     def end_write(self, *keys: ItemKey, version: int, acknowledged: bool, at: float) -> None:
-        """The write came back; one without acknowledgement stays pending until it is surely dead."""
+        """Record the end of a write. An unacknowledged one stays pending for ``SETTLE_SECONDS``."""
         for key in keys:
             item = self._items[key]
             if not acknowledged or version not in item.pending:
@@ -113,7 +114,7 @@ class History:
             self._know(item, Fact(version, floor, self._boot, at, deletes, self._settled(began)))
 
     def _settled(self, at: float) -> bool:
-        """Whether a write that begins at ``at`` comes after everything that earlier boots had under way."""
+        """Return True if all writes of earlier boots have been applied or lost by ``at``."""
         return at - self._began > SETTLE_SECONDS
 
     @staticmethod
@@ -122,7 +123,7 @@ class History:
             del item.pending[version]
 
     def _know(self, item: _Item, fact: Fact) -> None:
-        """Keep the newest, and older ones an eighth of the bound apart: what is between them adds nothing."""
+        """Add a fact, keeping the newest and older ones an eighth of the age limit apart; more would add nothing."""
         facts = item.facts
         if facts and fact.version <= facts[-1].version:
             return
@@ -136,21 +137,21 @@ class History:
     # --- reads ------------------------------------------------------------------------------------------------------------
 
     def begin_read(self, key: ItemKey, at: float) -> Before:
-        """What this read must not fall behind."""
+        """Return the facts that a read starting now must not contradict."""
         item = self._items.get(key)
         return Before(at, item.facts if item else ())
 
     def end_read(
         self, key: ItemKey, before: Before, got: Stored | None, *, strong: bool, at: float, own: bool = True
     ) -> Wrong | None:
-        """None when the answer may be right. ``own``: the item is written by this host, not by another zone's."""
+        """Check a read's result, and return None if it may be right. ``own`` means that this host writes the item."""
         item = self._items.get(key)
         if own and got is not None and got.boot == self._boot and got.version > (item.attempted if item else 0):
             return Wrong("wrong_value", f"version {got.version} was never written, the last is {_last(item)}")
         wrong = None
         if got is None or (
             before.facts and got.version < before.facts[-1].floor
-        ):  # floors only grow: else it is new enough for all
+        ):  # floors only grow, so any other version satisfies all facts
             binding = [f for f in before.facts if strong or f.since + self._age < before.at]
             wrong = self._missing(item, binding, before, strong=strong) if got is None else _old(got, binding, before)
         if wrong is None and got is not None and not own:
@@ -161,7 +162,7 @@ class History:
         return wrong
 
     def _missing(self, item: _Item | None, binding: list[Fact], before: Before, *, strong: bool) -> Wrong | None:
-        """No item is right when nothing is known to be there, or a delete may be the last word."""
+        """Check a read that found no item. That is valid if none is known to exist or the last write may be a delete."""
         if item is None or not binding:
             return None
         newest = binding[-1]
@@ -194,5 +195,5 @@ def _old(got: Stored, binding: list[Fact], before: Before) -> Wrong | None:
 
 
 def _above(got: Stored, binding: list[Fact]) -> Iterator[Fact]:
-    """The facts that rule this version out; the numbers of another boot say nothing until that boot's writes are dead."""
+    """Return the facts that rule out this version. Another boot's versions count only once its writes have settled."""
     return (f for f in binding if got.version < f.floor and (f.settled or got.boot == f.boot))

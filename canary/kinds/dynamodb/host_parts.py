@@ -1,4 +1,4 @@
-"""What a host's probes work with (shell)."""
+"""The bundle of components that one canary host's probes use, built by :mod:`canary.process` (shell)."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -24,7 +24,11 @@ from canary.self_check.selfcheck import SelfCheckRunner
 
 @dataclass(frozen=True, slots=True)
 class HostParts:
-    """All of one host but the metrics, which hosts share."""
+    """The components of one canary host. ``metrics`` and ``stores`` are shared with the process's other hosts.
+
+    ``everyone`` lists all hosts of the region, ``asker`` is the HTTP client, and ``way`` is the transport to the
+    collectors.
+    """
 
     config: CanaryConfig
     host: Host

@@ -1,7 +1,7 @@
-"""The items that canaries keep in a store, so that a reader can tell whose value it holds and whether it is whole (pure).
+"""Encode and decode the test items that canaries write, so that a read can verify their origin and integrity (pure).
 
-An item carries its version, the boot of the process that wrote it, the lowest version that could still turn up after it (``floor``),
-its writer's wall clock, a payload, and a checksum over all of it.
+An item holds its version, the boot (process run) that wrote it, the lowest version that could still appear after it
+(``floor``), its writer's wall clock, a payload, and a checksum over all of these.
 """
 
 import zlib
@@ -16,10 +16,10 @@ ItemKey = tuple[str, str]
 
 
 class Stored(msgspec.Struct, frozen=True, gc=False):
-    """What a write puts into an item beside its key, and a read finds there.
+    """The contents of a test item, apart from its key.
 
-    ``floor``: no lower version of the same ``boot`` can turn up any more; ``settled``: none of an earlier boot either.
-    ``written_ms``: the writer's UTC clock.
+    No version below ``floor`` from the same ``boot`` can appear any more. If ``settled``, none from an earlier boot can
+    either. ``written_ms`` is the writer's UTC time.
     """
 
     version: int
@@ -30,7 +30,7 @@ class Stored(msgspec.Struct, frozen=True, gc=False):
 
 
 class BadItem(ValueError):
-    """An answer that holds something other than what was written; the text says what. ``reason``: a word of the outcome table."""
+    """A response that does not hold what was written. ``reason`` is a code from :mod:`canary.client.classify`."""
 
     def __init__(self, detail: str, reason: str = "wrong_value") -> None:
         super().__init__(detail)
@@ -38,12 +38,12 @@ class BadItem(ValueError):
 
 
 def checksum(key: ItemKey, *values: str) -> int:
-    """CRC-32 over everything in an item: version, boot, floor, writer's clock, whether settled, and payload, as text."""
+    """Return the CRC-32 of an item's key and its values as text: version, boot, floor, time, settled and payload."""
     return zlib.crc32("\n".join((*key, *values)).encode())
 
 
 def as_item(key: ItemKey, what: Stored) -> dict[str, Any]:
-    """The item in DynamoDB's JSON."""
+    """Return the item as a dict in DynamoDB's JSON format."""
     version, floor, written, settled = str(what.version), str(what.floor), str(what.written_ms), str(int(what.settled))
     return {
         "pk": {"S": key[0]},
@@ -59,13 +59,16 @@ def as_item(key: ItemKey, what: Stored) -> dict[str, Any]:
 
 
 def item_text(key: ItemKey, what: Stored) -> bytes:
-    """The same as JSON: a write is one probe in two, and eighteen objects for each would cost as much as its signature."""
+    """Return the JSON of :func:`as_item` directly.
+
+    Every second probe is a write, and building eighteen objects for each would cost as much as signing it.
+    """
     version, floor, written, settled = str(what.version), str(what.floor), str(what.written_ms), str(int(what.settled))
-    total = checksum(key, version, what.boot, floor, written, settled, PAYLOAD)
+    crc = checksum(key, version, what.boot, floor, written, settled, PAYLOAD)
     pk, sk, boot = map(_encode, (*key, what.boot))
     return (
         f'{{"pk":{{"S":{pk}}},"sk":{{"S":{sk}}},"version":{{"N":"{version}"}},"boot":{{"S":{boot}}},"floor":{{"N":"{floor}"}},'
-        f'"written_ms":{{"N":"{written}"}},"settled":{{"N":"{settled}"}},"payload":{{"S":"{PAYLOAD}"}},"checksum":{{"N":"{total}"}}}}'
+        f'"written_ms":{{"N":"{written}"}},"settled":{{"N":"{settled}"}},"payload":{{"S":"{PAYLOAD}"}},"checksum":{{"N":"{crc}"}}}}'
     ).encode()
 
 
@@ -74,17 +77,17 @@ def _encode(text: str) -> str:
 
 
 def from_item(item: object) -> tuple[ItemKey, Stored]:
-    """Key and content of an item; raises :class:`BadItem` when it is not what we write."""
+    """Return an item's key and contents. Raises :class:`BadItem` if it is malformed or its checksum is wrong."""
     if not isinstance(item, Mapping):
         raise BadItem("an item that is not an object")
     try:
         key = (item["pk"]["S"], item["sk"]["S"])
         version, boot, payload = item["version"]["N"], item["boot"]["S"], item["payload"]["S"]
         floor, written, settled = item["floor"]["N"], item["written_ms"]["N"], item["settled"]["N"]
-        found, expected = int(item["checksum"]["N"]), checksum(key, version, boot, floor, written, settled, payload)
+        actual, expected = int(item["checksum"]["N"]), checksum(key, version, boot, floor, written, settled, payload)
         stored = Stored(int(version), boot, int(floor), int(written), settled == "1")
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise BadItem(f"item without {error}") from error
-    if found != expected:
-        raise BadItem(f"checksum {found}, expected {expected}")
+    if actual != expected:
+        raise BadItem(f"checksum {actual}, expected {expected}")
     return key, stored

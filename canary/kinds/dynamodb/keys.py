@@ -1,4 +1,8 @@
-"""Finds a partition key in every partition by asking, and looks again when an answer contradicts (shell)."""
+"""Discover a partition key in every partition of a table, so that probes cover all partitions (shell).
+
+Candidate keys are read one by one, and the ``x-partition`` response header shows where each lies. Discovery is repeated
+periodically, and when a response contradicts the known mapping.
+"""
 
 import asyncio
 import logging
@@ -21,23 +25,26 @@ logger = logging.getLogger("canary")
 
 RETRY_SECONDS = 0.5
 COMPLAIN_SECONDS = 5.0
-"""A target that is started together with its canaries has so long before it is called down."""
+"""The grace period before a target counts as down, since it may be starting together with its canaries."""
 RELEARN_GAP_SECONDS = 10.0
 INCOMPLETE_GAP_SECONDS = 60.0
 SEARCH_GAP_SECONDS = 600.0
 _CHILD = re.compile(r"[0-9]+[ab]+")
-"""The name of a partition that came from a split (docs/dynamodb/partitions.md): the table has more than the configuration says."""
+"""The name of a partition created by a split (docs/dynamodb/partitions.md), so there are more than configured."""
 
 
 class KeyBook:
-    """The keys of a table, for all hosts of the process. While nobody answers, any will do: what fails is to be asked, and told, all the same."""
+    """Finds and holds the partition keys to probe in one table, for all hosts of the process.
+
+    While the target does not respond, arbitrary keys are used, so that its failures are still probed and reported.
+    """
 
     def __init__(
-        self, table: Table, config: CanaryConfig, askers: Sequence[Asker], signer: Signer, clock: Clock
+        self, table: Table, config: CanaryConfig, clients: Sequence[Asker], signer: Signer, clock: Clock
     ) -> None:
         self._table = table
         self._config = config
-        self._askers = askers
+        self._askers = clients
         self._signer = signer
         self._clock = clock
         self._turn = 0
@@ -45,21 +52,21 @@ class KeyBook:
         self._split = False
         self._known: dict[str, str | None] = {}
         self.problem = "not asked yet"
-        """Why there are no keys yet."""
+        """The reason that no keys have been found yet."""
         self.keys: tuple[Key, ...] = ()
         self.planned = asyncio.Event()
-        """Set when there are keys to ask for."""
+        """Set once there are keys to probe, even arbitrary ones."""
         self.found = asyncio.Event()
-        """Set when the target has answered, and each of its partitions that was found has a key."""
+        """Set once the target has responded and each discovered partition has a key."""
 
     def heard(self, pk: str, partition: str | None) -> None:
-        """An answer said where ``pk`` lies."""
+        """Trigger rediscovery if a response places ``pk`` in a different partition than expected."""
         if partition is not None and self._known.get(pk, partition) != partition:
             self._split = True
             self._contradicted.set()
 
     async def run(self) -> None:
-        """Learn, then learn again when contradicted or when partitions are still missing."""
+        """Discover the keys, and repeat after a contradiction or a timeout, which is shorter if keys are missing."""
         while True:
             self._contradicted.clear()
             self._adopt(await self._learn())
@@ -69,13 +76,13 @@ class KeyBook:
                 async with asyncio.timeout(INCOMPLETE_GAP_SECONDS if missing else SEARCH_GAP_SECONDS):
                     await self._contradicted.wait()
             except TimeoutError:
-                # A split whose halves leave our key under the old name contradicts nothing: it must be looked for.
+                # A split that leaves our key under the old partition name causes no contradiction, so search for it.
                 self._split = self._named
                 logger.debug("%d partitions have a key; looking again", len(self.keys))
 
     @property
     def _named(self) -> bool:
-        """The target says in which partition a key lies."""
+        """True if the target reports the partition of a key."""
         return self.keys[0].partition is not None
 
     def _adopt(self, keys: tuple[Key, ...]) -> None:
@@ -87,33 +94,35 @@ class KeyBook:
         self.found.set()
 
     async def _learn(self) -> tuple[Key, ...]:
-        found: dict[str, Key] = {}
+        key_by_partition: dict[str, Key] = {}
         number = fruitless = 0
-        while goes_on(len(found), fruitless=fruitless, wanted=None if self._split else self._config.partitions):
+        while goes_on(
+            len(key_by_partition), fruitless=fruitless, wanted=None if self._split else self._config.partitions
+        ):
             pk = candidate_key(number)
             partition = await self._partition_of(pk)
             if partition is None:
                 return self._any_keys()
             self._split = self._split or _CHILD.fullmatch(partition) is not None
-            fruitless = fruitless + 1 if partition in found else 0
-            found.setdefault(partition, Key(pk, partition))
+            fruitless = fruitless + 1 if partition in key_by_partition else 0
+            key_by_partition.setdefault(partition, Key(pk, partition))
             number += 1
-        return tuple(found[partition] for partition in sorted(found))
+        return tuple(key_by_partition[partition] for partition in sorted(key_by_partition))
 
     def _any_keys(self) -> tuple[Key, ...]:
         return tuple(Key(candidate_key(n), None) for n in range(self._config.partitions))
 
     async def _partition_of(self, pk: str) -> str | None:
-        """Ask until someone answers, through whatever endpoint works."""
+        """Return the partition of ``pk``, retrying through all endpoints until one responds."""
         began = complained = monotonic()
         while True:
-            said, headers = await self._ask(pk)
-            if said is None:
+            problem, headers = await self._ask(pk)
+            if problem is None:
                 return headers.get("x-partition")
-            self._turn, self.problem = self._turn + 1, said
+            self._turn, self.problem = self._turn + 1, problem
             if monotonic() - complained >= COMPLAIN_SECONDS:
                 complained = monotonic()
-                logger.warning("no keys of %s yet after %.0f s: %s", self._table.label, complained - began, said)
+                logger.warning("no keys of %s yet after %.0f s: %s", self._table.label, complained - began, problem)
                 if not self.keys:
                     self.keys = self._any_keys()
                     self.planned.set()
@@ -124,14 +133,14 @@ class KeyBook:
             return OWN_FAULTS["key_missing"], {}
         endpoints = self._table.endpoints
         endpoint = endpoints[self._turn % len(endpoints)]
-        asker = self._askers[self._turn // len(endpoints) % len(self._askers)]
-        asked = requests.get(self._table.name, (pk, "learn"), strong=False)
-        trace = await asker.attempt(
+        client = self._askers[self._turn // len(endpoints) % len(self._askers)]
+        get_item = requests.get(self._table.name, (pk, "learn"), strong=False)
+        trace = await client.attempt(
             Request(
                 endpoint,
                 Connection.POOLED,
                 self._turn,
-                lambda host: requests.request(asked, host, self._signer, self._clock.wall(), call_id=new_call_id()),
+                lambda host: requests.request(get_item, host, self._signer, self._clock.wall(), call_id=new_call_id()),
                 monotonic() + self._config.deadline_seconds,
             )
         )

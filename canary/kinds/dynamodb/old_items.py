@@ -1,4 +1,4 @@
-"""Removes what canaries of earlier versions have left in a table: items whose names do not begin with the region (shell)."""
+"""Delete test items left by earlier canary versions, whose sort keys do not start with the region (shell)."""
 
 import asyncio
 from time import time
@@ -12,11 +12,11 @@ from canary.schedule.plan import Key
 
 LOOK_SECONDS = 3600.0
 OLD_SECONDS = 7 * 86_400.0
-"""So long unwritten: no canary of an earlier version, of another region or zone, writes or reads it any more."""
+"""An item unwritten for this long is no longer used by any older canary in another region or zone."""
 
 
 async def remove_old_items(parts: HostParts, store: Store) -> None:
-    """The host's own, until none is left."""
+    """Delete this host's old items, checking hourly until none is left."""
     await store.keys.found.wait()
     left = True
     while left:
@@ -25,16 +25,16 @@ async def remove_old_items(parts: HostParts, store: Store) -> None:
 
 
 async def _is_left(parts: HostParts, store: Store, key: Key) -> bool:
-    """Whether there is still one with this partition key, or nobody says."""
+    """Delete the expired old items under this partition key. Return True if any were present or the query failed."""
     prefix = f"{parts.host.name}/"
     body = await ask(parts, store, requests.query(store.table.name, key.pk, prefix))
     if body is None:
         return True
     try:
-        found, covered = responses.queried(body, key.pk, prefix)
+        items, covered = responses.queried(body, key.pk, prefix)
     except BadItem:
-        return False  # no canary's
-    old = [name for name, stored in found.items() if time() - stored.written_ms / 1000 > OLD_SECONDS]
+        return False  # not a canary's items
+    old = [name for name, stored in items.items() if time() - stored.written_ms / 1000 > OLD_SECONDS]
     for name in old:
         await ask(parts, store, requests.delete(store.table.name, (key.pk, name)))
-    return bool(found or covered)
+    return bool(items or covered)

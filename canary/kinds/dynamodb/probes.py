@@ -1,4 +1,8 @@
-"""What a cell asks at a tick, and what must be true of the answer: operations, items and history brought together (pure)."""
+"""Build the DynamoDB request for each scheduled probe, together with the check of its response (pure).
+
+A cell (endpoint, operation and connection type) and its tick number determine the item. Reads are checked against the
+host's write history.
+"""
 
 from collections.abc import Callable, Sequence
 
@@ -16,10 +20,11 @@ BATCH_KEYS = 4
 
 
 class Asked(msgspec.Struct, frozen=True):
-    """One question under way. ``check`` reads the body of a good answer; ``ended`` is told how it went, whatever came.
+    """A request in flight (``question``), with the callbacks that handle its result.
 
-    ``check`` raises :class:`~canary.kinds.dynamodb.items.BadItem` or says what is wrong; its second argument is when the answer came.
-    ``one_partition``: the answer's node and partition are those of ``key``.
+    ``check`` takes a successful response's body and arrival time. It returns what is wrong, or raises
+    :class:`~canary.kinds.dynamodb.items.BadItem`. ``ended`` is always called, with the success flag and the time.
+    ``one_partition`` means that the response's node and partition are those of ``key``.
     """
 
     question: Question
@@ -30,7 +35,10 @@ class Asked(msgspec.Struct, frozen=True):
 
 
 class Turn(msgspec.Struct, frozen=True):
-    """When and where: the tick's number, the keys there are, monotonic ``at`` and the wall clock. ``key``: this one, not the tick's."""
+    """The inputs for building one request: tick number, available keys, monotonic time ``at`` and wall clock.
+
+    ``key`` overrides the key that the tick would select.
+    """
 
     number: int
     keys: Sequence[Key]
@@ -40,11 +48,11 @@ class Turn(msgspec.Struct, frozen=True):
 
 
 def _nothing(_good: bool, _at: float) -> None:
-    """Reads change nothing when they end."""
+    """Do nothing, since the end of a read does not change the history."""
 
 
 class Questions:
-    """One host's questions to a table."""
+    """Builds one host's requests to one table."""
 
     def __init__(self, table: Table, host: Host, everyone: Sequence[Host], history: History) -> None:
         self._table, self._region = table.name, table.region
@@ -52,7 +60,7 @@ class Questions:
         self._everyone = tuple(everyone)
         self._history = history
         self._prefixes: dict[int, str] = {}
-        """Of our own items, by the index of their cell."""
+        """The sort key prefixes of this host's items, by cell index."""
         self._makers: dict[OperationClass, Callable[[Cell, Key, Turn], Asked]] = {
             OperationClass.WRITE: self._write,
             OperationClass.STRONG_READ: self._read,
@@ -64,7 +72,7 @@ class Questions:
         }
 
     def ask(self, cell: Cell, turn: Turn) -> Asked:
-        """The question of a cell at a turn; a write is under way from now on."""
+        """Return the cell's operation for this turn. A write is pending from now on."""
         key = turn.key or turn.keys[key_index(turn.number, cell.index, self._host.rank, len(turn.keys))]
         return self._makers[cell.operation](cell, key, turn)
 
@@ -86,15 +94,15 @@ class Questions:
         return self.write_item((key.pk, self._prefix(cell) + about), key, turn, brief=brief, deletes=deletes)
 
     def write_item(self, item: ItemKey, key: Key, turn: Turn, *, brief: bool = False, deletes: bool = False) -> Asked:
-        """PutItem or DeleteItem of an item of our own."""
+        """Build a PutItem or DeleteItem for one of this host's items."""
         history = self._history
-        what = history.begin_write(item, at=turn.at, written_ms=turn.wall_ms, brief=brief, deletes=deletes)
-        asked = requests.delete(self._table, item) if deletes else requests.put(self._table, item, what)
+        value = history.begin_write(item, at=turn.at, written_ms=turn.wall_ms, brief=brief, deletes=deletes)
+        request = requests.delete(self._table, item) if deletes else requests.put(self._table, item, value)
 
         def ended(good: bool, at: float) -> None:
-            history.end_write(item, version=what.version, acknowledged=good, at=at)
+            history.end_write(item, version=value.version, acknowledged=good, at=at)
 
-        return Asked(asked, key, _any_object, ended, one_partition=True)
+        return Asked(request, key, _any_object, ended, one_partition=True)
 
     def _read(self, cell: Cell, key: Key, turn: Turn) -> Asked:
         about = self._subject(cell, turn)
@@ -104,7 +112,7 @@ class Questions:
         return self.read_item((key.pk, self._prefix(cell, other) + name), key, turn, strong=strong, own=other is None)
 
     def read_item(self, item: ItemKey, key: Key, turn: Turn, *, strong: bool, own: bool = True) -> Asked:
-        """GetItem of an item of ours, or of another zone's host."""
+        """Build a GetItem for an item of this host or of a host in another zone."""
         history, before = self._history, self._history.begin_read(item, turn.at)
 
         def check(body: bytes, at: float) -> Wrong | None:
@@ -119,10 +127,10 @@ class Questions:
         }
 
         def check(body: bytes, at: float) -> Wrong | None:
-            found, covered = responses.queried(body, key.pk, prefix)
+            items, covered = responses.queried(body, key.pk, prefix)
             for sort_key, before in expected.items():
                 if covered is None or sort_key <= covered:
-                    got = found.get(sort_key)
+                    got = items.get(sort_key)
                     wrong = self._history.end_read((key.pk, sort_key), before, got, strong=True, at=at)
                     if wrong is not None:
                         return wrong
@@ -133,7 +141,7 @@ class Questions:
     def _batch(self, cell: Cell, key: Key, turn: Turn) -> Asked:
         first = turn.keys.index(key) if key in turn.keys else 0
         chosen = [turn.keys[(first + i) % len(turn.keys)] for i in range(min(BATCH_KEYS, len(turn.keys)))]
-        items = tuple((one.pk, self._prefix(cell) + Subject.MAIN) for one in chosen)
+        items = tuple((chosen_key.pk, self._prefix(cell) + Subject.MAIN) for chosen_key in chosen)
         befores = {item: self._before(item, turn) for item in items}
 
         def check(body: bytes, at: float) -> Wrong | None:
@@ -146,24 +154,24 @@ class Questions:
         return Asked(requests.batch_get(self._table, items), key, check, _nothing, one_partition=False)
 
     def _transaction(self, cell: Cell, key: Key, turn: Turn) -> Asked:
-        """Written and read in turns: two items, in two partitions where there are two."""
+        """Build a transactional write or read, alternately, of two items, in different partitions if possible."""
         first = turn.keys.index(key) if key in turn.keys else 0
         other = turn.keys[(first + 1) % len(turn.keys)]
         pair = f"{self._prefix(cell)}pair/{key.pk}+{other.pk}/"
         items = ((key.pk, pair + "a"), (other.pk, pair + "b"))
-        # Rounds, not ticks: each pair is written in one round over the keys and read in the next.
+        # Alternate by rounds, not ticks: each pair is written in one round over the keys and read in the next.
         reads = turn.number // len(turn.keys) % 2 == 1
         return self._transact_get(items, key, turn) if reads else self._transact_write(items, key, turn)
 
     def _transact_write(self, items: tuple[ItemKey, ...], key: Key, turn: Turn) -> Asked:
         history = self._history
-        what = history.begin_write(*items, at=turn.at, written_ms=turn.wall_ms)
+        value = history.begin_write(*items, at=turn.at, written_ms=turn.wall_ms)
 
         def ended(good: bool, at: float) -> None:
-            history.end_write(*items, version=what.version, acknowledged=good, at=at)
+            history.end_write(*items, version=value.version, acknowledged=good, at=at)
 
-        asked = requests.transact_write(self._table, [(item, what) for item in items])
-        return Asked(asked, key, _any_object, ended, one_partition=False)
+        request = requests.transact_write(self._table, [(item, value) for item in items])
+        return Asked(request, key, _any_object, ended, one_partition=False)
 
     def _transact_get(self, items: tuple[ItemKey, ...], key: Key, turn: Turn) -> Asked:
         befores = [self._before(item, turn) for item in items]
@@ -178,7 +186,7 @@ class Questions:
         return Asked(requests.transact_get(self._table, items), key, check, _nothing, one_partition=False)
 
     def _control(self, cell: Cell, key: Key, turn: Turn) -> Asked:
-        """Two descriptions, then a list."""
+        """Build a DescribeTable for two turns out of three, and a ListTables for the third."""
         lists = (turn.number + cell.index) % 3 == 2
 
         def check(body: bytes, _at: float) -> Wrong | None:
@@ -188,8 +196,8 @@ class Questions:
                 responses.described(body, self._table)
             return None
 
-        asked = requests.list_tables() if lists else requests.describe_table(self._table)
-        return Asked(asked, key, check, _nothing, one_partition=False)
+        request = requests.list_tables() if lists else requests.describe_table(self._table)
+        return Asked(request, key, check, _nothing, one_partition=False)
 
     def _before(self, item: ItemKey, turn: Turn) -> Before:
         return self._history.begin_read(item, turn.at)
@@ -201,7 +209,7 @@ def _any_object(body: bytes, _at: float) -> Wrong | None:
 
 
 def judged(asked: Asked, body: bytes, at: float) -> Wrong | None:
-    """What is wrong with the content of a good answer, None for nothing."""
+    """Check the body of a successful response. Return what is wrong with it, or None."""
     try:
         return asked.check(body, at)
     except BadItem as bad:
@@ -209,4 +217,4 @@ def judged(asked: Asked, body: bytes, at: float) -> Wrong | None:
 
 
 KEYED = SINGLE | {OperationClass.QUERY}
-"""Operations on one partition: those that a partition's quarantine asks again."""
+"""Operations on a single partition. Only these are repeated by the quarantine after a failure."""

@@ -1,8 +1,8 @@
-"""Whose fault it is when a store refuses the canary's key, clock or table (pure).
+"""Decide if a store's rejection of the canary's key, clock or table is the store's fault or the canary's (pure).
 
-If it took the same before and takes it again a moment later, at whatever address, the refusal was its own fault: one router of six whose
-clock is wrong. If not, the canary's set-up is at fault, and the attempt says nothing about the store. So a refused attempt waits for what
-comes next.
+If the store accepted the same before and accepts it again shortly after, at any address, the store was at fault: for
+example, one router of six has a wrong clock. Otherwise the canary is misconfigured, and the attempt says nothing about
+the store. So a rejected attempt is held until later attempts decide.
 """
 
 from typing import Generic, NamedTuple, TypeVar
@@ -20,22 +20,25 @@ class _Waiting(NamedTuple, Generic[T]):
     at: float
     reason: str
     wanted: str
-    """What the store would not take: the key (or the clock), the table, or one kind of question."""
+    """The thing rejected: the key (or the clock), the table, or one operation."""
     what: T
 
 
 class Refusals(Generic[T]):
-    """Of one host at one table; ``target`` is what was asked, as in ``X-Amz-Target``. All times are monotonic."""
+    """Holds one host's rejected attempts on one table until their cause is known.
+
+    ``target`` is the operation, as in ``X-Amz-Target``. All times are monotonic.
+    """
 
     def __init__(self) -> None:
         self._waiting: list[_Waiting[T]] = []
         self._ours: list[_Waiting[T]] = []
         self._taken: set[str] = set()
-        """What the store has taken, and not refused for long since."""
+        """The key, table and operations that the store has accepted and has not persistently rejected since."""
 
     def refused(self, what: T, at: float, reason: str, target: str) -> bool:
-        """An attempt came back at ``at``. False: not for any such reason, so it is the store's failure."""
-        # Without a network nothing was refused; a table that is gone after it was there is no mistake in setting up.
+        """Hold an attempt that failed at ``at``. Return False if its reason makes it a plain store failure instead."""
+        # Without a network nothing was rejected. A table that existed and then vanished is not a setup mistake.
         if reason not in OWN_FAULTS or reason == "no_network" or (reason == "table_missing" and TABLE in self._taken):
             return False
         wanted = {"permission_missing": target, "table_missing": TABLE}.get(reason, KEY)
@@ -43,23 +46,23 @@ class Refusals(Generic[T]):
         return True
 
     def accepted(self, asked_at: float, target: str) -> list[T]:
-        """An attempt that began at ``asked_at`` was good: what was refused before by the store's fault."""
+        """Record a success that began at ``started_at``, and return the held attempts that were the store's fault."""
         if target in self._taken and not self._waiting:  # almost always
             return []
-        taken = {KEY, target} if target == LIST_TABLES else {KEY, TABLE, target}
-        settled = [one for one in self._waiting if one.at <= asked_at and one.wanted in taken]
-        self._waiting = [one for one in self._waiting if one not in settled]
-        self._ours += [one for one in settled if one.wanted not in self._taken]
-        theirs = [one.what for one in settled if one.wanted in self._taken]
-        self._taken |= taken
-        return theirs
+        now_accepted = {KEY, target} if target == LIST_TABLES else {KEY, TABLE, target}
+        settled = [held for held in self._waiting if held.at <= asked_at and held.wanted in now_accepted]
+        self._waiting = [held for held in self._waiting if held not in settled]
+        self._ours += [held for held in settled if held.wanted not in self._taken]
+        store_faults = [held.what for held in settled if held.wanted in self._taken]
+        self._taken |= now_accepted
+        return store_faults
 
     def overdue(self, at: float) -> list[tuple[str, T]]:
-        """What was refused by our own fault, with the reason."""
-        late = [one for one in self._waiting if one.at <= at - WAIT_SECONDS]
-        self._waiting = [one for one in self._waiting if one.at > at - WAIT_SECONDS]
-        for one in late:
-            # Without key or table nothing is taken; a question that is not allowed says nothing of the others.
-            self._taken = self._taken - {one.wanted} if one.wanted not in (KEY, TABLE) else set()
-        ours, self._ours = self._ours + late, []
-        return [(one.reason, one.what) for one in ours]
+        """Return the held attempts that were the canary's own fault, each with its reason."""
+        late = [held for held in self._waiting if held.at <= at - WAIT_SECONDS]
+        self._waiting = [held for held in self._waiting if held.at > at - WAIT_SECONDS]
+        for held in late:
+            # Without key or table nothing is accepted. One forbidden operation says nothing about the others.
+            self._taken = self._taken - {held.wanted} if held.wanted not in (KEY, TABLE) else set()
+        own_faults, self._ours = self._ours + late, []
+        return [(held.reason, held.what) for held in own_faults]

@@ -1,4 +1,4 @@
-"""Writes this region's heartbeat into a global table, and reads those of the other regions from the same replica (shell)."""
+"""Measure a global table's replication lag by writing our region's heartbeat item and reading the others' (shell)."""
 
 import asyncio
 import contextlib
@@ -16,7 +16,7 @@ PARTITION_KEY = "canary-heartbeat"
 
 
 async def exchange_heartbeats(parts: HostParts, store: Store) -> None:
-    """Once a cadence, until cancelled. A recused host pauses: its clock may be wrong."""
+    """Write and read heartbeats once per cadence, until cancelled. An untrusted host pauses: its clock may be wrong."""
     await store.keys.found.wait()
     table = store.table
     for turn in itertools.count(parts.host.rank):
@@ -36,7 +36,7 @@ async def _read(parts: HostParts, store: Store, source: str, turn: int) -> None:
     key, wall, at = (PARTITION_KEY, source), parts.clock.wall(), monotonic()
     if body := await ask(parts, store, requests.get(store.table.name, key, strong=False), turn):
         with contextlib.suppress(BadItem):
-            found = responses.one(body, key)
-            store.freshness.read(source, found.written_ms / 1000 if found else None, wall=wall, at=at)
+            heartbeat = responses.one(body, key)
+            store.freshness.read(source, heartbeat.written_ms / 1000 if heartbeat else None, wall=wall, at=at)
             return
     store.freshness.unreadable(source)

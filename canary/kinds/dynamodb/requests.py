@@ -1,4 +1,7 @@
-"""The questions of a canary in DynamoDB's words (pure). What answers say is read by :mod:`canary.kinds.dynamodb.responses`."""
+"""Build and sign the DynamoDB API requests that canaries send (pure).
+
+:mod:`canary.kinds.dynamodb.responses` parses the responses.
+"""
 
 import hashlib
 from collections.abc import Sequence
@@ -14,7 +17,7 @@ _PREFIX = "DynamoDB_20120810."
 
 
 class Question(msgspec.Struct, frozen=True, gc=False):
-    """A request before it is signed."""
+    """A DynamoDB request before signing. ``target`` is the value of ``X-Amz-Target``."""
 
     target: str
     body: bytes
@@ -22,23 +25,23 @@ class Question(msgspec.Struct, frozen=True, gc=False):
 
 
 def put(table: str, key: ItemKey, what: Stored) -> Question:
-    """PutItem of this version."""
+    """Build a PutItem of this value."""
     return _asked("PutItem", b'{"TableName":%b,"Item":%b}' % (_text(table), item_text(key, what)))
 
 
 @lru_cache(maxsize=16)
-def _text(word: str) -> bytes:
-    return msgspec.json.encode(word)
+def _text(text: str) -> bytes:
+    return msgspec.json.encode(text)
 
 
 @lru_cache(maxsize=4096)
 def delete(table: str, key: ItemKey) -> Question:
-    """DeleteItem, whether or not it is there."""
+    """Build an unconditional DeleteItem."""
     return _question("DeleteItem", {"TableName": table, "Key": _key(key)})
 
 
 def get(table: str, key: ItemKey, *, strong: bool) -> Question:
-    """GetItem. Made anew each time: to find one of ten thousand that were kept takes as long, for it lies in cold memory."""
+    """Build a GetItem. Not cached: fetching one of ten thousand from cold memory takes as long as building it."""
     pk, sk = map(msgspec.json.encode, key)
     body = b'{"TableName":%b,"Key":{"pk":{"S":%b},"sk":{"S":%b}},"ConsistentRead":%b}'
     return _asked("GetItem", body % (_text(table), pk, sk, b"true" if strong else b"false"))
@@ -46,7 +49,7 @@ def get(table: str, key: ItemKey, *, strong: bool) -> Question:
 
 @lru_cache(maxsize=4096)
 def query(table: str, pk: str, prefix: str) -> Question:
-    """Strongly consistent Query of all items of a partition key whose sort key begins with ``prefix``, in ascending order."""
+    """Build a strongly consistent, ascending Query for the items under ``pk`` whose sort key starts with ``prefix``."""
     return _question(
         "Query",
         {
@@ -59,33 +62,33 @@ def query(table: str, pk: str, prefix: str) -> Question:
 
 
 def transact_write(table: str, items: Sequence[tuple[ItemKey, Stored]]) -> Question:
-    """TransactWriteItems that puts all of ``items`` or none."""
-    puts = [{"Put": {"TableName": table, "Item": as_item(key, what)}} for key, what in items]
+    """Build a TransactWriteItems that puts all of ``items`` or none."""
+    puts = [{"Put": {"TableName": table, "Item": as_item(key, value)}} for key, value in items]
     return _question("TransactWriteItems", {"TransactItems": puts})
 
 
 @lru_cache(maxsize=4096)
 def transact_get(table: str, keys: tuple[ItemKey, ...]) -> Question:
-    """TransactGetItems of ``keys``."""
+    """Build a TransactGetItems of ``keys``."""
     gets = [{"Get": {"TableName": table, "Key": _key(key)}} for key in keys]
     return _question("TransactGetItems", {"TransactItems": gets})
 
 
 @lru_cache(maxsize=4096)
 def batch_get(table: str, keys: tuple[ItemKey, ...]) -> Question:
-    """Strongly consistent BatchGetItem of ``keys``."""
+    """Build a strongly consistent BatchGetItem of ``keys``."""
     wanted = {"Keys": [_key(key) for key in keys], "ConsistentRead": True}
     return _question("BatchGetItem", {"RequestItems": {table: wanted}})
 
 
 @lru_cache(maxsize=16)
 def describe_table(table: str) -> Question:
-    """DescribeTable."""
+    """Build a DescribeTable."""
     return _question("DescribeTable", {"TableName": table})
 
 
 def create_table(table: str) -> Question:
-    """CreateTable with the canaries' keys, paid by request."""
+    """Build a CreateTable with the canaries' key schema and on-demand billing."""
     return _question(
         "CreateTable",
         {
@@ -99,7 +102,7 @@ def create_table(table: str) -> Question:
 
 @lru_cache(maxsize=1)
 def list_tables() -> Question:
-    """ListTables, one page of ten."""
+    """Build a ListTables for one page of ten."""
     return _question("ListTables", {"Limit": 10})
 
 
@@ -118,10 +121,11 @@ def _asked(operation: str, body: bytes) -> Question:
 def request(
     asked: Question, host: str, signer: Signer, at: float, *, call_id: str, attempt: int = 1, attempts: int = 1
 ) -> bytes:
-    """The HTTP/1.1 request, signed at UTC ``at``; ``host`` is the Host header's value.
+    """Return the HTTP/1.1 request, signed at UTC time ``at``. ``host`` is the Host header's value.
 
-    ``attempt`` of ``attempts`` is what SDKs say about their retries in ``amz-sdk-request``; ``call_id`` is the
-    ``amz-sdk-invocation-id``: a router that logs it can be asked whether the request ever arrived, when no answer names one.
+    ``attempt`` and ``attempts`` fill the ``amz-sdk-request`` retry header, as in SDKs. ``call_id`` is the
+    ``amz-sdk-invocation-id``. If no response provides a request id, a router that logs this one can still report
+    whether the request arrived.
     """
     date, authorization = signer.sign(host=host, target=asked.target, body_sha256=asked.body_sha256, at=at)
     token = f"X-Amz-Security-Token: {signer.token}\r\n" if signer.token else ""

@@ -1,4 +1,7 @@
-"""What DynamoDB's answers say, operation by operation (pure). Anything that cannot be right raises :class:`~canary.kinds.dynamodb.items.BadItem`."""
+"""Parse and validate DynamoDB's responses to canary requests (pure).
+
+A response that cannot be right raises :class:`~canary.kinds.dynamodb.items.BadItem`.
+"""
 
 from collections.abc import Sequence
 from itertools import pairwise
@@ -13,41 +16,41 @@ LIVING = frozenset({"ACTIVE", "UPDATING", "ARCHIVED"})
 
 
 def parsed(body: bytes) -> dict[str, Any]:
-    """The JSON object of an answer: enough for writes, which answer with any object."""
+    """Return the response's JSON object. For writes, any object is a valid response."""
     try:
-        answer = _decoder.decode(body)
+        response = _decoder.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise BadItem(f"not JSON: {error}", "malformed_answer") from error
-    if not isinstance(answer, dict):
+    if not isinstance(response, dict):
         raise BadItem("not a JSON object", "malformed_answer")
-    return answer
+    return response
 
 
 def one(body: bytes, key: ItemKey) -> Stored | None:
-    """What a GetItem answer holds, None for no item."""
+    """Return the item in a GetItem response, or None if there is none."""
     return _optional(parsed(body).get("Item"), key)
 
 
 def _optional(item: object, key: ItemKey) -> Stored | None:
     if item is None:
         return None
-    found, stored = from_item(item)
-    if found != key:
-        raise BadItem(f"asked for {key[0]} {key[1]}, got {found[0]} {found[1]}")
+    actual_key, stored = from_item(item)
+    if actual_key != key:
+        raise BadItem(f"asked for {key[0]} {key[1]}, got {actual_key[0]} {actual_key[1]}")
     return stored
 
 
 def queried(body: bytes, pk: str, prefix: str) -> tuple[dict[str, Stored], str | None]:
-    """The items of a Query by sort key, and the last sort key that the page covers (None: it covers all).
+    """Return a Query's items by sort key, and the last sort key that the page covers (None if it is the last page).
 
-    Out of order, twice, or of another partition key is wrong.
+    Items that are out of order, duplicated or outside the query are errors.
     """
-    answer = parsed(body)
-    items = answer.get("Items")
+    response = parsed(body)
+    items = response.get("Items")
     if not isinstance(items, list):
         raise BadItem("a Query without Items", "malformed_answer")
-    found = [from_item(item) for item in items]
-    keys = [key for key, _ in found]
+    decoded = [from_item(item) for item in items]
+    keys = [key for key, _ in decoded]
     for key in keys:
         if key[0] != pk or not key[1].startswith(prefix):
             raise BadItem(f"asked for {pk} {prefix}, got {key[0]} {key[1]}")
@@ -56,7 +59,7 @@ def queried(body: bytes, pk: str, prefix: str) -> tuple[dict[str, Stored], str |
             raise BadItem(f"{after[1]} twice in one answer", "duplicate")
         if before[1].encode() > after[1].encode():
             raise BadItem(f"{after[1]} after {before[1]}", "wrong_order")
-    return {key[1]: stored for key, stored in found}, _covered(answer)
+    return {key[1]: stored for key, stored in decoded}, _covered(response)
 
 
 def _covered(answer: dict[str, Any]) -> str | None:
@@ -70,49 +73,49 @@ def _covered(answer: dict[str, Any]) -> str | None:
 
 
 def batch(body: bytes, table: str, keys: Sequence[ItemKey]) -> dict[ItemKey, Stored | None]:
-    """The items of a BatchGetItem by key, None for what is not there; keys left unprocessed are a reason of their own."""
-    answer = parsed(body)
-    unprocessed = answer.get("UnprocessedKeys")
+    """Return a BatchGetItem's items by key, with None for missing ones. Unprocessed keys are an error of their own."""
+    response = parsed(body)
+    unprocessed = response.get("UnprocessedKeys")
     if unprocessed:
         raise BadItem(f"unprocessed: {len(_listed(unprocessed, table, 'Keys'))} of {len(keys)}", "unprocessed_keys")
-    found: dict[ItemKey, Stored | None] = dict.fromkeys(keys)
-    for item in _listed(answer.get("Responses"), table):
+    items: dict[ItemKey, Stored | None] = dict.fromkeys(keys)
+    for item in _listed(response.get("Responses"), table):
         key, stored = from_item(item)
-        if key not in found:
+        if key not in items:
             raise BadItem(f"not asked for {key[0]} {key[1]}")
-        if found[key] is not None:
+        if items[key] is not None:
             raise BadItem(f"{key[0]} {key[1]} twice in one answer", "duplicate")
-        found[key] = stored
-    return found
+        items[key] = stored
+    return items
 
 
 def _listed(holder: object, table: str, field: str | None = None) -> list[Any]:
     try:
-        listed = holder[table] if field is None else holder[table][field]  # type: ignore[index]  # checked by the except
+        entries = holder[table] if field is None else holder[table][field]  # type: ignore[index]  # checked by the except
     except (KeyError, TypeError, IndexError):
-        listed = None
-    if not isinstance(listed, list):
+        entries = None
+    if not isinstance(entries, list):
         raise BadItem(f"an answer without table {table}", "malformed_answer")
-    return listed
+    return entries
 
 
 def transaction(body: bytes, keys: Sequence[ItemKey]) -> tuple[Stored | None, ...]:
-    """The items of a TransactGetItems in the order of ``keys``; all must be of one transaction: the same version, or none."""
+    """Return a TransactGetItems' items in the order of ``keys``. All must have the same version, or all be missing."""
     responses = parsed(body).get("Responses")
     if not isinstance(responses, list) or len(responses) != len(keys):
         raise BadItem("a TransactGetItems without as many Responses as keys", "malformed_answer")
-    found = tuple(
+    items = tuple(
         _optional(response.get("Item") if isinstance(response, dict) else None, key)
         for response, key in zip(responses, keys, strict=True)
     )
-    versions = [stored.version if stored else None for stored in found]
+    versions = [stored.version if stored else None for stored in items]
     if len(set(versions)) > 1:
         raise BadItem(f"versions {versions} of one transaction", "torn_transaction")
-    return found
+    return items
 
 
 def described(body: bytes, table: str) -> None:
-    """A DescribeTable must name the table, and it must be in service."""
+    """Check that a DescribeTable response describes ``table``, and that it is in service."""
     description = parsed(body).get("Table")
     if not isinstance(description, dict) or description.get("TableName") != table:
         raise BadItem(f"not the description of {table}")
@@ -121,7 +124,7 @@ def described(body: bytes, table: str) -> None:
 
 
 def listed(body: bytes) -> None:
-    """A ListTables must hold a list of names."""
+    """Check that a ListTables response holds a list of names."""
     names = parsed(body).get("TableNames")
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
         raise BadItem("a ListTables without TableNames", "malformed_answer")

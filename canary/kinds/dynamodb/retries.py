@@ -1,14 +1,15 @@
-"""What an SDK does by default when an attempt fails: again or not, and after how long (pure).
+"""The default retry policy of AWS SDKs for DynamoDB, used by the canary's stream of SDK-like calls (pure).
 
-Sources: AWS SDKs and Tools Reference Guide, "Retry behavior"; botocore 1.43 ``retries/standard.py``, ``retries/quota.py`` and
-``data/_retry.json`` (a test compares with the botocore that is installed).
+Sources: AWS SDKs and Tools Reference Guide, "Retry behavior"; botocore 1.43 ``retries/standard.py``,
+``retries/quota.py`` and ``data/_retry.json`` (a test compares with the installed botocore).
 
-* ``standard`` (as SDKs have it from November 2026): DynamoDB 4 attempts; pause = random[0, 1) × min(scale × 2^(n−1), 20 s) before
-  retry n, scale 25 ms for DynamoDB, 1 s after a throttle; a quota of 500, a retry costs 14 (5 after a throttle), which comes back when
-  that retry succeeds; a call that succeeds at once gives 1.
-* ``legacy`` (boto3 before): DynamoDB 10 attempts; pause = 50 ms × 2^(n−1), no jitter, no quota.
+* ``standard`` (in SDKs from November 2026): 4 attempts. The pause before retry n is random[0, 1) × min(scale × 2^(n−1),
+  20 s), with a scale of 25 ms, or 1 s after a throttle. A retry costs 14 from a quota of 500 (5 after a throttle),
+  refunded if it succeeds. A call that succeeds at once adds 1.
+* ``legacy`` (earlier boto3): 10 attempts. The pause is 50 ms × 2^(n−1), without jitter or quota.
 
-Both retry lost connections, timeouts, 500, 502, 503, 504 and throttles; legacy retries a wrong checksum as well. Nothing else is.
+Both retry lost connections, timeouts, 500, 502, 503, 504 and throttles. Legacy also retries a wrong checksum. Nothing
+else is retried.
 """
 
 from dataclasses import dataclass
@@ -25,20 +26,20 @@ TRANSIENT_STATUSES = frozenset({500, 502, 503, 504})
 
 @dataclass(frozen=True, slots=True)
 class Tried:
-    """What an SDK sees of a failed attempt."""
+    """The facts about a failed attempt that an SDK bases its retry decision on."""
 
     outcome: Outcome
     reason: str
     status: int | None
 
 
-def is_retryable(mode: Mode, tried: Tried) -> bool:
-    """Whether another attempt may help, as SDKs see it."""
-    if tried.status is None:
-        return not tried.reason.startswith("certificate_")
-    if tried.reason == "crc_mismatch":
+def is_retryable(mode: Mode, failure: Tried) -> bool:
+    """Return True if an SDK would retry after this failure."""
+    if failure.status is None:
+        return not failure.reason.startswith("certificate_")
+    if failure.reason == "crc_mismatch":
         return mode == "legacy"
-    return tried.status in TRANSIENT_STATUSES or tried.outcome is Outcome.THROTTLED
+    return failure.status in TRANSIENT_STATUSES or failure.outcome is Outcome.THROTTLED
 
 
 class RetryPolicy:
@@ -49,16 +50,16 @@ class RetryPolicy:
         self.max_attempts = max_attempts or ATTEMPTS[mode]
         self._quota = QUOTA
 
-    def pause(self, attempts: int, tried: Tried, chance: float) -> tuple[float, int] | None:
-        """Seconds to wait before the next attempt and what it costs of the quota; None: the call has failed.
+    def pause(self, attempts: int, failure: Tried, chance: float) -> tuple[float, int] | None:
+        """Return the seconds to wait before the next attempt and its quota cost, or None if the call has failed.
 
-        ``attempts`` were made, all of them failed, the last as ``tried``; ``chance`` is random in [0, 1).
+        ``attempts`` have failed so far, the last one with ``failure``. ``chance`` is random in [0, 1).
         """
-        if attempts >= self.max_attempts or not is_retryable(self.mode, tried):
+        if attempts >= self.max_attempts or not is_retryable(self.mode, failure):
             return None
         if self.mode == "legacy":
             return 0.05 * 2 ** (attempts - 1), 0
-        throttled = tried.outcome is Outcome.THROTTLED
+        throttled = failure.outcome is Outcome.THROTTLED
         cost = 5 if throttled else 14
         if cost > self._quota:
             return None
@@ -67,5 +68,5 @@ class RetryPolicy:
         return chance * min(scale * 2 ** (attempts - 1), MAX_PAUSE_SECONDS), cost
 
     def succeeded(self, last_cost: int) -> None:
-        """A call succeeded; ``last_cost`` is what its last retry cost, 0 when the first attempt was good."""
+        """Refund the quota after a successful call. ``last_cost`` is the cost of its last retry, or 0 without one."""
         self._quota = min(QUOTA, self._quota + (last_cost or 1))

@@ -1,7 +1,7 @@
-"""Calls as a customer's SDK makes them: several attempts, backing off between them, pooled connections (shell).
+"""Make DynamoDB calls as a customer's SDK would, with retries, backoff and pooled connections (shell).
 
-One stream a zone. Each attempt is an observation like any other (``Level.ATTEMPT``); the call as a whole is counted apart
-(``Level.CALL``): how often a customer's program would have seen an error.
+Each zone has one such stream. Every attempt is counted like any other probe (``Level.ATTEMPT``). The complete call is
+counted separately (``Level.CALL``), to show how often a customer's program would have seen an error.
 """
 
 import asyncio
@@ -28,11 +28,11 @@ logger = logging.getLogger("canary")
 
 OPERATIONS = (OperationClass.WRITE, OperationClass.STRONG_READ, OperationClass.EVENTUAL_READ)
 MAX_CALLS = 64
-"""Calls under way at a time; a call that cannot start is unobserved."""
+"""The limit of concurrent calls. A call that cannot start counts as unobserved."""
 
 
 class SdkStream:
-    """The stream of one zone, run by its first host."""
+    """One zone's stream of SDK-like calls, run by its first host."""
 
     def __init__(self, parts: HostParts, seed: int | None = None) -> None:
         self._parts = parts
@@ -45,13 +45,13 @@ class SdkStream:
         self._free = MAX_CALLS
 
     async def run(self) -> None:
-        """Until cancelled: an open loop, a call that takes long delays none."""
+        """Start a call every cadence until cancelled. A slow call does not delay later ones."""
         cadence = self._parts.config.sdk.cadence_seconds
         if not self._stores or not cadence:
             return
         for store in self._parts.stores:
             await store.keys.planned.wait()
-        # A prime share of the cadence, so that the stream does not fall on the plan's own beat.
+        # Offset by a prime fraction of the cadence, so that calls do not coincide with scheduled probes.
         next_at = monotonic() + cadence * ((self._parts.host.rank * 0.37 + 0.13) % 1)
         async with asyncio.TaskGroup() as group:
             while True:
@@ -67,7 +67,7 @@ class SdkStream:
                 next_at += cadence
 
     def _cell(self, number: int) -> Cell:
-        """Operations in turn, endpoints in turn after each round."""
+        """Return the cell of call ``number``, rotating through operations, and to the next endpoint after each round."""
         endpoint = self._endpoints[number // len(OPERATIONS) % len(self._endpoints)]
         return Cell(0, endpoint.name, OPERATIONS[number % len(OPERATIONS)], Connection.POOLED)
 
@@ -83,47 +83,47 @@ class SdkStream:
 
     async def _attempts(self, cell: Cell, number: int, intended: float) -> None:
         store = self._stores[cell.endpoint]
-        asked = self._asked(cell, number, store)
+        operation = self._asked(cell, number, store)
         attempts, cost, unsure, began = 0, 0, False, intended
         call_id = new_call_id()
         while True:
             attempts += 1
             trace = await self._parts.asker.attempt(
-                self._request(cell, asked, number, attempts, began=began, call_id=call_id)
+                self._request(cell, operation, number, attempts, began=began, call_id=call_id)
             )
-            verdict = verdict_of(asked, trace)
-            self._record(cell, asked, trace, verdict, began=began, level=Level.ATTEMPT)
+            verdict = verdict_of(operation, trace)
+            self._record(cell, operation, trace, verdict, began=began, level=Level.ATTEMPT)
             if verdict is SUCCESS:
                 self._policy.succeeded(cost)
                 break
             unsure = True
-            again = self._policy.pause(
+            retry = self._policy.pause(
                 attempts, Tried(verdict.outcome, verdict.reason, trace.status), self._random.random()
             )
-            if again is None:
+            if retry is None:
                 break
-            pause, cost = again
+            pause, cost = retry
             await asyncio.sleep(pause)
             began = monotonic()
-        # An attempt that failed may still take effect, even after the one that succeeded: then the write stays pending.
-        asked.ended(verdict is SUCCESS and not unsure, trace.ended)
-        self._record(cell, asked, trace, verdict, began=intended, level=Level.CALL)
+        # A failed attempt may still take effect, even after the successful one, so the write then stays pending.
+        operation.ended(verdict is SUCCESS and not unsure, trace.ended)
+        self._record(cell, operation, trace, verdict, began=intended, level=Level.CALL)
 
     def _asked(self, cell: Cell, number: int, store: Store) -> Asked:
-        """The same operation on the stream's own item of the next partition."""
+        """Build the cell's operation on the stream's own item in the next partition."""
         parts, turn, keys = self._parts, number // len(OPERATIONS), store.keys.keys
         key = keys[turn // len(self._endpoints) % len(keys)]
-        questions = Questions(store.table, parts.host, parts.everyone, parts.history)
+        builder = Questions(store.table, parts.host, parts.everyone, parts.history)
         item = (key.pk, f"{store.table.region}/{parts.host.name}/{cell.endpoint}/sdk")
         at = Turn(number, keys, monotonic(), int(parts.clock.wall() * 1000))
         if cell.operation is OperationClass.WRITE:
-            return questions.write_item(item, key, at)
-        return questions.read_item(item, key, at, strong=cell.operation is OperationClass.STRONG_READ)
+            return builder.write_item(item, key, at)
+        return builder.read_item(item, key, at, strong=cell.operation is OperationClass.STRONG_READ)
 
     def _request(self, cell: Cell, asked: Asked, number: int, attempt: int, *, began: float, call_id: str) -> Request:
         parts, signer = self._parts, self._stores[cell.endpoint].signer
         endpoint = next(each for each in self._endpoints if each.name == cell.endpoint)
-        most = self._policy.max_attempts
+        max_attempts = self._policy.max_attempts
         return Request(
             endpoint,
             Connection.POOLED,
@@ -135,14 +135,14 @@ class SdkStream:
                 parts.clock.wall(),
                 call_id=call_id,
                 attempt=attempt,
-                attempts=most,
+                attempts=max_attempts,
             ),
             began + parts.config.deadline_seconds,
             call_id,
         )
 
     def _record(self, cell: Cell, asked: Asked, trace: Trace, verdict: Verdict, *, began: float, level: Level) -> None:
-        if verdict.reason in OWN_FAULTS:  # whose fault it was, the single attempts say
+        if verdict.reason in OWN_FAULTS:  # the scheduled probes determine whose fault this was
             if level is Level.ATTEMPT:
                 self._parts.recorder.unobserved(cell, began, verdict.reason)
             return

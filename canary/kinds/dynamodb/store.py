@@ -1,4 +1,4 @@
-"""A table that canaries ask, with what the hosts of a process share of it (shell)."""
+"""Set up the per-table state that a process's canary hosts share: signer, credentials and partition keys (shell)."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -18,7 +18,7 @@ from fivenines_core.io.secret_file import token_in
 
 @dataclass(frozen=True, slots=True)
 class Store:
-    """``credentials`` keep the signer's key fresh; None: there is no secret."""
+    """A probed table and its shared state. ``credentials`` keeps the signer's key current; None without a source."""
 
     table: Table
     signer: Signer
@@ -27,29 +27,32 @@ class Store:
     freshness: Freshness
 
 
-def open_store(table: Table, config: CanaryConfig, askers: Sequence[Asker]) -> Store:
-    """``askers``: any of them may look for keys. Raises ValueError or OSError when the key cannot be had."""
+def open_store(table: Table, config: CanaryConfig, clients: Sequence[Asker]) -> Store:
+    """Build a table's shared state. Raises ValueError or OSError if the access key is unavailable.
+
+    Any of ``clients`` may be used to discover partition keys.
+    """
     signer, credentials = signer_of(table)
     freshness = Freshness(config.freshness_seconds + config.cadence_seconds)
-    return Store(table, signer, credentials, KeyBook(table, config, askers, signer, Clock()), freshness)
+    return Store(table, signer, credentials, KeyBook(table, config, clients, signer, Clock()), freshness)
 
 
 def signer_of(table: Table) -> tuple[Signer, FileKey | SdkCredentials | None]:
-    """With the configured key, or none yet and where it will come from."""
+    """Return the table's signer, which may have no key yet, and the source that supplies or renews its key."""
     key = table.key
     if key.as_sdks_do:
         return Signer("", "", key.region), SdkCredentials(key.profile)
-    if not key.is_named and (found := in_environment()):
-        signer = Signer(found.access_key_id, found.secret, key.region)
-        signer.use(*found)
+    if not key.is_named and (environment_key := in_environment()):
+        signer = Signer(environment_key.access_key_id, environment_key.secret, key.region)
+        signer.use(*environment_key)
         return signer, None
     secret = renewed_secret(key.secret_access_key_file, "secret_access_key_file")
-    kept = FileKey(key.access_key_id, secret) if key.secret_access_key_file else None
-    return Signer(key.access_key_id, secret() or "", key.region), kept
+    credentials = FileKey(key.access_key_id, secret) if key.secret_access_key_file else None
+    return Signer(key.access_key_id, secret() or "", key.region), credentials
 
 
 def renewed_secret(path: Path | None, setting: str) -> Renewed[str | None]:
-    """What the file holds that ``canary.SETTING`` names, whenever it is asked; None without one."""
+    """Return a reloading reader of the file that ``canary.SETTING`` names. It yields None if ``path`` is None."""
     return Renewed(lambda: _read(path, setting), path)
 
 

@@ -1,7 +1,7 @@
-"""One host's probes of one table (shell): what each asks, how it is started, and what came of it.
+"""Prepare, start, evaluate and record one canary host's probes of one DynamoDB table (shell).
 
-Answers are judged and recorded together, a moment (``JUDGE_SECONDS``) after the first of them, for the same reason for which
-questions are made together (:mod:`canary.open_loop`). Their times are those of their arrival.
+Responses are evaluated and recorded in batches, ``EVALUATE_DELAY_SECONDS`` after the first one arrives, to keep the CPU
+caches warm (see :mod:`canary.open_loop`). Their recorded times are still those of their arrival.
 """
 
 import asyncio
@@ -34,9 +34,10 @@ JUDGE_SECONDS = 0.02
 
 
 class Probe(msgspec.Struct):
-    """One probe. ``at``: its intended start in UTC; ``place``: the quarantine asks again; ``extra``: another zone has seen a failure.
+    """One probe of a table. ``asked`` is its operation, and ``at`` its intended start in UTC.
 
-    ``pooled``: the attempt, where it is ready to start; ``started``: monotonic, of other attempts.
+    ``place`` is set for a quarantine's extra probe, and ``extra`` for a confirmation of a reported failure. ``pooled``
+    is the prepared attempt, if there is one. ``started`` is the monotonic start time.
     """
 
     tick: Tick
@@ -50,7 +51,11 @@ class Probe(msgspec.Struct):
 
 
 class StoreProbes:
-    """``spawn`` makes a task of an attempt that takes several steps; ``ill`` is called when a place fails."""
+    """Runs one host's probes of one table.
+
+    ``spawn`` starts a task for an attempt with several steps. ``on_failure`` is called when a probe fails in a way that
+    may put its cell and key in quarantine.
+    """
 
     def __init__(
         self,
@@ -71,11 +76,11 @@ class StoreProbes:
 
     @property
     def keys(self) -> tuple[Key, ...]:
-        """What there is to ask for."""
+        """The partition keys to probe."""
         return self._store.keys.keys
 
     def prepare(self, tick: Tick, place: Place | None = None, extra: Confirmation | None = None) -> Probe | None:
-        """The question of a tick, signed if it is known where it will go; None when there is nothing to ask."""
+        """Build the probe for a tick, signed already if its address is known. Return None if it cannot be sent."""
         keys, wanted = self.keys, extra or place
         if not keys:
             return None
@@ -85,11 +90,11 @@ class StoreProbes:
         try:
             at = self._parts.clock.wall(tick.intended)
             turn = Turn(tick.number, keys, tick.intended, int(at * 1000), wanted.key if wanted else None)
-            asked = self._questions.ask(tick.cell, turn)
-            request = self._request(tick, asked, len(keys), at, extra)
-            probe = Probe(tick, asked, request, at, place, extra)
+            operation = self._questions.ask(tick.cell, turn)
+            request = self._request(tick, operation, len(keys), at, extra)
+            probe = Probe(tick, operation, request, at, place, extra)
             probe.pooled = self._parts.asker.prepare(request, partial(self._landed, probe))
-        except Exception as error:  # noqa: BLE001  # counted, and the others go on
+        except Exception as error:  # noqa: BLE001 -- counted as unobserved; other probes continue
             self._our_fault(error, tick, place, extra)
             return None
         return probe
@@ -107,7 +112,7 @@ class StoreProbes:
         )
 
     def start(self, probe: Probe) -> None:
-        """Ask now: over an open connection if there is one, otherwise by a task that makes its way step by step."""
+        """Start the probe on an open pooled connection if there is one, else in a task that resolves and connects."""
         if probe.pooled is None or not probe.pooled.start():
             probe.pooled, probe.started = None, monotonic()
             self._spawn(self._attempt(probe))
@@ -124,9 +129,9 @@ class StoreProbes:
         self._answers.append((probe, trace))
 
     def judge(self) -> None:
-        """Judge and record all that has come back since the last time."""
-        answers, self._answers = self._answers, []
-        for probe, trace in answers:
+        """Evaluate and record all probes that have finished since the last call."""
+        finished, self._answers = self._answers, []
+        for probe, trace in finished:
             try:
                 self._judge(probe, trace or self._told(probe))
             except Exception as error:  # noqa: BLE001
@@ -134,33 +139,33 @@ class StoreProbes:
 
     @staticmethod
     def _told(probe: Probe) -> Trace:
-        """Of a pooled attempt, which is let go of: the two know each other, and the garbage collector need not find that out."""
+        """Return a pooled attempt's trace, and break its reference cycle with the probe to spare the garbage collector."""
         pooled, probe.pooled = probe.pooled, None
         assert pooled is not None
         probe.started = pooled.began
         return pooled.trace(probe.request.call_id)
 
     def _judge(self, probe: Probe, trace: Trace) -> None:
-        asked = probe.asked
-        verdict = verdict_of(asked, trace)
-        asked.ended(verdict is SUCCESS, trace.ended)
+        operation = probe.asked
+        verdict = verdict_of(operation, trace)
+        operation.ended(verdict is SUCCESS, trace.ended)
         if verdict is SUCCESS:
             trace.warning = self._store.freshness.warning(trace.ended)
-            for refused in self._refusals.accepted(probe.started, asked.question.target):
-                self._record(*refused)
-        elif self._refusals.refused((probe, trace, verdict), trace.ended, verdict.reason, asked.question.target):
+            for rejected in self._refusals.accepted(probe.started, operation.question.target):
+                self._record(*rejected)
+        elif self._refusals.refused((probe, trace, verdict), trace.ended, verdict.reason, operation.question.target):
             asyncio.get_running_loop().call_later(WAIT_SECONDS + JUDGE_SECONDS, self._give_up)
             return
         self._record(probe, trace, verdict)
 
     def _give_up(self) -> None:
-        """Nothing has been accepted since: the refused attempts were our own fault."""
+        """Record the rejected attempts that no success has followed as the canary's own fault."""
         for reason, (probe, _, verdict) in self._refusals.overdue(monotonic()):
             self._is_ours(reason, probe.tick, probe.place, probe.extra, verdict.detail or "")
 
     def _record(self, probe: Probe, trace: Trace, verdict: Verdict) -> None:
-        asked, intended = probe.asked, probe.tick.intended
-        seen = Seen(
+        operation, intended = probe.asked, probe.tick.intended
+        result = Seen(
             cell=probe.tick.cell,
             table=self._store.table.label,
             intended=intended,
@@ -168,27 +173,29 @@ class StoreProbes:
             at=probe.at,
             trace=trace,
             verdict=verdict,
-            partition=asked.key.partition,
-            one_partition=asked.one_partition,
+            partition=operation.key.partition,
+            one_partition=operation.one_partition,
             level=Level.ATTEMPT if probe.extra is None else Level.CONFIRM,
         )
-        believed = self._parts.recorder.record(seen)
-        if asked.one_partition:
-            self._store.keys.heard(asked.key.pk, trace.headers.get("x-partition"))
-        if probe.extra is not None and believed and verdict.outcome.is_bad:  # those of the plan come back as an ask
+        trusted = self._parts.recorder.record(result)
+        if operation.one_partition:
+            self._store.keys.heard(operation.key.pk, trace.headers.get("x-partition"))
+        if (
+            probe.extra is not None and trusted and verdict.outcome.is_bad
+        ):  # scheduled probes' failures return as confirmation requests
             self._parts.close_watch.failed(probe.tick.cell, trace.address, monotonic())
         if probe.extra is None and probe.tick.cell.operation in KEYED:
-            self._quarantine(probe, verdict, believed=believed)
+            self._quarantine(probe, verdict, believed=trusted)
 
     def _quarantine(self, probe: Probe, verdict: Verdict, *, believed: bool) -> None:
-        pool = self._parts.quarantine
-        if verdict is SUCCESS and not len(pool):  # almost always
+        quarantine = self._parts.quarantine
+        if verdict is SUCCESS and not len(quarantine):  # almost always
             return
-        place = Place(probe.tick.cell, probe.asked.key)
+        target = Place(probe.tick.cell, probe.asked.key)
         if not believed:
-            pool.gave_up(place)
+            quarantine.gave_up(target)
             return
-        pool.answered(place, bad=verdict.outcome.is_bad, at=monotonic())
+        quarantine.answered(target, bad=verdict.outcome.is_bad, at=monotonic())
         if verdict.outcome.is_bad:
             self._ill()
 
@@ -199,14 +206,14 @@ class StoreProbes:
     def _is_ours(
         self, reason: str, tick: Tick, place: Place | None, extra: Confirmation | None, detail: str = ""
     ) -> None:
-        """The store cannot be asked, by a fault of the canary's set-up; logged once."""
+        """Count a probe that the canary's own setup prevented as unobserved, and log each new reason once."""
         if reason != self._said:
             self._said = reason
             logger.warning("%s is not watched: %s %s", self._store.table.label, OWN_FAULTS[reason], detail)
         self._unobserved(reason, tick, place, extra)
 
     def _unobserved(self, reason: str, tick: Tick, place: Place | None, extra: Confirmation | None) -> None:
-        """The probe says nothing, and that is told."""
+        """Count the probe as unobserved unless it was a confirmation, and release its quarantine entry."""
         if extra is None:
             self._parts.recorder.unobserved(tick.cell, tick.intended, reason)
         if place is not None:
@@ -214,7 +221,7 @@ class StoreProbes:
 
 
 def verdict_of(asked: Asked, trace: Trace) -> Verdict:
-    """What came of an attempt: first the way there, then the status, then the checksum, then the content."""
+    """Return an attempt's verdict, checking the transport, the status, the checksum and the content in that order."""
     if trace.verdict is not None:
         return trace.verdict
     verdict = answered(trace.status or 0, trace.headers, trace.body)

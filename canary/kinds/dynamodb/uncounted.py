@@ -1,4 +1,4 @@
-"""A request that is no probe, and counts in no figure (shell)."""
+"""Send a housekeeping request to DynamoDB that is not a probe and counts in no statistic (shell)."""
 
 from time import monotonic
 
@@ -11,9 +11,9 @@ from canary.kinds.dynamodb.store import Store
 from fivenines_core.wire.observation import Connection
 
 
-async def ask(parts: HostParts, store: Store, question: Question, turn: int = 0) -> bytes | None:
-    """The body of a good answer, else None. ``turn`` rotates over endpoints and their addresses."""
-    build = lambda host: requests.request(question, host, store.signer, parts.clock.wall(), call_id=new_call_id())  # noqa: E731
+async def ask(parts: HostParts, store: Store, request: Question, turn: int = 0) -> bytes | None:
+    """Send a request and return its response body, or None on failure. ``turn`` rotates endpoints and addresses."""
+    build = lambda host: requests.request(request, host, store.signer, parts.clock.wall(), call_id=new_call_id())  # noqa: E731
     until = monotonic() + parts.config.deadline_seconds
     address, endpoint = divmod(turn, len(store.table.endpoints))
     trace = await parts.asker.attempt(
