@@ -1,1 +1,5 @@
-"""MERGE: three vantages (canaries, customers, servers), one ledger. Other rooms import only :mod:`fivenines_core.wire`."""
+"""The collector: merges request counts from canaries, customers and servers into one durable ledger.
+
+It passes what it accepts on to the alarm engine through an ordered feed. Other packages import only
+:mod:`fivenines_core.wire`, never this one.
+"""

@@ -1,3 +1,3 @@
-"""The documented import of :mod:`fivenines_core.wire.column_batch` (pure)."""
+"""Public import path for the bulk counters' format: re-exports :mod:`fivenines_core.wire.column_batch` (pure)."""
 
 from fivenines_core.wire.column_batch import *  # noqa: F403

@@ -1,4 +1,4 @@
-"""The collector as a program: its parts, wired up, and the HTTP server before them (shell)."""
+"""Entry point of the collector process: build its components and run them behind the HTTP server (shell)."""
 
 import asyncio
 import time
@@ -35,7 +35,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Collector:
-    """One collector's parts, wired up. ``tasks``: what runs beside the requests."""
+    """The components of one collector, wired together.
+
+    ``tasks`` are the background loops that run beside the server.
+    """
 
     config: CollectorConfig
     metrics: Metrics
@@ -50,7 +53,7 @@ class Collector:
     tasks: tuple[Callable[[], Coroutine[Any, Any, None]], ...]
 
     async def close(self) -> None:
-        """Write what waits, then let go of all files."""
+        """Flush pending writes, then close all files."""
         await self.counters.close()
         await self.writer.close()
         await asyncio.to_thread(self.reader.close)
@@ -63,9 +66,10 @@ def _over_http(collector: Collector) -> AbstractAsyncContextManager[None]:
 
 @dataclass(frozen=True, slots=True)
 class Ports:
-    """What is outside of a collector, and other in a simulation. Threads are the event loop's own matter.
+    """The collector's external dependencies, which a simulation replaces. Threads are left to the event loop.
 
-    ``clock``: UTC; ``session``: makes what servers are asked with; ``listen``: lets others in as long as the block lasts.
+    ``clock`` returns UTC seconds; ``session`` creates the HTTP client for requests to servers; ``listen`` accepts
+    connections for the duration of its ``async with`` block.
     """
 
     clock: Callable[[], float] = time.time
@@ -74,15 +78,15 @@ class Ports:
 
 
 async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports: Ports | None = None) -> None:
-    """Collect until cancelled.
+    """Run the collector until cancelled.
 
-    Sets ``ready`` once batches are accepted. Raises :class:`collector.ledger.file.LedgerError` when the folder is in use or
-    holds a ledger that is not ours to write, and ``OSError`` when the address cannot be had.
+    Sets ``ready`` once batches are accepted. Raises :class:`collector.ledger.file.LedgerError` when the folder is in
+    use or holds a ledger that this program cannot write, and ``OSError`` when the address cannot be bound.
     """
     ports = ports or Ports()
     collector = build(config, ports)
     try:
-        if collector.history is not None:  # known before the first question can come
+        if collector.history is not None:  # load it before the first query can arrive
             await asyncio.to_thread(collector.history.recall)
         await collector.counters.start()
         async with ports.listen(collector), asyncio.TaskGroup() as group:
@@ -95,7 +99,7 @@ async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports
 
 
 def build(config: CollectorConfig, ports: Ports) -> Collector:
-    """Every part of a collector, wired up; call it on the loop. Nothing runs yet; :meth:`Collector.close` it."""
+    """Create and wire all components without starting any. Call it on the loop, and close the result afterwards."""
     clock, access = ports.clock, access_of(config)
     ledger = Ledger(config.data_dir)
     history = _opened_history(config)
@@ -141,7 +145,7 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
 
 
 def _opened_history(config: CollectorConfig) -> "History | None":
-    """Parquet takes 30 MB of memory, so who keeps no history does not load it."""
+    """Open the history if it is enabled. It is imported late, because the Parquet library takes 30 MB of memory."""
     if not config.history.enabled:
         return None
     from collector.history.index import Index  # noqa: PLC0415
@@ -151,13 +155,13 @@ def _opened_history(config: CollectorConfig) -> "History | None":
 
 
 def _each(*listeners: Callable[[Submission, float], None]) -> Callable[[Submission, float], None]:
-    """Who hears of what is durable."""
+    """Return one callback that passes each durably stored submission to all ``listeners``."""
 
-    def stored(submission: Submission, received_at: float) -> None:
+    def notify_all(submission: Submission, received_at: float) -> None:
         for listener in listeners:
             listener(submission, received_at)
 
-    return stored
+    return notify_all
 
 
 def _senders(
@@ -169,11 +173,16 @@ def _senders(
     *,
     clock: Callable[[], float],
 ) -> list[Sender]:
-    """Made before the first batch is taken, so that a new receiver misses none."""
+    """Create the remote-write senders.
+
+    This happens before any batch is accepted, so that a new receiver misses none.
+    """
     if not config.remote_write:
         return []
-    figures = RemoteWriteFigures(registry)
+    stats = RemoteWriteFigures(registry)
     return [
-        Sender(one, folder=config.data_dir, ledger=ledger, reader=reader, writer=writer, figures=figures, clock=clock)
-        for one in config.remote_write
+        Sender(
+            receiver, folder=config.data_dir, ledger=ledger, reader=reader, writer=writer, figures=stats, clock=clock
+        )
+        for receiver in config.remote_write
     ]

@@ -1,1 +1,1 @@
-"""Every way into the collector: HTTP routes, NATS JetStream, tokens, limits."""
+"""The collector's network interfaces: HTTP routes with their tokens and limits, and intake from NATS JetStream."""

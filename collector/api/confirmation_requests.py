@@ -1,7 +1,9 @@
-"""Which failures other zones are asked to look at, and how often (pure). The reasons: ``docs/internals/decisions/0025-confirm-burst.md``.
+"""Decide which failures canaries in other zones are asked to confirm, and limit the rate of such requests (pure).
 
-A cell (endpoint × operation × connection) is put on the board with its first failure, and again ``AGAIN_SECONDS`` later if it still fails.
-Nobody is asked about what is old, about what a host that does not believe itself has seen, or about an answer to an ask: no ask begets another.
+A cell (endpoint × operation × connection) gets a confirmation request (an :class:`Ask`) on its first failure, and
+another ``AGAIN_SECONDS`` later if it still fails. There is none for old failures, for failures seen by a host that has
+declared itself untrusted, or for the results of confirmation probes, so one request never triggers another. The reasons
+are in ``docs/internals/decisions/0025-confirm-burst.md``.
 """
 
 from collections import deque
@@ -13,7 +15,7 @@ from fivenines_core.wire.observation import Connection, Level, Observation, Oper
 
 AGAIN_SECONDS = 10.0
 OLD_SECONDS = 5.0
-"""A failure that was asked longer ago came from a spool; an ask that is older is of no more use."""
+"""The maximum age of a failure (an older one was delayed in a canary's spool) and of a request that is still useful."""
 KEPT_MAX = 256
 CELLS_MAX = 10_000
 MINUTE_SECONDS = 60.0
@@ -22,28 +24,32 @@ AskedCell = tuple[str, OperationClass, Connection]
 
 
 class Board:
-    """``per_minute``: asks of one endpoint; 0: none. ``first``: the first number; later than any of an earlier life, e.g. milliseconds."""
+    """The recent confirmation requests and their rate limits.
+
+    ``per_minute`` limits the requests for one endpoint; 0 disables them. Request numbers continue from ``first``, which
+    must exceed those of any earlier process run, for example the time in milliseconds.
+    """
 
     def __init__(self, per_minute: int, first: int) -> None:
         self._per_minute = per_minute
         self.last = first
-        """The newest number."""
+        """The number of the newest request."""
         self._kept: deque[Ask] = deque(maxlen=KEPT_MAX)
         self._asked_at: dict[AskedCell, float] = {}
         self._spent: dict[str, deque[float]] = {}
         self._recused: set[str] = set()
         self.counts = dict.fromkeys(("asked", "lately", "budget"), 0)
-        """What became of failures that would have been worth an ask."""
+        """The eligible failures by result: requested (``asked``), too soon (``lately``) or over ``budget``."""
 
     def hear(self, batch: Batch, at: float) -> tuple[Ask, ...]:
-        """The asks that follow from a batch received at ``at``."""
+        """Create and return the confirmation requests for the failures in a batch received at ``at``."""
         if batch.health is not None:
             (self._recused.add if batch.health.recused else self._recused.discard)(batch.host)
         if not self._per_minute or batch.host in self._recused:
             return ()
-        asks = tuple(self._ask(batch, failure, at) for failure in _news(batch, at) if self._may(failure, at))
-        self._kept.extend(asks)
-        return asks
+        requests = tuple(self._ask(batch, failure, at) for failure in _news(batch, at) if self._may(failure, at))
+        self._kept.extend(requests)
+        return requests
 
     def _may(self, failure: Observation, at: float) -> bool:
         cell = (failure.endpoint, failure.operation, failure.connection)
@@ -62,12 +68,12 @@ class Board:
     def _within_budget(self, endpoint: str, at: float) -> bool:
         if len(self._spent) >= CELLS_MAX:
             self._spent.clear()
-        spent = self._spent.setdefault(endpoint, deque())
-        while spent and spent[0] <= at - MINUTE_SECONDS:
-            spent.popleft()
-        if len(spent) >= self._per_minute:
+        request_times = self._spent.setdefault(endpoint, deque())
+        while request_times and request_times[0] <= at - MINUTE_SECONDS:
+            request_times.popleft()
+        if len(request_times) >= self._per_minute:
             return False
-        spent.append(at)
+        request_times.append(at)
         return True
 
     def _ask(self, batch: Batch, failure: Observation, at: float) -> Ask:
@@ -85,12 +91,15 @@ class Board:
         )
 
     def after(self, number: int, at: float) -> Asks:
-        """What was asked after ``number`` and is not old at ``at``."""
-        return Asks(self.last, tuple(ask for ask in self._kept if ask.number > number and at - ask.at <= OLD_SECONDS))
+        """Return the requests after ``number`` that have not expired at ``at``."""
+        return Asks(
+            self.last,
+            tuple(request for request in self._kept if request.number > number and at - request.at <= OLD_SECONDS),
+        )
 
 
 def _news(batch: Batch, at: float) -> Iterator[Observation]:
-    """A batch's bad single attempts of just now, not those of a burst."""
+    """Yield the batch's recent failed canary attempts, leaving out confirmation probes."""
     for reading in batch.readings:
         if reading.series.vantage is Vantage.CANARY and reading.series.level is Level.ATTEMPT:
             for failure in reading.failures:

@@ -1,4 +1,7 @@
-"""The board over HTTP: canaries wait here for what they should look at (shell)."""
+"""``GET /v1/asks``: canaries long-poll here for requests to confirm a failure seen in another zone (shell).
+
+:mod:`collector.api.confirmation_requests` decides which failures get such a request (an "ask" on the wire).
+"""
 
 import asyncio
 import time
@@ -21,7 +24,7 @@ Listener = Callable[[Asks], None]
 
 
 class BoardApi(Collector):
-    """Puts what is durable on the board, and wakes those who wait."""
+    """Creates confirmation requests from stored batches, and wakes the canaries that are waiting for them."""
 
     def __init__(self, per_minute: int, registry: CollectorRegistry, clock: Callable[[], float] = time.time) -> None:
         self._clock = clock
@@ -31,7 +34,7 @@ class BoardApi(Collector):
         registry.register(self)
 
     def collect(self) -> Iterator[Metric]:
-        """As prometheus_client asks for it."""
+        """Yield the counter of confirmation requests by result, for prometheus_client."""
         family = CounterMetricFamily(
             "collector_confirm_asks", "Failures that other zones might look at: asked, or why not.", labels=("result",)
         )
@@ -40,34 +43,37 @@ class BoardApi(Collector):
         yield family
 
     def listen(self, listener: Listener) -> None:
-        """``listener`` is told each new ask."""
+        """Register a callback for new confirmation requests."""
         self._listeners.append(listener)
 
     def stored(self, submission: Submission, _received_at: float) -> None:
-        """A batch is durable: whoever should look is told now. By this clock: ``received_at`` may be held ahead of it."""
-        asks: tuple[Ask, ...] = self._board.hear(submission, self._clock()) if isinstance(submission, Batch) else ()
-        if not asks:
+        """Publish the confirmation requests that follow from a newly stored batch.
+
+        This uses the current time rather than ``received_at``, which may be held ahead of the clock.
+        """
+        requests: tuple[Ask, ...] = self._board.hear(submission, self._clock()) if isinstance(submission, Batch) else ()
+        if not requests:
             return
-        news, self._news = self._news, asyncio.Event()
-        news.set()
+        event, self._news = self._news, asyncio.Event()
+        event.set()
         for listener in self._listeners:
-            listener(Asks(self._board.last, asks))
+            listener(Asks(self._board.last, requests))
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """``GET /v1/asks``."""
+        """Register ``GET /v1/asks``."""
         router.add_get("/v1/asks", self._get)
 
     async def _get(self, request: web.Request) -> web.Response:
         after, wait = _number(request, "after"), min(_number(request, "wait") or 0, WAIT_SECONDS_MAX)
-        asks = self._board.after(self._board.last if after is None else int(after), self._clock())
-        if after is not None and not asks.asks and wait:
+        pending = self._board.after(self._board.last if after is None else int(after), self._clock())
+        if after is not None and not pending.asks and wait:
             try:
                 async with asyncio.timeout(wait):
                     await self._news.wait()
             except TimeoutError:
                 pass
-            asks = self._board.after(int(after), self._clock())
-        return json_answer(asks)
+            pending = self._board.after(int(after), self._clock())
+        return json_answer(pending)
 
 
 def _number(request: web.Request, name: str) -> float | None:

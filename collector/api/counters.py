@@ -1,13 +1,16 @@
-"""Counters by the million over HTTP (shell). Their writer is opened, and its libraries are loaded, when the first come.
+"""HTTP routes for bulk counters: request counts of up to millions of series, sent as binary columns (shell).
 
-* ``POST /v1/counters``: one frame of :mod:`fivenines_core.wire.column_batch` → 200 ``{"status": "accepted" | "duplicate" | "registered"}``, after
-  it is durable; 409 ``unknown_series`` with ``ranges`` of numbers to register first; other refusals by
-  :mod:`collector.bulk.refusals`.
-* ``GET /v1/counters/feed?after=CURSOR&wait=SECONDS`` → frames (``Told``) one after another, oldest first; 204 when there is none,
-  410 when ``after`` is older than what is kept or was never reached.
-* ``GET /v1/counters/series?first=ID&limit=N`` → one ``Names`` frame of the collector's numbering (ids from 0 without holes).
-* ``GET /v1/counters/intervals?start&end&table`` → JSON rows as ``/v1/intervals`` has them; ``GET /v1/counters/senders`` → JSON.
-* ``GET /v1/counters/totals?start&end`` → every table's sum over the span, in the form of ``/v1/totals``.
+The counters' writer is opened, and its libraries are imported, on first use.
+
+* ``POST /v1/counters``: one frame of :mod:`fivenines_core.wire.column_batch` → 200 ``{"status": "accepted" |
+  "duplicate" | "registered"}`` once it is durable; 409 ``unknown_series`` with ``ranges`` of numbers to register first;
+  other rejections as in :mod:`collector.bulk.refusals`.
+* ``GET /v1/counters/feed?after=CURSOR&wait=SECONDS`` → the accepted frames, concatenated, oldest first; 204 if there
+  are none, 410 if ``after`` is no longer kept or was never reached.
+* ``GET /v1/counters/series?first=ID&limit=N`` → one names frame with the collector's series ids (from 0, without gaps).
+* ``GET /v1/counters/intervals?start&end&table`` → JSON rows in the format of ``/v1/intervals``.
+* ``GET /v1/counters/senders`` → the known senders, as JSON.
+* ``GET /v1/counters/totals?start&end`` → every table's sum over the span, in the format of ``/v1/totals``.
 """
 
 import asyncio
@@ -38,9 +41,9 @@ ARRIVING_BYTES_MAX = 128 * 1024 * 1024
 FEED_BYTES = 16 * 1024 * 1024
 WAIT_SECONDS_MAX = 60.0
 SPAN_SECONDS_MAX = 86400.0
-"""Of one question for a table's intervals: some milliseconds for each sealed one."""
+"""The longest span of one query for a table's intervals; each sealed interval costs a few milliseconds."""
 BODY_BYTES_A_SECOND = 256 * 1024
-"""Slower than this, after the usual patience, is no sender but someone who holds a connection."""
+"""The slowest upload allowed on top of the usual timeout; a slower client is only holding a connection open."""
 
 
 def _frames(body: bytes) -> web.Response:
@@ -48,7 +51,7 @@ def _frames(body: bytes) -> web.Response:
 
 
 class CountersApi:
-    """Handlers over one writer."""
+    """Handlers of the ``/v1/counters`` routes, and owner of the counters' writer."""
 
     def __init__(self, config: CollectorConfig, registry: CollectorRegistry, clock: Callable[[], float]) -> None:
         self._config, self._clock = config, clock
@@ -56,14 +59,14 @@ class CountersApi:
         self._writer: CounterWriter | None = None
         self._opening = asyncio.Lock()
         self._opened = asyncio.Event()
-        # The feed has a thread of its own: a long question must not hold up the judgement.
+        # The feed has its own thread, so that a long query does not delay the alarm engine.
         self._feeding = ThreadPoolExecutor(1, thread_name_prefix="counters-feed")
         self._asking = ThreadPoolExecutor(1, thread_name_prefix="counters-query")
         self._summing = ThreadPoolExecutor(1, thread_name_prefix="counters-totals")
         self._bodies = Bodies(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
 
     def add_routes(self, router: web.UrlDispatcher, *, may: Callable[[web.Request], bool]) -> None:
-        """All routes; ``may`` says whether a request shows the token."""
+        """Register the routes; ``may`` returns whether a request has the write token."""
         router.add_post("/v1/counters", self._refusing(self._post), expect_handler=inviting(MAX_BODY_BYTES, may))
         router.add_get("/v1/counters/feed", self._get_feed)
         router.add_get("/v1/counters/series", self._get_series)
@@ -74,20 +77,20 @@ class CountersApi:
     # --- the writer -----------------------------------------------------------------------------------------------------------------
 
     async def start(self) -> None:
-        """Open the writer at once when there are counters of an earlier life.
+        """Open the writer now if an earlier process run left counters on disk.
 
-        Raises :class:`collector.ledger.file.LedgerError` when those are damaged.
+        Raises :class:`collector.ledger.file.LedgerError` if they are damaged.
         """
         if self._folder.exists():
             await self.writer()
 
     async def run(self) -> None:
-        """Until cancelled: keep the counters in order, once there is one."""
+        """Wait until the writer is opened, then run its housekeeping until cancelled."""
         await self._opened.wait()
         await (await self.writer()).keep()
 
     async def close(self) -> None:
-        """Take what waits, then let go."""
+        """Stop the query threads, finish the pending writes and close the writer."""
         for threads in (self._feeding, self._asking, self._summing):
             await asyncio.to_thread(threads.shutdown, wait=True, cancel_futures=True)
         if self._writer is not None:
@@ -98,7 +101,7 @@ class CountersApi:
         return self._config.data_dir / "counters"
 
     async def writer(self) -> "CounterWriter":
-        """The writer, opened when it is not yet."""
+        """Return the writer, opening it on first use."""
         async with self._opening:
             if self._writer is None:
                 self._writer = await self._open()
@@ -124,28 +127,28 @@ class CountersApi:
         self._metrics.watch(writer)
         return writer
 
-    # --- in -----------------------------------------------------------------------------------------------------------------------
+    # --- ingestion ----------------------------------------------------------------------------------------------------
 
     def _refusing(self, handler: Handler) -> Handler:
-        async def answer(request: web.Request) -> web.StreamResponse:
+        async def wrapped(request: web.Request) -> web.StreamResponse:
             try:
                 return await handler(request)
-            except (BulkRefusedError, RefusedError) as refused:
-                reason = BulkRefusal(refused.reason.value)
+            except (BulkRefusedError, RefusedError) as rejection:
+                reason = BulkRefusal(rejection.reason.value)
                 self._metrics.refuse(reason)
-                more = refused.more if isinstance(refused, BulkRefusedError) else {}
-                told = {"error": reason.value, "detail": refused.detail, **more}
-                response = json_answer(told, STATUS.get(reason, 422))
+                extra = rejection.more if isinstance(rejection, BulkRefusedError) else {}
+                body = {"error": reason.value, "detail": rejection.detail, **extra}
+                response = json_answer(body, STATUS.get(reason, 422))
                 if not request.content.at_eof():
                     response.force_close()  # its body was not read, and will not be
                 return response
 
-        return answer
+        return wrapped
 
     async def _post(self, request: web.Request) -> web.StreamResponse:
         refuse_encoded(request)
-        patience = self._config.request_seconds + (request.content_length or 0) / BODY_BYTES_A_SECOND
-        body = await self._bodies.read(request, patience)
+        timeout = self._config.request_seconds + (request.content_length or 0) / BODY_BYTES_A_SECOND
+        body = await self._bodies.read(request, timeout)
         decision = await (await self.writer()).submit(body)
         from collector.bulk.admission import Registered, Taken  # noqa: PLC0415 (loaded with the writer)
 
@@ -160,7 +163,7 @@ class CountersApi:
         self._metrics.bodies.labels(status).inc()
         return json_answer({"status": status, **more})
 
-    # --- out ----------------------------------------------------------------------------------------------------------------------
+    # --- queries ------------------------------------------------------------------------------------------------------
 
     async def _get_feed(self, request: web.Request) -> web.StreamResponse:
         after, wait = query.counters_feed(request.query, WAIT_SECONDS_MAX)

@@ -1,4 +1,4 @@
-"""The collector's HTTP server: its certificate, its tokens, small bodies and the page of metrics (shell)."""
+"""HTTP server helpers for the collector: listening, TLS, access tokens, small JSON bodies and ``/metrics`` (shell)."""
 
 import contextlib
 import logging
@@ -28,14 +28,14 @@ logger = logging.getLogger("collector")
 T = TypeVar("T")
 
 SMALL_BYTES, SMALL_SECONDS = 16 * 1024, 10.0
-"""Of a body that is a question, not a batch."""
+"""The size and time limits for small request bodies, as opposed to batches."""
 
 
 @contextlib.asynccontextmanager
 async def listening(config: CollectorConfig, application: web.Application, metrics: Metrics) -> AsyncIterator[None]:
-    """Answer at the configured address inside the block; on leaving, requests in flight get a second to end.
+    """Serve at the configured address inside the block; on exit, requests in flight get a second to finish.
 
-    Raises ``OSError`` when the address cannot be had, and for certificates that cannot be used.
+    Raises ``OSError`` if the address cannot be bound or the certificates cannot be used.
     """
     options = listener.Options(
         connections_max=config.connections_max,
@@ -51,13 +51,13 @@ async def listening(config: CollectorConfig, application: web.Application, metri
         yield
 
 
-# --- who is let in ------------------------------------------------------------------------------------------------------------
+# --- TLS and access control -------------------------------------------------------------------------------------------
 
 
 def tls_of(config: CollectorConfig) -> ssl.SSLContext | None:
-    """The listener's TLS, or None for plain HTTP; raises OSError for files that cannot be used.
+    """Return the listener's TLS context, or None for plain HTTP; raises OSError for files that cannot be used.
 
-    With ``client_ca_file`` nobody gets as far as HTTP without a certificate from it.
+    With ``client_ca_file``, the handshake requires a client certificate from that authority.
     """
     certificate, key, clients = config.tls_certificate_file, config.tls_key_file, config.client_ca_file
     if certificate is None or key is None:
@@ -77,7 +77,7 @@ def tls_of(config: CollectorConfig) -> ssl.SSLContext | None:
 
 
 def access_of(config: CollectorConfig) -> Access:
-    """The write token closes reading, too. Raises ``OSError`` for a file without a token."""
+    """Load the tokens; a write token also protects reading. Raises ``OSError`` for a file without a token."""
     write = Token("collector.token_file", config.token_file)
     read = Token("collector.read_token_file", config.read_token_file) if config.read_token_file else write
     access = Access(write, read, public=("/ready", "/metrics"))
@@ -85,38 +85,41 @@ def access_of(config: CollectorConfig) -> Access:
     return access
 
 
-# --- what is asked and answered -------------------------------------------------------------------------------------------------------
+# --- requests and responses -------------------------------------------------------------------------------------------
 
 
 def _route_of(request: web.BaseRequest) -> str:
-    """The route's pattern; ``none`` for what has no route, or was no HTTP and never got as far as being routed."""
+    """Return the pattern of the request's route; ``none`` if no route matched or the request was not valid HTTP."""
     try:
         match = request.match_info if isinstance(request, web.Request) else None
-    except AssertionError:  # aiohttp's way to say so
+    except AssertionError:  # aiohttp asserts that the request has been routed
         match = None
     resource = match.route.resource if match is not None else None
     return resource.canonical if resource is not None else "none"
 
 
-def metrics_page(request: web.Request, *shown: Collector) -> web.Response:
-    """``/metrics`` in the format that its reader asks for: Prometheus text, or OpenMetrics with exemplars."""
+def metrics_page(request: web.Request, *collectors: Collector) -> web.Response:
+    """Render ``/metrics`` in the format that the client accepts: Prometheus text, or OpenMetrics with exemplars."""
     encode, kind = choose_encoder(request.headers.get("Accept", ""))
-    return web.Response(body=encode(_Together(shown)), headers={"Content-Type": kind})
+    return web.Response(body=encode(_Together(collectors)), headers={"Content-Type": kind})
 
 
 class _Together(Collector):
-    """Several, one after the other."""
+    """A Prometheus collector that yields the metrics of several others in turn."""
 
     def __init__(self, parts: tuple[Collector, ...]) -> None:
         self._parts = parts
 
     def collect(self) -> Iterator[Metric]:
-        for part in self._parts:
-            yield from part.collect()
+        for collector in self._parts:
+            yield from collector.collect()
 
 
 def inviting(most: int, may: Callable[[web.Request], bool]) -> Callable[[web.Request], Awaitable[None]]:
-    """For ``Expect: 100-continue``: who sends more than ``most`` bytes, or may not, gets the handler's no before the body is sent."""
+    """Return an ``Expect: 100-continue`` handler that lets only authorised requests up to ``max_bytes`` continue.
+
+    Other requests get the route handler's rejection before they send their body.
+    """
 
     async def expect(request: web.Request) -> None:
         if (request.content_length or 0) <= most and may(request) and request.transport is not None:
@@ -126,12 +129,12 @@ def inviting(most: int, may: Callable[[web.Request], bool]) -> Callable[[web.Req
 
 
 async def read_json(request: web.Request, kind: type[T]) -> T:
-    """What a small body says; raises :class:`QueryError` for one that is too long or no ``kind``."""
+    """Decode a small JSON body as ``kind``; raises :class:`QueryError` if it is too long or does not match."""
     try:
         return msgspec.json.decode(await Bodies(SMALL_BYTES, SMALL_BYTES).read(request, SMALL_SECONDS), type=kind)
-    except RefusedError as refused:
-        if refused.reason is Refusal.BODY_TIMEOUT:
+    except RefusedError as rejection:
+        if rejection.reason is Refusal.BODY_TIMEOUT:
             raise
-        raise QueryError(refused.detail) from refused
+        raise QueryError(rejection.detail) from rejection
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:
         raise QueryError(f"body: {error}") from error

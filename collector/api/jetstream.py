@@ -1,8 +1,8 @@
-"""Takes batches from a NATS JetStream: acknowledged there only when they are durable here (shell).
+"""Consume batches from NATS JetStream, acknowledging each only after it is durable in the ledger (shell).
 
-The stream is a work queue: a message goes when it is acknowledged, and the server lets no second consumer have the same
-shard, so that no two ledgers hold the same batch. What is delivered again after a crash of either side, the ledger
-recognises by its number. Needs the extra ``nats``.
+The stream is a work queue: a message is deleted when it is acknowledged, and the server allows only one consumer for
+each shard, so no two ledgers hold the same batch. The ledger recognises a batch that is redelivered after a crash of
+either side by its sequence number. Needs the extra ``nats``.
 """
 
 import asyncio
@@ -44,7 +44,10 @@ ASKS_WAITING_MAX = 64
 
 
 class JetStreamIntake:
-    """One task for each shard of ours; a server that is away is waited for. Raises ``ValueError`` without nats-py."""
+    """Consumes each of this collector's shards in a task, and reconnects as needed.
+
+    Raises ``ValueError`` without nats-py.
+    """
 
     def __init__(
         self,
@@ -67,19 +70,22 @@ class JetStreamIntake:
         self._asks: asyncio.Queue[Asks] = asyncio.Queue(ASKS_WAITING_MAX)
 
     def ask(self, asks: Asks) -> None:
-        """Have canaries told what they should look at; while the server is away, nobody is."""
+        """Queue confirmation requests for publishing to canaries; they are dropped while the server is unreachable."""
         with contextlib.suppress(asyncio.QueueFull):
             self._asks.put_nowait(asks)
 
     async def run(self) -> None:
-        """Until cancelled. A client lives as long as its connection: nats-py would show an old token again and again."""
+        """Consume until cancelled.
+
+        Each connection gets a new client, because nats-py would keep reusing an old token.
+        """
         while True:
             client = await self._connect()
             try:
                 async with asyncio.TaskGroup() as group:
-                    telling = group.create_task(self._tell(client))
+                    publishing = group.create_task(self._tell(client))
                     await asyncio.gather(*(self._consume(client, shard) for shard in self._config.mine))
-                    telling.cancel()
+                    publishing.cancel()
             finally:
                 await client.close()
 
@@ -87,15 +93,15 @@ class JetStreamIntake:
         from nats.errors import Error  # noqa: PLC0415 - an extra
 
         while True:
-            asks = await self._asks.get()
+            requests = await self._asks.get()
             if client.is_connected:
                 try:
-                    await client.publish(SUBJECT, msgspec.json.encode(asks))
+                    await client.publish(SUBJECT, msgspec.json.encode(requests))
                 except (Error, OSError) as error:
                     logger.debug("asks not published: %r", error)
 
     async def _connect(self) -> "Client":
-        """Until a server lets us in."""
+        """Connect, retrying until a server accepts the connection."""
         while True:
             try:
                 return await connect(self._config, connect_timeout=2, error_cb=self._note)
@@ -107,13 +113,13 @@ class JetStreamIntake:
         logger.debug("NATS: %r", error)
 
     def _complain(self, text: str) -> None:
-        """Once, until something else is wrong."""
+        """Log a warning unless it repeats the previous one."""
         if text != self._complained:
             logger.warning("%s", text)
         self._complained = text
 
     async def _consume(self, client: "Client", shard: int) -> None:
-        """Until the client is closed."""
+        """Consume one shard, retrying after errors, until the client is closed."""
         from nats.errors import Error  # noqa: PLC0415
 
         stream = client.jetstream()
@@ -146,7 +152,7 @@ class JetStreamIntake:
         )
 
     async def _fetch_all(self, stream: "JetStreamContext", shard: int) -> None:
-        """Until something fails."""
+        """Fetch and ingest the shard's messages until an error occurs."""
         from nats.errors import TimeoutError as Nothing  # noqa: PLC0415
         from nats.js.api import AckPolicy, ConsumerConfig, DeliverPolicy  # noqa: PLC0415
 
@@ -175,23 +181,23 @@ class JetStreamIntake:
                 await subscription.unsubscribe()
 
     async def _take(self, message: "Msg") -> None:
-        """One message: durable first, then acknowledged."""
+        """Store one message's batch durably, then acknowledge the message."""
         try:
             admitted = admit(message.data, at=self._clock(), late_seconds=self._late_seconds)
-        except RefusedError as refused:
-            logger.error("a message of the stream is no batch and is lost: %s", refused)  # noqa: TRY400
-            self._metrics.refuse(refused.reason)
+        except RefusedError as rejection:
+            logger.error("a message of the stream is no batch and is lost: %s", rejection)  # noqa: TRY400
+            self._metrics.refuse(rejection.reason)
             await message.term()
             return
         try:
-            answer = await self._writer.submit(admitted.batch, size=len(message.data))
+            result = await self._writer.submit(admitted.batch, size=len(message.data))
         except (BusyError, StorageUnavailableError):
             await message.nak(AGAIN_SECONDS)
             return
-        if admitted.refused is not None and not isinstance(answer, Duplicate):
+        if admitted.refused is not None and not isinstance(result, Duplicate):
             self._metrics.refuse(admitted.refused)
         else:
-            self._count(admitted.batch, answer)
+            self._count(admitted.batch, result)
         await message.ack()
 
     def _count(self, batch: Batch, answer: Answer) -> None:
@@ -203,7 +209,7 @@ class JetStreamIntake:
 
 
 def identity(data_dir: Path) -> str:
-    """The ledger's own name, drawn once: another ledger must not go on where this one has stopped."""
+    """Return this ledger's random id, created on first use, so that no other ledger resumes its stream consumer."""
     path = data_dir / "identity"
     if not path.exists():
         make_folder(data_dir)

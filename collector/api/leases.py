@@ -1,7 +1,8 @@
-"""Leases over HTTP (shell).
+"""The HTTP endpoint at which redundant alarm engines acquire the lease to send notifications (shell).
 
-``POST /v1/lease`` ``{"name", "holder", "seconds", "epoch"}`` → ``{"granted", "holder", "epoch", "seconds"}``; with
-``"seconds": 0`` it is given back. A reader sends its pair's key in the header ``Lease-Key``, which older collectors ignore.
+``POST /v1/lease`` ``{"name", "holder", "seconds", "epoch"}`` → ``{"granted", "holder", "epoch", "seconds"}``;
+``"seconds": 0`` releases the lease. An engine that has only the read token sends the key of its redundant pair in the
+header ``Lease-Key``, which older collectors ignore. The rules are in :mod:`collector.api.lease`.
 """
 
 import time
@@ -20,7 +21,7 @@ _NAME = Annotated[str, msgspec.Meta(min_length=1, max_length=128)]
 
 
 class Asked(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """The body of a request."""
+    """The body of ``POST /v1/lease``."""
 
     name: _NAME
     holder: _NAME
@@ -29,7 +30,7 @@ class Asked(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class LeaseApi:
-    """One handler; the application's middleware has checked who asks."""
+    """The lease handler; the application's middleware has already authenticated the caller."""
 
     def __init__(
         self, leases: Leases | None = None, may_write: Callable[[web.Request], bool] = lambda _: False
@@ -38,18 +39,18 @@ class LeaseApi:
         self._leases = leases or Leases(time.monotonic())
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """All of them."""
+        """Register ``POST /v1/lease``."""
         router.add_post(PATH, self.ask)
 
     async def ask(self, request: web.Request) -> web.Response:
-        """``POST /v1/lease``."""
-        asked = await read_json(request, Asked)
+        """Handle ``POST /v1/lease``: acquire, renew or release a lease."""
+        body = await read_json(request, Asked)
         now = time.monotonic()
         claim = WRITER if self._may_write(request) else Claim(may_write=False, key=request.headers.get("Lease-Key", ""))
-        if not asked.seconds:
-            self._leases.release(asked.name, asked.holder, now, claim)
+        if not body.seconds:
+            self._leases.release(body.name, body.holder, now, claim)
             return json_answer({"granted": False, "holder": "", "epoch": 0, "seconds": 0.0})
         grant = self._leases.ask(
-            asked.name, asked.holder, seconds=asked.seconds, epoch=asked.epoch, at=now, wall=time.time(), claim=claim
+            body.name, body.holder, seconds=body.seconds, epoch=body.epoch, at=now, wall=time.time(), claim=claim
         )
         return json_answer(grant)

@@ -1,4 +1,4 @@
-"""Query strings, read strictly (pure): an unknown or wrong parameter is named, never ignored."""
+"""Parse the query strings of the collector's API; an unknown or invalid parameter is an error, never ignored (pure)."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -16,12 +16,12 @@ STEPS_MAX = 400
 
 
 class QueryError(ValueError):
-    """A parameter that is missing, unknown or wrong; the text names it and says what would be right."""
+    """A missing, unknown or invalid parameter; the message names it and says what is expected."""
 
 
 @dataclass(frozen=True, slots=True)
 class FeedQuery:
-    """Entries after the cursor ``after``, at most ``limit``, waiting up to ``wait`` seconds for the first."""
+    """A feed query: up to ``limit`` entries after the cursor ``after``, waiting up to ``wait`` seconds for one."""
 
     after: int
     limit: int
@@ -30,7 +30,7 @@ class FeedQuery:
 
 @dataclass(frozen=True, slots=True)
 class SpanQuery:
-    """From ``start`` to before ``end``, UTC epoch seconds."""
+    """The time span ``[start, end)``, in UTC epoch seconds."""
 
     start: float
     end: float
@@ -38,7 +38,7 @@ class SpanQuery:
 
 @dataclass(frozen=True, slots=True)
 class IntervalQuery:
-    """Which rows of the ledger; ``by`` None: every series by itself."""
+    """A query for ledger rows; ``by`` lists the dimensions to group by, and None keeps every series separate."""
 
     start: float
     end: float
@@ -49,7 +49,7 @@ class IntervalQuery:
 
 @dataclass(frozen=True, slots=True)
 class TotalsQuery:
-    """Which sums; ``where``: dimensions of the kind that must have a value."""
+    """A query for totals; ``where`` holds the dimension values to filter by."""
 
     kind: str
     start: float
@@ -59,7 +59,7 @@ class TotalsQuery:
 
 
 def feed(parameters: Mapping[str, str]) -> FeedQuery:
-    """The feed's parameters; raises :class:`QueryError`."""
+    """Parse the parameters of ``/v1/feed``; raises :class:`QueryError`."""
     _only(parameters, "after", "limit", "wait")
     return FeedQuery(
         after=_integer(parameters, "after", 0, 2**62),
@@ -69,12 +69,12 @@ def feed(parameters: Mapping[str, str]) -> FeedQuery:
 
 
 def limit(parameters: Mapping[str, str], default: int, most: int) -> int:
-    """``limit``, at least 1 and never more than ``most``; raises :class:`QueryError`."""
+    """Parse ``limit`` and clamp it between 1 and ``maximum``; raises :class:`QueryError`."""
     return min(max(1, _integer(parameters, "limit", default, 2**62)), most)
 
 
 def span(parameters: Mapping[str, str]) -> SpanQuery:
-    """``start`` and ``end``; raises :class:`QueryError`."""
+    """Parse ``start`` and ``end``; raises :class:`QueryError`."""
     _only(parameters, "start", "end", "limit", "vantage", "by", "version")
     start, end = _number(parameters, "start"), _number(parameters, "end")
     if end < start:
@@ -82,20 +82,20 @@ def span(parameters: Mapping[str, str]) -> SpanQuery:
     return SpanQuery(start, end)
 
 
-def counters_feed(parameters: Mapping[str, str], wait_most: float) -> tuple[int, float]:
-    """``after`` and ``wait`` of the counters' feed; raises :class:`QueryError`."""
+def counters_feed(parameters: Mapping[str, str], wait_max: float) -> tuple[int, float]:
+    """Parse ``after`` and ``wait`` of ``/v1/counters/feed``; raises :class:`QueryError`."""
     _only(parameters, "after", "wait")
-    return _integer(parameters, "after", 0, 2**62), min(_number(parameters, "wait", 0.0), wait_most)
+    return _integer(parameters, "after", 0, 2**62), min(_number(parameters, "wait", 0.0), wait_max)
 
 
 def counters_page(parameters: Mapping[str, str], most: int) -> tuple[int, int]:
-    """``first`` and ``limit`` of the counters' series; raises :class:`QueryError`."""
+    """Parse ``first`` and ``limit`` of ``/v1/counters/series``; raises :class:`QueryError`."""
     _only(parameters, "first", "limit")
     return _integer(parameters, "first", 0, 2**32), limit(parameters, most, most)
 
 
 def counters_intervals(parameters: Mapping[str, str]) -> tuple[SpanQuery, str]:
-    """``start``, ``end`` and ``table`` of the counters' intervals; raises :class:`QueryError`."""
+    """Parse ``start``, ``end`` and ``table`` of ``/v1/counters/intervals``; raises :class:`QueryError`."""
     _only(parameters, "start", "end", "table")
     if not parameters.get("table"):
         raise QueryError("table: is needed here; /v1/intervals adds up over tables")
@@ -103,14 +103,14 @@ def counters_intervals(parameters: Mapping[str, str]) -> tuple[SpanQuery, str]:
 
 
 def intervals(parameters: Mapping[str, str]) -> IntervalQuery:
-    """The ledger's parameters; raises :class:`QueryError`."""
-    asked = span(parameters)
+    """Parse the parameters of ``/v1/intervals``; raises :class:`QueryError`."""
+    time_span = span(parameters)
     vantage = parameters.get("vantage")
     if vantage is not None and vantage not in tuple(Vantage):
         raise QueryError(f"vantage: {vantage!r} is not one of {', '.join(Vantage)}")
     return IntervalQuery(
-        asked.start,
-        asked.end,
+        time_span.start,
+        time_span.end,
         None if vantage is None else Vantage(vantage),
         _by(parameters),
         _integer(parameters, "version", 0, 2**31) if "version" in parameters else None,
@@ -118,20 +118,20 @@ def intervals(parameters: Mapping[str, str]) -> IntervalQuery:
 
 
 def totals(parameters: Mapping[str, str]) -> TotalsQuery:
-    """The parameters of sums; raises :class:`QueryError`."""
+    """Parse the parameters of ``/v1/totals``; raises :class:`QueryError`."""
     kind = parameters.get("kind", "")
     if kind not in KINDS:
         raise QueryError(f"kind: {kind[:40]!r} is not one of {', '.join(KINDS)}")
-    places = ("zone", "endpoint") if kind == "cells" else ("table",)
-    _only(parameters, "kind", "start", "end", "version", *places)
-    asked = span({name: value for name, value in parameters.items() if name in ("start", "end")})
+    dimensions = ("zone", "endpoint") if kind == "cells" else ("table",)
+    _only(parameters, "kind", "start", "end", "version", *dimensions)
+    time_span = span({name: value for name, value in parameters.items() if name in ("start", "end")})
     version = _integer(parameters, "version", 0, 2**31) if "version" in parameters else None
-    where = tuple((name, parameters[name]) for name in places if name in parameters)
-    return TotalsQuery(kind, asked.start, asked.end, version, where)
+    where = tuple((name, parameters[name]) for name in dimensions if name in parameters)
+    return TotalsQuery(kind, time_span.start, time_span.end, version, where)
 
 
 def points(parameters: Mapping[str, str]) -> tuple[str, range]:
-    """The kind of services' points, and where their steps begin; raises :class:`QueryError`."""
+    """Parse the parameters of ``/v1/points`` into the kind and the start of each step; raises :class:`QueryError`."""
     _only(parameters, "kind", "service", "start", "end", "step")
     kind = parameters.get("kind", "")
     if kind not in ("tables", "latency"):

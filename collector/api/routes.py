@@ -1,4 +1,8 @@
-"""The collector's HTTP answers: batches in, feed and ledger out (shell)."""
+"""The collector's HTTP application: accepts batches of results, and serves the feed and the ledger's data (shell).
+
+The feed is the ordered log of accepted batches that the alarm engine reads. The routes for bulk counters, customers'
+metrics, confirmation requests, totals and leases are mounted here too.
+"""
 
 import asyncio
 import logging
@@ -37,17 +41,17 @@ from fivenines_core.wire.series import TargetState
 logger = logging.getLogger("collector")
 
 _BIG_BODY_BYTES = 64 * 1024
-"""Above this a body is decoded on another thread, so that the loop goes on answering others."""
+"""A larger body is decoded on another thread, so that the event loop keeps serving other requests."""
 
 ARRIVING_BYTES_MAX = 128 * 1024 * 1024
 
 
-def _error(status: int, word: str, detail: str, **more: Any) -> web.Response:
-    return json_answer({"error": word, "detail": detail, **more}, status)
+def _error(status: int, code: str, detail: str, **more: Any) -> web.Response:
+    return json_answer({"error": code, "detail": detail, **more}, status)
 
 
 class Api:
-    """Handlers over the writer and the reader."""
+    """The collector's HTTP handlers, backed by the ledger's writer and reader."""
 
     def __init__(
         self,
@@ -83,7 +87,7 @@ class Api:
         self._bodies = Bodies(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
 
     def application(self) -> web.Application:
-        """The routes."""
+        """Build the aiohttp application with all routes."""
         application = web.Application(middlewares=[self._guard])
         application.router.add_post(
             "/v1/batches", self._post_batch, expect_handler=inviting(MAX_BODY_BYTES, self._access.may_write)
@@ -103,11 +107,11 @@ class Api:
         application.router.add_get("/metrics", self._get_metrics)
         return application
 
-    # --- around every request ---------------------------------------------------------------------------------------------
+    # --- middleware ---------------------------------------------------------------------------------------------------
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Token, and errors as JSON."""
+        """Check the request's token, and turn errors into JSON responses."""
         try:
             if not self._is_lease_of_a_reader(request):
                 self._access.check(request)
@@ -116,8 +120,8 @@ class Api:
             if request.path == "/v1/batches":
                 self._metrics.refuse(Refusal.UNAUTHORIZED)
             raise
-        except RefusedError as refused:
-            return self._refuse(request, refused)
+        except RefusedError as rejection:
+            return self._refuse(request, rejection)
         except QueryError as error:
             return _error(400, "bad_query", str(error))
         except web.HTTPNotFound:
@@ -135,7 +139,10 @@ class Api:
             return _error(500, "internal", "this is a fault of the collector; its log has the details")
 
     def _is_lease_of_a_reader(self, request: web.Request) -> bool:
-        """Alarm engines may have the read token only; :mod:`collector.api.lease` keeps other readers from their lease."""
+        """Return whether this is a lease request with the read token, which may be all that an alarm engine has.
+
+        :mod:`collector.api.lease` keeps other readers from taking its lease.
+        """
         return request.path == LEASE_PATH and Access(write=self._access.read).may_write(request)
 
     def _refuse(self, request: web.Request, refused: RefusedError) -> web.Response:
@@ -146,21 +153,21 @@ class Api:
             response.force_close()  # its body was not read, and will not be
         return response
 
-    # --- in -------------------------------------------------------------------------------------------------------------------
+    # --- ingestion ----------------------------------------------------------------------------------------------------
 
     async def _post_batch(self, request: web.Request) -> web.StreamResponse:
         refuse_encoded(request)
-        answer = await self.take(await self._bodies.read(request, self._body_seconds))
-        return json_answer({"status": "duplicate" if isinstance(answer, Duplicate) else "accepted"})
+        result = await self.take(await self._bodies.read(request, self._body_seconds))
+        return json_answer({"status": "duplicate" if isinstance(result, Duplicate) else "accepted"})
 
     async def take(self, body: bytes) -> Stored | Duplicate:
-        """A batch's body: durable on return. Raises :class:`RefusedError`."""
+        """Decode, validate and store a batch, durable on return; raises :class:`RefusedError`."""
         batch = await asyncio.to_thread(self._read, body) if len(body) > _BIG_BODY_BYTES else self._read(body)
-        answer = await self._write(batch, len(body))
-        if isinstance(answer, RefusedError):
-            raise answer
-        self._metrics.answered(batch, answer)
-        return answer
+        result = await self._write(batch, len(body))
+        if isinstance(result, RefusedError):
+            raise result
+        self._metrics.answered(batch, result)
+        return result
 
     async def _write(self, batch: Batch, size: int) -> Answer:
         try:
@@ -175,29 +182,29 @@ class Api:
         ingest.check(batch, at=self._clock(), late_seconds=self._late_seconds)
         return batch
 
-    # --- out ------------------------------------------------------------------------------------------------------------------
+    # --- queries ------------------------------------------------------------------------------------------------------
 
     async def _get_feed(self, request: web.Request) -> web.StreamResponse:
-        asked = query.feed(request.query)
+        params = query.feed(request.query)
         self._feed_asked_at = self._clock()
-        self._metrics.feed_lag.set(max(0, self._writer.figures.newest - asked.after))
-        if asked.after > self._writer.figures.newest and asked.after > await self._newest():
+        self._metrics.feed_lag.set(max(0, self._writer.figures.newest - params.after))
+        if params.after > self._writer.figures.newest and params.after > await self._newest():
             return self._gone(await self._reader.feed(0, 1), "this ledger has not come so far: it is another one")
-        if asked.wait and self._writer.figures.healthy:
+        if params.wait and self._writer.figures.healthy:
             try:
-                async with asyncio.timeout(asked.wait):
-                    await self._writer.grown(asked.after)
+                async with asyncio.timeout(params.wait):
+                    await self._writer.grown(params.after)
             except TimeoutError:
                 pass
-        found = await self._reader.feed(asked.after, asked.limit)
-        if found[0] is not None and asked.after < found[0] - 1:
-            return self._gone(found, "older entries are not kept any more")
-        if not found[1] and not self._writer.figures.healthy:  # an empty feed would blame the canaries
+        page = await self._reader.feed(params.after, params.limit)
+        if page[0] is not None and params.after < page[0] - 1:
+            return self._gone(page, "older entries are not kept any more")
+        if not page[1] and not self._writer.figures.healthy:  # an empty feed would blame the canaries
             raise StorageUnavailableError(f"the collector cannot write to its disk: {self._writer.figures.problem}")
-        return web.Response(body=b"[" + b",".join(found[1]) + b"]", content_type="application/json")
+        return web.Response(body=b"[" + b",".join(page[1]) + b"]", content_type="application/json")
 
     async def _newest(self) -> int:
-        """As the writer's own thread knows it: an entry can be read from the file a moment before the loop is told of it."""
+        """Get the newest cursor from the writer's thread: an entry is readable just before the loop learns of it."""
         return await self._writer.work(lambda ledger: ledger.newest)
 
     def _gone(self, found: tuple[int | None, list[bytes]], detail: str) -> web.Response:
@@ -205,38 +212,40 @@ class Api:
         return _error(410, "gone", f"after: {detail}", oldest=oldest)
 
     async def _get_intervals(self, request: web.Request) -> web.StreamResponse:
-        asked = query.intervals(request.query)
-        rows = self._reader.intervals(asked.start, asked.end, vantage=asked.vantage, by=asked.by, version=asked.version)
+        params = query.intervals(request.query)
+        rows = self._reader.intervals(
+            params.start, params.end, vantage=params.vantage, by=params.by, version=params.version
+        )
         return await _stream(request, rows)
 
     async def _get_unobserved(self, request: web.Request) -> web.StreamResponse:
-        asked = query.span(request.query)
-        return json_answer(await self._reader.unobserved(asked.start, asked.end))
+        params = query.span(request.query)
+        return json_answer(await self._reader.unobserved(params.start, params.end))
 
     async def _get_health_spans(self, request: web.Request) -> web.StreamResponse:
-        asked = query.span(request.query)
-        return json_answer(await self._reader.health_spans(asked.start, asked.end))
+        params = query.span(request.query)
+        return json_answer(await self._reader.health_spans(params.start, params.end))
 
     async def _get_failures(self, request: web.Request) -> web.StreamResponse:
-        asked = query.span(request.query)
+        params = query.span(request.query)
         return json_answer(
-            await self._reader.failures(asked.start, asked.end, query.limit(request.query, 1000, 10_000))
+            await self._reader.failures(params.start, params.end, query.limit(request.query, 1000, 10_000))
         )
 
     async def _get_targets(self, _request: web.Request) -> web.StreamResponse:
         return web.Response(body=codec.encode(self._targets()), content_type="application/json")
 
     async def _get_ready(self, _request: web.Request) -> web.StreamResponse:
-        figures = self._writer.figures
-        if figures.healthy:
+        status = self._writer.figures
+        if status.healthy:
             return json_answer({"ready": True})
-        return json_answer({"ready": False, "reason": f"storage_unavailable: {figures.problem}"}, 503)
+        return json_answer({"ready": False, "reason": f"storage_unavailable: {status.problem}"}, 503)
 
     async def _get_metrics(self, request: web.Request) -> web.StreamResponse:
-        figures, now = self._writer.figures, self._clock()
-        self._metrics.ledger_writable.set(int(figures.healthy))
-        self._metrics.feed_newest.set(figures.newest)
-        self._metrics.clock_held.set(max(0.0, figures.received_at - now))
+        status, now = self._writer.figures, self._clock()
+        self._metrics.ledger_writable.set(int(status.healthy))
+        self._metrics.feed_newest.set(status.newest)
+        self._metrics.clock_held.set(max(0.0, status.received_at - now))
         if self._feed_asked_at is not None:
             self._metrics.feed_lag_seconds.set(max(0.0, now - self._feed_asked_at))
         merged = () if self._merged is None or not self._access.may_read(request) else (self._merged,)
@@ -244,7 +253,7 @@ class Api:
 
 
 async def _stream(request: web.Request, lists: AsyncIterator[list[Any]]) -> web.StreamResponse:
-    """Lists of rows as one JSON list, sent as they come: a month need not fit into memory."""
+    """Stream chunks of rows as one JSON list, so that a month of data need not fit in memory."""
     response = web.StreamResponse(headers={"Content-Type": "application/json"})
     prepared = False
     async for rows in lists:

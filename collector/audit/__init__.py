@@ -1,1 +1,1 @@
-"""Is everything whole? Ledger, history and counters, checked against themselves and each other."""
+"""Integrity checks of the ledger, its Parquet history and the bulk counters, run by ``fivenines ledger verify``."""

@@ -1,7 +1,7 @@
-"""Whether the counters' folder is whole: log, checkpoint, sealed intervals, numbers of batches (shell).
+"""Check the integrity of the bulk counters' folder: log, checkpoint, sealed intervals and batch numbers (shell).
 
-Reads only: a collector may be running. A torn tail of the newest segment is none of its faults: that is what a crash leaves, and
-what nobody was told of.
+It only reads, so a collector may be running. A torn tail of the newest log segment is not reported: a crash leaves one,
+and its data was never acknowledged.
 """
 
 import re
@@ -22,13 +22,13 @@ from fivenines_core.wire.column_batch import FrameError, decode
 
 _NAME = re.compile(r"(\d+)-v(\d+)-(\d+)\.parquet")
 TRIES = 3
-"""A checkpoint that a running collector replaces meanwhile is looked for again."""
+"""The number of attempts to read the checkpoint, which a running collector may replace at any moment."""
 
 Senders = dict[tuple[str, str], list[tuple[int, int]]]
 
 
 def audit_counters(folder: Path, audit: Audit, senders: Senders) -> None:
-    """Look at everything in ``folder`` (``counters`` in a collector's folder); ``senders`` grows. Nothing when it is not there."""
+    """Check a collector's ``counters`` folder, if it exists, and add the batch numbers in it to ``senders``."""
     if not folder.exists():
         return
     _sealed(folder / "sealed", audit)
@@ -44,8 +44,8 @@ def audit_counters(folder: Path, audit: Audit, senders: Senders) -> None:
                     admission.replay(decoded, frame)
             except (FrameError, ValueError, KeyError, IndexError) as error:
                 audit.find("damaged_row", str(path), f"a record that cannot be read: {error}")
-    for one in admission.senders.by_name.values() if admission is not None else ():
-        senders.setdefault((f"{one.host} (counters)", one.boot), []).extend(one.seen)
+    for sender in admission.senders.by_name.values() if admission is not None else ():
+        senders.setdefault((f"{sender.host} (counters)", sender.boot), []).extend(sender.seen)
 
 
 def _frames(path: Path, audit: Audit, *, is_last: bool) -> Iterator[bytes]:
@@ -54,33 +54,33 @@ def _frames(path: Path, audit: Audit, *, is_last: bool) -> Iterator[bytes]:
     except FileNotFoundError:
         return  # a running collector no longer keeps it
     audit.checked["files"] += 1
-    at = 0
-    while at < len(data):
-        length = record_at(data, at)
+    offset = 0
+    while offset < len(data):
+        length = record_at(data, offset)
         if length is None:
-            if not is_last or is_damage(data, at):
-                audit.find("damaged_file", str(path), f"damaged at byte {at}")
+            if not is_last or is_damage(data, offset):
+                audit.find("damaged_file", str(path), f"damaged at byte {offset}")
             return
-        yield data[at + RECORD.size : at + RECORD.size + length]
-        at += RECORD.size + length
+        yield data[offset + RECORD.size : offset + RECORD.size + length]
+        offset += RECORD.size + length
 
 
 def _checkpoint(folder: Path, audit: Audit) -> tuple[Admission | None, int]:
-    """The state of the checkpoint, and the first segment that is not in it; None when it cannot be had."""
+    """Return the checkpoint's state (None if it is unreadable) and the first log segment that it does not cover."""
     for attempt in range(TRIES):
         paths = sorted(folder.glob("state-*.bin"))
         if not paths:
             return Admission(Limits(series_max=2**32)), 1
-        place = paths[-1]
+        path = paths[-1]
         try:
-            state = checkpoint.read_state(place.read_bytes())
-            place = folder / state.names
-            admission = checkpoint.restore(state, place.read_bytes(), Limits(series_max=2**32), {})
+            state = checkpoint.read_state(path.read_bytes())
+            path = folder / state.names
+            admission = checkpoint.restore(state, path.read_bytes(), Limits(series_max=2**32), {})
         except FileNotFoundError as error:
             if attempt + 1 == TRIES:
-                audit.find("file_missing", str(place), str(error))
+                audit.find("file_missing", str(path), str(error))
         except (ValueError, OSError) as error:
-            audit.find("damaged_file", str(place), str(error))
+            audit.find("damaged_file", str(path), str(error))
             break
         else:
             audit.checked["files"] += 2
@@ -89,18 +89,18 @@ def _checkpoint(folder: Path, audit: Audit) -> tuple[Admission | None, int]:
 
 
 def _sealed(folder: Path, audit: Audit) -> None:
-    """Every version can be read and is in order; a later one has no less than the one before, and none is missing."""
+    """Check that every version is readable and sorted, that none is missing, and that counts never shrink."""
     versions: dict[int, list[tuple[int, int, Path]]] = defaultdict(list)
     for path in sorted(folder.glob("*.parquet")):
-        if found := _NAME.fullmatch(path.name):
-            versions[int(found[1])].append((int(found[2]), int(found[3]), path))
+        if match := _NAME.fullmatch(path.name):
+            versions[int(match[1])].append((int(match[2]), int(match[3]), path))
         else:
             audit.find("unknown_file", str(path), "not a sealed interval's name")
-    for start, known in versions.items():
-        for first, last in holes(version for version, _, _ in known):
+    for start, files in versions.items():
+        for first, last in holes(version for version, _, _ in files):
             audit.find("version_missing", f"{folder}, interval {start}", f"versions {first}–{last} are not there")
         before = (0, 0)
-        for version, through, path in sorted(known):
+        for version, through, path in sorted(files):
             total = _file(path, start, version, audit)
             if total is not None and (through, total) < before:
                 audit.find(
@@ -110,11 +110,11 @@ def _sealed(folder: Path, audit: Audit) -> None:
 
 
 def _file(path: Path, start: int, version: int, audit: Audit) -> int | None:
-    """All that is counted in a file; None when it cannot be read."""
+    """Check one sealed file and return the sum of its counts; None if it cannot be read."""
     try:
         table = pq.read_table(path, use_threads=False)
     except FileNotFoundError:
-        return None  # retention took it meanwhile
+        return None  # retention deleted it meanwhile
     except (OSError, pa.ArrowException) as error:
         audit.find("damaged_file", str(path), f"cannot be read: {error}")
         return None
@@ -123,8 +123,8 @@ def _file(path: Path, start: int, version: int, audit: Audit) -> int | None:
     audit.checked["counter_rows"] += table.num_rows
     series = table["series"].to_numpy().astype(np.int64)
     counts = [table[name].to_numpy() for name in COLUMN_OF.values() if name in table.column_names]
-    if np.any(np.diff(series) <= 0) or any(len(one) and one.min() < 0 for one in counts):
+    if np.any(np.diff(series) <= 0) or any(len(column) and column.min() < 0 for column in counts):
         audit.find("damaged_row", str(path), "rows out of order, or twice, or a count below zero")
     if np.any(table["start"].to_numpy() != start) or np.any(table["version"].to_numpy() != version):
         audit.find("sums_differ", str(path), "its rows are of another interval or version than its name")
-    return sum(int(one.sum()) for one in counts)
+    return sum(int(column.sum()) for column in counts)

@@ -1,4 +1,4 @@
-"""Whether a history is whole: every file, every manifest, every sum, nothing that should not be there, and an index that says the same (shell)."""
+"""Check the integrity of the ledger's Parquet history: files, manifests, sums, stray files and the index (shell)."""
 
 import hashlib
 import io
@@ -25,69 +25,69 @@ from fivenines_core.wire.counts import OUTCOME_COLUMNS
 
 
 def audit_history(store: Store, audit: Audit, recorded: Mapping[str, str] | None = None) -> None:
-    """Read every object. ``recorded``: path → digest of the manifests that a ledger's SQLite file knows.
+    """Read and check every file. ``recorded`` maps path to digest for the manifests listed in a ledger's SQLite file.
 
-    Raises :class:`HistoryUnavailable` when there is nothing to be had at all.
+    Raises :class:`HistoryUnavailable` if the history cannot be read at all.
     """
     paths = set(store.list())
     manifests, removed = _manifests(store, paths, audit)
     for path, digest in (recorded or {}).items():
         if path not in manifests and path in paths:
-            continue  # damaged, which has been said
+            continue  # damaged, and already reported
         if path not in manifests:
             audit.find("manifest_missing", path, "the ledger knows it, the history has it no more")
         elif manifests[path].digest != digest:
             audit.find("manifest_changed", path, "it is not the one that the ledger wrote")
     _chains(manifests, audit)
-    named = {part.path for one in manifests.values() for part in one.parts}
+    named = {part.path for entry in manifests.values() for part in entry.parts}
     for path in sorted(paths - named - set(manifests) - removed):
         if not path.startswith("manifests/"):
             audit.find("unknown_file", path, "no manifest names it: a reader of the folder would count it")
-    live = {path: one for path, one in manifests.items() if layout.removal(path) not in removed}
-    reading = _Reading(store, paths, audit)
-    for path, one in live.items():
-        if one.seconds != DAY_SECONDS:
-            reading.hour(path, one)
-            audit.checked["versions"] += len(one.versions)
+    live = {path: entry for path, entry in manifests.items() if layout.removal(path) not in removed}
+    checker = _Reading(store, paths, audit)
+    for path, entry in live.items():
+        if entry.seconds != DAY_SECONDS:
+            checker.hour(path, entry)
+            audit.checked["versions"] += len(entry.versions)
     _versions(live, audit)
-    reading.days(live)
+    checker.days(live)
 
 
 def _manifests(store: Store, paths: set[str], audit: Audit) -> tuple[dict[str, Manifest], set[str]]:
-    found: dict[str, Manifest] = {}
+    manifests: dict[str, Manifest] = {}
     removed = {path for path in paths if path.endswith(".removed.json")}
-    for path in sorted(one for one in paths - removed if one.startswith("manifests/")):
+    for path in sorted(candidate for candidate in paths - removed if candidate.startswith("manifests/")):
         audit.checked["manifests"] += 1
         try:
-            one = manifest.decode(store.read(path))
+            entry = manifest.decode(store.read(path))
         except (ManifestError, HistoryUnavailable, FileNotFoundError) as error:
             audit.find("damaged_manifest", path, str(error))
             continue
-        naming = layout.day_manifest if one.seconds == DAY_SECONDS else layout.hour_manifest
-        if path != naming(one.start, one.ledger, one.number):
+        naming = layout.day_manifest if entry.seconds == DAY_SECONDS else layout.hour_manifest
+        if path != naming(entry.start, entry.ledger, entry.number):
             audit.find("manifest_misplaced", path, "it speaks of another hour, ledger or number")
-        found[path] = one
-    return found, removed
+        manifests[path] = entry
+    return manifests, removed
 
 
 def _chains(manifests: Mapping[str, Manifest], audit: Audit) -> None:
-    """Each ledger's manifests are numbered without holes, and each holds the digest of the one before."""
-    for ledger in sorted({one.ledger for one in manifests.values()}):
-        chain = {one.serial: (path, one) for path, one in manifests.items() if one.ledger == ledger}
+    """Check that each ledger's manifests are numbered without gaps, and that each has the previous one's digest."""
+    for ledger in sorted({entry.ledger for entry in manifests.values()}):
+        chain = {entry.serial: (path, entry) for path, entry in manifests.items() if entry.ledger == ledger}
         for first, last in holes(chain):
             audit.find("manifest_missing", f"ledger {ledger}", f"manifests {first}–{last} are not there")
-        for serial, (path, one) in sorted(chain.items()):
+        for serial, (path, entry) in sorted(chain.items()):
             before = chain.get(serial - 1)
-            if before is not None and one.previous != before[1].digest:
+            if before is not None and entry.previous != before[1].digest:
                 audit.find("manifest_changed", before[0], f"{path} was written after another one than this")
 
 
 Sums = dict[tuple[int, int], tuple[int, list[int]]]
-"""``(start, version)`` → rows, and the sum of each outcome."""
+"""``(start, version)`` → the number of rows and the sum of each outcome."""
 
 
 class _Reading:
-    """Files against their manifests; the sums of those that are well are remembered, for the days."""
+    """Checks files against their manifests, and keeps the sums of intact files for checking the daily roll-ups."""
 
     def __init__(self, store: Store, paths: set[str], audit: Audit) -> None:
         self._store = store
@@ -96,33 +96,35 @@ class _Reading:
         self._sums: dict[str, Sums] = {}
 
     def hour(self, path: str, one: Manifest) -> None:
-        """An hour's files against its manifest, and its roll-ups against its intervals."""
-        said = {(v.start, v.version): v.rows for v in one.versions}
-        found = [(part, self._part(part)) for part in one.parts]
-        for part, sums in found:
-            for start, version in (sums or {}).keys() - said.keys():
+        """Check an hour's files against its manifest, and its roll-ups against its intervals."""
+        expected_rows = {(v.start, v.version): v.rows for v in one.versions}
+        file_sums = [(part, self._part(part)) for part in one.parts]
+        for part, sums in file_sums:
+            for start, version in (sums or {}).keys() - expected_rows.keys():
                 self._audit.find("unknown_version", part.path, f"interval {start} version {version} is not in {path}")
-        if any(sums is None for _, sums in found):
+        if any(sums is None for _, sums in file_sums):
             return
-        whole = _added([sums for part, sums in found if part.kind == "intervals" and sums])
-        for (start, version), rows in said.items():
-            have = whole.get((start, version), (0, []))[0]
-            if have != rows:
-                self._audit.find("rows_differ", path, f"interval {start} version {version}: {have} rows, not {rows}")
-        for part, sums in found:
-            if part.kind in layout.ROLLUPS and _counts(sums or {}) != _counts(whole):
+        interval_sums = _added([sums for part, sums in file_sums if part.kind == "intervals" and sums])
+        for (start, version), rows in expected_rows.items():
+            actual_rows = interval_sums.get((start, version), (0, []))[0]
+            if actual_rows != rows:
+                self._audit.find(
+                    "rows_differ", path, f"interval {start} version {version}: {actual_rows} rows, not {rows}"
+                )
+        for part, sums in file_sums:
+            if part.kind in layout.ROLLUPS and _counts(sums or {}) != _counts(interval_sums):
                 self._audit.find("sums_differ", part.path, f"{path}: the roll-up does not add up to the intervals")
 
     def days(self, live: Mapping[str, Manifest]) -> None:
-        """A day's roll-up is the sum of the versions that it says it holds."""
-        known = Known()
-        for path, one in live.items():
-            known.add(path, one)
-        for path, one in live.items():
-            if one.seconds == DAY_SECONDS:
-                wanted = {sealed.start: sealed.version for sealed in one.versions}
-                hours = [reading.manifest for reading in known.hours(one.ledger, wanted)]
-                for part in one.parts:
+        """Check that each daily roll-up equals the sum of the versions that its manifest lists."""
+        catalog = Known()
+        for path, entry in live.items():
+            catalog.add(path, entry)
+        for path, entry in live.items():
+            if entry.seconds == DAY_SECONDS:
+                wanted = {sealed.start: sealed.version for sealed in entry.versions}
+                hours = [read.manifest for read in catalog.hours(entry.ledger, wanted)]
+                for part in entry.parts:
                     self._day(path, part, wanted, hours)
 
     def _day(self, path: str, part: Part, wanted: Mapping[int, int], hours: Sequence[Manifest]) -> None:
@@ -137,7 +139,7 @@ class _Reading:
             self._audit.find("sums_differ", part.path, f"{path}: the day does not add up to its hours")
 
     def _part(self, part: Part) -> Sums | None:
-        """The file's sums; None, and the finding, when it is not what the manifest says."""
+        """Return the file's sums, or record a finding and return None if it does not match its manifest."""
         if part.path not in self._paths:
             self._audit.find("file_missing", part.path, "a manifest names it")
             return None
@@ -164,12 +166,12 @@ def _counts(sums: Sums) -> dict[tuple[int, int], list[int]]:
     return {key: counts for key, (_, counts) in sums.items()}
 
 
-def _added(many: Sequence[Sums]) -> Sums:
+def _added(all_sums: Sequence[Sums]) -> Sums:
     total: Sums = {}
-    for sums in many:
+    for sums in all_sums:
         for key, (rows, counts) in sums.items():
-            have = total.get(key, (0, [0] * len(counts)))
-            total[key] = (have[0] + rows, [a + b for a, b in zip(have[1], counts, strict=True)])
+            current = total.get(key, (0, [0] * len(counts)))
+            total[key] = (current[0] + rows, [a + b for a, b in zip(current[1], counts, strict=True)])
     return total
 
 
@@ -177,12 +179,12 @@ def _by_version(table: pa.Table) -> Sums:
     if not table.num_rows:
         return {}
     starts, versions = arrow.starts_of(table), table["version"].to_numpy().astype(np.int64)
-    keys, place = np.unique(np.stack([starts, versions]), axis=1, return_inverse=True)
-    place = place.reshape(-1)
-    rows = np.bincount(place, minlength=keys.shape[1])
+    keys, key_index = np.unique(np.stack([starts, versions]), axis=1, return_inverse=True)
+    key_index = key_index.reshape(-1)
+    rows = np.bincount(key_index, minlength=keys.shape[1])
     counts = np.zeros((len(OUTCOME_COLUMNS), keys.shape[1]), dtype=np.int64)
     for row, name in enumerate(OUTCOME_COLUMNS):
-        np.add.at(counts[row], place, table[name].to_numpy())
+        np.add.at(counts[row], key_index, table[name].to_numpy())
     return {
         (int(start), int(version)): (int(rows[i]), counts[:, i].tolist()) for i, (start, version) in enumerate(keys.T)
     }
@@ -190,23 +192,23 @@ def _by_version(table: pa.Table) -> Sums:
 
 def _versions(live: Mapping[str, Manifest], audit: Audit) -> None:
     versions: dict[tuple[str, int], list[int]] = {}
-    for path, one in live.items():
-        for sealed in one.versions if one.seconds != DAY_SECONDS else ():
-            have = versions.setdefault((one.ledger, sealed.start), [])
-            if sealed.version in have:
+    for path, entry in live.items():
+        for sealed in entry.versions if entry.seconds != DAY_SECONDS else ():
+            present = versions.setdefault((entry.ledger, sealed.start), [])
+            if sealed.version in present:
                 audit.find(
                     "version_twice", path, f"interval {sealed.start} version {sealed.version} is in another file, too"
                 )
-            have.append(sealed.version)
-    for (ledger, start), have in versions.items():
-        for first, last in holes(have):
+            present.append(sealed.version)
+    for (ledger, start), present in versions.items():
+        for first, last in holes(present):
             audit.find(
                 "version_missing", f"ledger {ledger}, interval {start}", f"versions {first}–{last} are not there"
             )
 
 
 def audit_index(folder: Path, store: Store, audit: Audit) -> None:
-    """Compute everything in the index of ``folder`` anew; a collector may be running. Without an index there is nothing to find."""
+    """Recompute the index in ``folder``, if there is one, and report differences. A collector may be running."""
     path = folder / FILE_NAME
     if not path.exists():
         return
@@ -214,33 +216,33 @@ def audit_index(folder: Path, store: Store, audit: Audit) -> None:
     database = sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True, isolation_level=None)
     try:
         history.refresh()
-        manifests = {one.digest: one for one in history.known.manifests.values()}
+        manifests = {entry.digest: entry for entry in history.known.manifests.values()}
         database.execute("PRAGMA busy_timeout = 5000")
         database.execute("BEGIN")  # one snapshot
         files = {digest for (digest,) in database.execute("SELECT digest FROM files")}
         rows = database.execute("SELECT digest, subject, body FROM shares ORDER BY digest")
-        for digest, told in groupby(rows, key=itemgetter(0)):
+        for digest, digest_rows in groupby(rows, key=itemgetter(0)):
             files.discard(digest)
-            _compare_sums(history, manifests.get(digest), {subject: body for _, subject, body in told}, audit)
-        for digest in files:  # spans of which the index says nothing
+            _compare_sums(history, manifests.get(digest), {subject: body for _, subject, body in digest_rows}, audit)
+        for digest in files:  # indexed spans without any rows
             _compare_sums(history, manifests.get(digest), {}, audit)
     except sqlite3.DatabaseError as error:
         audit.find(
             "damaged_file", str(path), f"cannot be read: {error}; a collector that starts without it makes it anew"
         )
     except (ManifestError, HistoryUnavailable, FileNotFoundError):
-        return  # the audit of the history has said so
+        return  # already reported by the audit of the history
     finally:
         database.close()
         history.close()
 
 
 def _compare_sums(history: History, manifest: Manifest | None, said: dict[str, bytes], audit: Audit) -> None:
-    if manifest is None:  # retention has removed it; the index follows
+    if manifest is None:  # retention has removed it; the index will catch up
         return
     audit.checked["indexed spans"] += 1
-    right = {subject: msgspec.json.encode(one) for subject, one in history.said_by(manifest).items()}
-    wrong = sorted(subject for subject in said.keys() | right.keys() if said.get(subject) != right.get(subject))
+    expected = {subject: msgspec.json.encode(counts) for subject, counts in history.said_by(manifest).items()}
+    wrong = sorted(subject for subject in said.keys() | expected.keys() if said.get(subject) != expected.get(subject))
     if wrong:
         detail = f"{len(wrong)} sums of the span that begins at {manifest.start} are not those of its files, the first of {wrong[0]}"
         audit.find("sums_differ", FILE_NAME, detail)

@@ -1,4 +1,4 @@
-"""Whether a ledger's SQLite file is whole: its pages, its versions, its intervals, its senders (shell)."""
+"""Check the integrity of a ledger's SQLite file: its pages, sealed versions, intervals and batch numbers (shell)."""
 
 import json
 import sqlite3
@@ -14,11 +14,11 @@ from collector.ledger.file import database_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Senders = dict[tuple[str, str], list[tuple[int, int]]]
-"""Host and boot → the ranges of batch numbers that some collector has."""
+"""Host and boot → the ranges of batch sequence numbers that any collector has received."""
 
 
 def audit_file(folder: Path, audit: Audit, senders: Senders) -> dict[str, str]:
-    """Look at everything in the file; ``senders`` grows. Returns path → digest of the manifests that it knows.
+    """Check the ledger's file, add its batch numbers to ``senders``, and return its manifests' digests by path.
 
     Reads only; a collector may be running. Raises ``FileNotFoundError`` when there is no ledger.
     """
@@ -52,33 +52,33 @@ def _one(database: sqlite3.Connection, query: str) -> int:
 
 
 def _integrity(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
-    for (word,) in database.execute("PRAGMA integrity_check"):
-        if word != "ok":
-            audit.find("damaged_file", str(path), str(word).splitlines()[0])
+    for (message,) in database.execute("PRAGMA integrity_check"):
+        if message != "ok":
+            audit.find("damaged_file", str(path), str(message).splitlines()[0])
     audit.checked["files"] += 1
 
 
 def _sealed(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
-    """Each version unpacks, is in order, and its short form adds up to the same."""
-    known = _one(database, "SELECT count(*) FROM series")
-    if known != _one(database, "SELECT coalesce(max(id), 0) FROM series"):
+    """Check that each version unpacks, is sorted, and has the same sums as its summary."""
+    series_count = _one(database, "SELECT count(*) FROM series")
+    if series_count != _one(database, "SELECT coalesce(max(id), 0) FROM series"):
         audit.find("series_missing", f"{path} table series", "the numbers of the series have holes")
     for start, version, summary, body in database.execute("SELECT start, version, summary, body FROM sealed"):
-        place = f"{path} table sealed, start {start} version {version}"
+        location = f"{path} table sealed, start {start} version {version}"
         audit.checked["versions"] += 1
         try:
-            whole, short = columns.unpack_table(body), columns.unpack_table(summary)
+            table, summary_table = columns.unpack_table(body), columns.unpack_table(summary)
         except ValueError as error:
-            audit.find("damaged_row", place, str(error))
+            audit.find("damaged_row", location, str(error))
             continue
-        audit.checked["rows"] += whole.shape[1]
-        if not np.array_equal(whole[2:].sum(axis=1), short[2:].sum(axis=1)):
-            audit.find("sums_differ", place, "the summary does not add up to the body")
-        if whole.size and (whole.min() < 0 or not 1 <= whole[0].min() <= whole[0].max() <= known):
-            audit.find("damaged_row", place, "a count below zero, or a series that is not there")
-        keys = whole[0] * columns.FLAGS + whole[1]
+        audit.checked["rows"] += table.shape[1]
+        if not np.array_equal(table[2:].sum(axis=1), summary_table[2:].sum(axis=1)):
+            audit.find("sums_differ", location, "the summary does not add up to the body")
+        if table.size and (table.min() < 0 or not 1 <= table[0].min() <= table[0].max() <= series_count):
+            audit.find("damaged_row", location, "a count below zero, or a series that is not there")
+        keys = table[0] * columns.FLAGS + table[1]
         if np.any(np.diff(keys) <= 0):
-            audit.find("damaged_row", place, "rows out of order, or twice")
+            audit.find("damaged_row", location, "rows out of order, or twice")
 
 
 _ALL_VERSIONS = "SELECT start, version FROM sealed UNION SELECT start, version FROM exports ORDER BY 1, 2"
@@ -88,13 +88,13 @@ def _versions(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
     versions: dict[int, list[int]] = defaultdict(list)
     for start, version in database.execute(_ALL_VERSIONS):
         versions[start].append(version)
-    for start, have in versions.items():
-        for first, last in holes(have):
+    for start, present in versions.items():
+        for first, last in holes(present):
             audit.find("version_missing", f"{path}, interval {start}", f"versions {first}–{last} are not there")
 
 
 def _coverage(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
-    """No interval is missing between the first and the last: what was not heard of is sealed as empty."""
+    """Check that no interval is missing between the first and the last; those without data must be sealed as empty."""
     starts = [
         start
         for (start,) in database.execute(
@@ -120,7 +120,7 @@ def _senders(database: sqlite3.Connection, senders: Senders) -> None:
 
 
 def audit_senders(senders: Senders, audit: Audit) -> None:
-    """Batches of one life of a host are numbered from 1: a hole, over all collectors that were looked at, is a batch that is lost."""
+    """Report lost batches: gaps in the sequence numbers of a sender's process run, across all audited collectors."""
     for (host, boot), ranges in sorted(senders.items()):
         audit.checked["senders"] += 1
         for first, last in holes_of_ranges(ranges):

@@ -1,4 +1,4 @@
-"""Proves one or more ledgers whole, with their histories and counters, or names what is not (shell)."""
+"""Run all integrity checks on one or more ledgers, with their Parquet histories and bulk counters (shell)."""
 
 from collections.abc import Sequence
 from pathlib import Path
@@ -11,23 +11,24 @@ from collector.history.store import Store
 
 
 def verify(ledgers: Sequence[tuple[Path, Store | None]], histories: Sequence[Store] = ()) -> Audit:
-    """Look at every ledger's folder with its history (None: it has none), and at ``histories`` without a folder.
+    """Check each ledger folder with its history (None if it has none), and the ``histories`` that have no folder.
 
-    A sender's batches may be spread over several collectors: give all of them, or their holes are found.
-    Raises ``FileNotFoundError`` for a folder without a ledger, ``HistoryUnavailable`` for a history that cannot be read.
+    A sender's batches may be spread over several collectors: pass all of them, or the others' batches are reported as
+    missing. Raises ``FileNotFoundError`` for a folder without a ledger, and ``HistoryUnavailable`` for a history that
+    cannot be read.
     """
     audit = Audit()
     senders: Senders = {}
     recorded: dict[str, tuple[Store, dict[str, str]]] = {}
     indexed = [(folder, store) for folder, store in ledgers if store is not None]
     for folder, store in ledgers:
-        found = audit_file(folder, audit, senders)
+        file_digests = audit_file(folder, audit, senders)
         audit_counters(folder / "counters", audit, senders)
         if store is not None:
-            _, known = recorded.setdefault(store.address, (store, {}))
-            known |= found
-    for store, known in recorded.values():
-        audit_history(store, audit, known)
+            _, digests = recorded.setdefault(store.address, (store, {}))
+            digests |= file_digests
+    for store, digests in recorded.values():
+        audit_history(store, audit, digests)
     for folder, store in indexed:
         audit_index(folder, store, audit)
     for store in histories:

@@ -1,7 +1,8 @@
-"""What becomes of a frame: counted, duplicate, registered or refused; and the same again from the log (pure).
+"""Decide if a frame of bulk counters is counted, a duplicate, a series registration or rejected (pure).
 
-:meth:`Admission.take` decides and keeps names and sequence numbers at once; counting waits until the record is durable
-(:meth:`Admission.count`). When it cannot be made durable the state is ahead of the log: read it anew.
+:meth:`Admission.take` decides, and records series and sequence numbers at once; the counts are added only once the log
+record is durable (:meth:`Admission.count`). If the record cannot be written, the state is ahead of the log and must be
+reloaded. :meth:`Admission.replay` rebuilds the state from log records.
 """
 
 from dataclasses import dataclass
@@ -32,13 +33,13 @@ from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.interval import interval_of
 
 OPEN_INTERVALS_MAX = 16
-"""Late counts of more different intervals than this wait until some are sealed: each may be tens of megabytes."""
+"""The limit on open intervals, each up to tens of megabytes. Late counts for more must wait until some are sealed."""
 DROPPED_MAX = 2**53
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """What the configuration bounds."""
+    """The configured limits on the number of series and on the age of counts."""
 
     series_max: int = 4_000_000
     late_seconds: float = LATE_SECONDS
@@ -46,7 +47,10 @@ class Limits:
 
 @dataclass(frozen=True, slots=True)
 class Taken:
-    """Make ``record`` durable, then :meth:`Admission.count` it. ``samples``: how many increments it has."""
+    """An accepted frame of counts: make ``record`` durable, then call :meth:`Admission.count`.
+
+    ``told`` is the header of its feed entry, ``samples`` the number of its increments.
+    """
 
     record: bytes
     told: Told
@@ -56,7 +60,7 @@ class Taken:
 
 @dataclass(frozen=True, slots=True)
 class Registered:
-    """``record`` is to be made durable; None when nothing was new. ``added``: new series."""
+    """An accepted names frame with ``added`` new series; ``record`` must be made durable (None if nothing is new)."""
 
     record: bytes | None
     added: int
@@ -64,14 +68,14 @@ class Registered:
 
 @dataclass(frozen=True, slots=True)
 class Repeated:
-    """A batch that was taken before: nothing changes."""
+    """A batch that was accepted before, and is ignored."""
 
 
 Decision = Taken | Registered | Repeated
 
 
 def read(body: bytes) -> Frame:
-    """The one frame in ``body``; raises :class:`BulkRefusedError`."""
+    """Decode the single frame in ``body``; raises :class:`BulkRefusedError`."""
     try:
         frame = decode(body)
     except FrameError as error:
@@ -84,7 +88,10 @@ def read(body: bytes) -> Frame:
 
 
 class Admission:
-    """Dictionary, senders and open intervals. ``through[start]``: the cursor up to which that interval is sealed."""
+    """The bulk counters' in-memory state: series dictionary, senders and open intervals.
+
+    ``through[start]`` is the feed cursor up to which that interval is sealed.
+    """
 
     def __init__(self, limits: Limits | None = None) -> None:
         self.limits = limits or Limits()
@@ -98,7 +105,10 @@ class Admission:
     # --- deciding -----------------------------------------------------------------------------------------------------------
 
     def take(self, frame: Frame, body: bytes, *, at: float) -> Decision:
-        """What becomes of ``frame`` (decoded from ``body``) when the collector's clock shows ``at``; raises :class:`BulkRefusedError`."""
+        """Decide on ``frame``, decoded from ``body``, at the collector's time ``at``.
+
+        Raises :class:`BulkRefusedError`.
+        """
         header = frame.header
         for name in ("host", "zone", "boot"):
             _check_text(name, getattr(header, name))
@@ -128,7 +138,7 @@ class Admission:
         if not isfinite(header.sent_at) or not 0 <= header.dropped <= DROPPED_MAX:
             raise BulkRefusedError(BulkRefusal.NOT_FINITE, f"sent_at: {header.sent_at}, dropped: {header.dropped}")
         if not frame.increments:
-            return  # it says only that its number is used up, as after a refusal: that may come from any time
+            return  # it only marks its sequence number as used, as after a rejection, so any timestamp is fine
         if header.at > at + FUTURE_SECONDS:
             raise BulkRefusedError(
                 BulkRefusal.FROM_THE_FUTURE, f"at: {header.at - at:.0f} s ahead, at most {FUTURE_SECONDS:.0f}"
@@ -137,8 +147,8 @@ class Admission:
             raise BulkRefusedError(
                 BulkRefusal.TOO_OLD, f"at: {at - header.at:.0f} s old, at most {self.limits.late_seconds:.0f}"
             )
-        for n, one in enumerate(frame.increments):
-            _check_section(n, one)
+        for n, section in enumerate(frame.increments):
+            _check_section(n, section)
 
     def _check_room(self, at: int, increments: tuple[Increments, ...]) -> None:
         start = interval_of(at)
@@ -148,14 +158,14 @@ class Admission:
             )
 
     def _register(self, frame: Frame, header: Names, body: bytes, at: float, *, series_max: int) -> Registered:
-        meanings = names.check(frame, header)
+        definitions = names.check(frame, header)
         size = len(self.dictionary)
-        if size + header.count > series_max and not meanings.is_known(self.dictionary):
+        if size + header.count > series_max and not definitions.is_known(self.dictionary):
             raise BulkRefusedError(BulkRefusal.TOO_MANY_SERIES, f"{size} series are known, at most {series_max}")
-        known = self.senders.of(header.host, header.boot) or Sender(header.host, header.boot)
-        before = known.known(frame.numbers)
+        known_sender = self.senders.of(header.host, header.boot) or Sender(header.host, header.boot)
+        before = known_sender.known(frame.numbers)
         tables, shapes = len(self.dictionary.tables.values), len(self.dictionary.shapes.values)
-        keys = meanings.keys(self.dictionary)
+        keys = definitions.keys(self.dictionary)
         differs = (before != UNKNOWN) & (before != self.dictionary.find(keys))
         if bool(np.any(differs)):
             self.dictionary.tables.cut(tables)
@@ -173,13 +183,13 @@ class Admission:
     # --- counting -----------------------------------------------------------------------------------------------------------
 
     def count(self, told: Told, increments: tuple[Increments, ...]) -> None:
-        """Count a durable record, unless its interval is sealed with it."""
+        """Add the counts of a durable record, unless a sealed version of its interval already includes them."""
         start = interval_of(told.at)
         if increments and told.cursor > self.through.get(start, 0):
             tally.count(self.tallies, start, increments, len(self.dictionary))
 
     def replay(self, frame: Frame, body: bytes) -> None:
-        """A record of the log once more: the state is then as it was when it had been counted."""
+        """Apply a log record again, restoring the state that it originally produced."""
         header = frame.header
         if isinstance(header, Names):
             self._register(frame, header, body, self.received_at, series_max=2**32)
@@ -193,11 +203,11 @@ class Admission:
 
 def _taken(header: Counts, cursor: int, received_at: float, increments: tuple[Increments, ...]) -> Taken:
     sections, arrays = sections_of(increments)
-    told = Told(
+    feed_header = Told(
         cursor=cursor, received_at=received_at, host=header.host, zone=header.zone, boot=header.boot,
         sequence=header.sequence, at=header.at, sections=sections, dropped=header.dropped,
     )  # fmt: skip
-    return Taken(encode(told, arrays), told, increments, sum(len(i.values) for i in increments))
+    return Taken(encode(feed_header, arrays), feed_header, increments, sum(len(i.values) for i in increments))
 
 
 def _check_text(name: str, text: str) -> None:

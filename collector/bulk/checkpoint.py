@@ -1,7 +1,7 @@
-"""The counters' state as bytes, so that a restart need not read the log from its beginning (pure).
+"""Serialise the bulk counters' state, so that a restart need not replay the log from its beginning (pure).
 
-Two files: the *names* (which only ever grow, and are written again only when they have grown) and the *state*: senders and
-open intervals. Each ends with its CRC32.
+A checkpoint has two files: *names* (the series dictionary, rewritten only when it has grown) and *state* (senders and
+open intervals). Each ends with its CRC32.
 """
 
 import zlib
@@ -17,13 +17,13 @@ from collector.bulk.senders import Sender
 from collector.bulk.tally import Tally
 
 VERSION = 1
-_SEPARATOR = "\n"  # no printable text holds one
+_SEPARATOR = "\n"  # printable text never contains it
 
 T = TypeVar("T")
 
 
 class Names(msgspec.Struct, frozen=True, kw_only=True):
-    """The dictionary: tables one a line, shapes, the keys of all series by id."""
+    """The stored series dictionary: table names one per line, shapes, and the key of every series in id order."""
 
     tables: str
     shapes: list[tuple[str | None, ...]]
@@ -31,7 +31,7 @@ class Names(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class SenderState(msgspec.Struct, frozen=True, kw_only=True):
-    """One sender, with the ids of its numbers."""
+    """The stored state of one sender; ``ids`` holds the series id for each of its numbers."""
 
     host: str
     boot: str
@@ -43,7 +43,11 @@ class SenderState(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class State(msgspec.Struct, frozen=True, kw_only=True):
-    """All that is not names. ``segment``: the first of the log that is not in it. ``tallies``: by start and place, int64."""
+    """The stored senders and open intervals.
+
+    ``segment`` is the first log segment not covered, ``names`` the name of the names file. ``tallies`` holds int64
+    counts by interval start and by outcome or latency bucket.
+    """
 
     version: int
     segment: int
@@ -56,7 +60,7 @@ class State(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """The state at one moment, in arrays of its own: the state goes on while it is written."""
+    """A copy of the state at one moment, so that ingestion can continue while it is written."""
 
     tables: list[str]
     shapes: list[tuple[str | None, ...]]
@@ -68,12 +72,12 @@ class Snapshot:
 
     @property
     def names(self) -> str:
-        """The name of its names file: the dictionary only grows, so that its sizes say which it is."""
+        """The name of its names file. The dictionary only grows, so its sizes identify it."""
         return f"names-{len(self.keys)}-{len(self.tables)}-{len(self.shapes)}.bin"
 
 
 def snapshot(admission: Admission) -> Snapshot:
-    """``admission`` now."""
+    """Copy the current state of ``admission``."""
     dictionary, senders = admission.dictionary, admission.senders.by_name.values()
     return Snapshot(
         tables=dictionary.tables.values.copy(),
@@ -82,18 +86,18 @@ def snapshot(admission: Admission) -> Snapshot:
         cursor=admission.cursor,
         received_at=admission.received_at,
         senders=[Sender(s.host, s.boot, s.zone, s.seen, s.last_at, s.dropped, s.ids.copy()) for s in senders],
-        tallies={start: one.copy() for start, one in admission.tallies.items()},
+        tallies={start: counts.copy() for start, counts in admission.tallies.items()},
     )
 
 
 def names_file(taken: Snapshot) -> list[bytes]:
-    """The parts of the names file."""
+    """Encode the names file as a list of byte chunks."""
     keys = taken.keys.astype("<u8", copy=False).tobytes()
     return _sealed(Names(tables=_SEPARATOR.join(taken.tables), shapes=taken.shapes, keys=keys))
 
 
 def state_file(taken: Snapshot, segment: int) -> list[bytes]:
-    """The parts of the state file."""
+    """Encode the state file as a list of byte chunks."""
     senders = [
         SenderState(
             host=s.host, boot=s.boot, zone=s.zone, seen=s.seen, last_at=s.last_at, dropped=s.dropped,
@@ -102,8 +106,8 @@ def state_file(taken: Snapshot, segment: int) -> list[bytes]:
         for s in taken.senders
     ]  # fmt: skip
     tallies = {
-        start: {place: _trimmed(column) for place, column in one.columns.items()}
-        for start, one in taken.tallies.items()
+        start: {place: _trimmed(column) for place, column in counts.columns.items()}
+        for start, counts in taken.tallies.items()
     }
     return _sealed(
         State(
@@ -119,7 +123,7 @@ def _trimmed(column: NDArray[np.int64]) -> bytes:
 
 
 def read_state(data: bytes) -> State:
-    """A state file again; raises ValueError when it is damaged."""
+    """Decode a state file; raises ValueError if it is damaged."""
     state = _opened(data, State)
     if state.version != VERSION:
         raise ValueError(f"version {state.version}, this program knows {VERSION}")
@@ -127,15 +131,15 @@ def read_state(data: bytes) -> State:
 
 
 def restore(state: State, names: bytes, limits: Limits, through: dict[int, int]) -> Admission:
-    """The state again. ``through``: what is sealed; counts that are in a sealed interval already are left out.
+    """Rebuild the in-memory state from a checkpoint; raises ValueError if ``names`` is damaged.
 
-    Raises ValueError when ``names`` is damaged.
+    ``through`` gives the cursor up to which each interval is sealed; counts that are already sealed are left out.
     """
     admission = Admission(limits)
-    told = _opened(names, Names)
-    admission.dictionary.tables.intern(told.tables.split(_SEPARATOR) if told.tables else [])
-    admission.dictionary.shapes.intern(told.shapes)
-    admission.dictionary.register(np.frombuffer(told.keys, "<u8").astype(np.uint64))
+    stored = _opened(names, Names)
+    admission.dictionary.tables.intern(stored.tables.split(_SEPARATOR) if stored.tables else [])
+    admission.dictionary.shapes.intern(stored.shapes)
+    admission.dictionary.register(np.frombuffer(stored.keys, "<u8").astype(np.uint64))
     for s in state.senders:
         ids = np.frombuffer(s.ids, "<u4").astype(np.uint32)
         admission.senders.restore(Sender(s.host, s.boot, s.zone, s.seen, s.last_at, s.dropped, ids))

@@ -1,9 +1,9 @@
-"""Millions of series by number, in some tens of bytes each instead of a dataclass of half a kilobyte (pure).
+"""Compact map between series and ids for bulk counters: tens of bytes a series, not half a kilobyte (pure).
 
-A series is a table and a *shape*: all its other dimensions together. Shapes are few, so each is a tuple of texts kept once.
-Table names are kept once each, in Python's own dictionary: its hashes are keyed, so that nobody can make names that collide.
-A series is then one 64-bit key, ``table << 32 | shape``; the keys are kept sorted, which finds a key, and all series of a
-table, by bisection. Ids count from 0 in the order of registration and never change.
+A series is a table and a *shape*: all its other dimensions together. Shapes are few, so each is a tuple of strings
+stored once. Table names are stored once each in a Python dict, whose keyed hashes prevent deliberate collisions. A
+series is then one 64-bit key, ``table << 32 | shape``. The keys are kept sorted, so bisection finds a key or all series
+of a table. Ids count from 0 in order of registration and never change.
 """
 
 from collections.abc import Iterable, Sequence
@@ -20,7 +20,7 @@ DIMENSIONS: tuple[str, ...] = (
     "vantage", "host", "zone", "operation", "endpoint", "connection", "partition", "router", "router_zone", "node",
     "node_zone", "level",
 )  # fmt: skip
-"""The places of a shape: all of :class:`~fivenines_core.wire.series.Series` but the table."""
+"""The dimensions of a shape, in order: all those of :class:`~fivenines_core.wire.series.Series` except the table."""
 
 Shape = tuple[str | None, ...]
 Ids = NDArray[np.uint32]
@@ -32,13 +32,13 @@ REQUIRED = frozenset({"vantage", "host", "zone", "operation", "level"})
 
 @dataclass(slots=True)
 class Interned:
-    """Values numbered in the order in which they came."""
+    """Distinct values, numbered in order of first appearance."""
 
     number_of: dict[Any, int] = field(default_factory=dict)
     values: list[Any] = field(default_factory=list)
 
     def intern(self, values: Iterable[Any]) -> list[int]:
-        """The numbers of ``values``; new ones get the next."""
+        """Return the numbers of ``values``, assigning the next free number to each new one."""
         numbers = []
         for value in values:
             number = self.number_of.get(value)
@@ -56,12 +56,12 @@ class Interned:
 
 
 class Dictionary:
-    """Series by id, ids by series, ids by table."""
+    """The registered series, with lookup by id, by key and by table."""
 
     def __init__(self) -> None:
         self.tables = Interned()
         self.shapes = Interned()
-        self._key_of = np.empty(1024, np.uint64)  # by id; the first ``len(self)`` count
+        self._key_of = np.empty(1024, np.uint64)  # by id; only the first ``len(self)`` are valid
         self._size = 0
         # Sorted keys and their ids, replaced together: a reader on another thread sees both old or both new.
         self._index: tuple[Keys, Ids] = (np.empty(0, np.uint64), np.empty(0, np.uint32))
@@ -70,44 +70,44 @@ class Dictionary:
         return self._size
 
     def missing(self, keys: Keys) -> int:
-        """How many different series of ``keys`` have no id yet."""
+        """Return how many distinct ``keys`` have no id yet."""
         return len(np.unique(keys[self.find(keys) < 0]))
 
     def register(self, keys: Keys) -> Ids:
-        """The ids of ``keys``; new series get the next ids, in the order in which they come."""
-        distinct, firsts, back = np.unique(keys, return_index=True, return_inverse=True)
+        """Return the ids of ``keys``, assigning the next ids to new series in order of appearance."""
+        distinct, firsts, inverse = np.unique(keys, return_index=True, return_inverse=True)
         ids = self.find(distinct)
         is_new = ids < 0
         new = np.flatnonzero(is_new)
         ids[new[np.argsort(firsts[new])]] = np.arange(self._size, self._size + len(new))
         self._append(distinct[is_new], ids[is_new].astype(np.uint32))
-        return ids.astype(np.uint32)[back]
+        return ids.astype(np.uint32)[inverse]
 
     def find(self, keys: Keys) -> NDArray[np.int64]:
-        """The ids of ``keys``, -1 for those without one."""
+        """Return the ids of ``keys``, with -1 for unknown ones."""
         known, ids = self._index
         if not len(known):
             return np.full(len(keys), -1, np.int64)
-        places = np.minimum(np.searchsorted(known, keys), len(known) - 1)
-        return np.where(known[places] == keys, ids[places].astype(np.int64), -1)
+        positions = np.minimum(np.searchsorted(known, keys), len(known) - 1)
+        return np.where(known[positions] == keys, ids[positions].astype(np.int64), -1)
 
     def _append(self, keys: Keys, ids: Ids) -> None:
-        """``keys`` are sorted, new and distinct; ``ids`` are the next ones."""
+        """Insert ``keys``, which must be sorted, new and distinct, with the next free ``ids``."""
         after = self._size + len(keys)
         if after > len(self._key_of):
             self._key_of = np.concatenate([self._key_of, np.empty(max(after, len(self._key_of)), np.uint64)])
         self._key_of[ids] = keys
         known, known_ids = self._index
-        places = np.searchsorted(known, keys)
-        self._index = (np.insert(known, places, keys), np.insert(known_ids, places, ids))
+        positions = np.searchsorted(known, keys)
+        self._index = (np.insert(known, positions, keys), np.insert(known_ids, positions, ids))
         self._size = after
 
     def keys(self, first: int, end: int) -> Keys:
-        """The keys of the ids ``first`` to ``end - 1``, as a view."""
+        """Return the keys of the ids ``first`` to ``end - 1``, as a view."""
         return self._key_of[first : min(end, self._size)]
 
     def of_table(self, table: str) -> Ids:
-        """The ids of a table's series; empty when there are none."""
+        """Return the ids of a table's series; empty if there are none."""
         number = self.tables.number_of.get(table)
         if number is None:
             return np.empty(0, np.uint32)
@@ -116,32 +116,32 @@ class Dictionary:
         return np.sort(ids[low:high])
 
     def series(self, number: int) -> Series:
-        """The series with this id."""
+        """Return the series with this id."""
         key = int(self._key_of[number])
         return series_of(self.shapes.values[key & 0xFFFFFFFF], self.tables.values[key >> 32])
 
 
 def keys_of(tables: NDArray[Any], shapes: NDArray[Any]) -> Keys:
-    """The keys of series by the numbers of their tables and shapes."""
+    """Combine table numbers and shape numbers into series keys."""
     return (tables.astype(np.uint64) << np.uint64(32)) | shapes.astype(np.uint64)
 
 
 def split(keys: Keys) -> tuple[Ids, Ids]:
-    """The numbers of tables and of shapes in ``keys``."""
+    """Split series keys into table numbers and shape numbers."""
     return (keys >> np.uint64(32)).astype(np.uint32), (keys & np.uint64(0xFFFFFFFF)).astype(np.uint32)
 
 
 def series_of(shape: Sequence[str | None], table: str) -> Series:
-    """A series as other rooms know it."""
-    known: dict[str, Any] = {}
+    """Build a :class:`Series` from a shape and a table name."""
+    dimensions: dict[str, Any] = {}
     for name, value in zip(DIMENSIONS, shape, strict=True):
         kind = _KINDS.get(name)
-        known[name] = value if value is None or kind is None else kind(value)
-    return Series(table=table, **known)
+        dimensions[name] = value if value is None or kind is None else kind(value)
+    return Series(table=table, **dimensions)
 
 
 def is_shape(shape: Shape) -> str | None:
-    """The first dimension of ``shape`` with a value outside the vocabulary; None when all is well."""
+    """Return the first dimension of ``shape`` whose value is missing or not allowed; None if all are valid."""
     for name, value in zip(DIMENSIONS, shape, strict=True):
         if value is None:
             if name in REQUIRED:

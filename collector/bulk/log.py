@@ -1,9 +1,9 @@
-"""The counters' log: accepted frames in segments, each record with its length and CRC32 (shell).
+"""The write-ahead log of the bulk counters, which also serves as their feed to the alarm engine (shell).
 
-``log-<number>.bin`` holds records one after another: ``magic "5NL1", u32 crc, u64 length, u64 durable``, then the frame;
-``durable`` is how much of the segment was on disk when the record was written. A crash may tear what was written after that, and
-nothing else: a record that cannot be read but has a readable one behind it that says otherwise is damage, and is told, not cut.
-Not for several threads at once, but for :meth:`Log.read`.
+Each segment ``log-<number>.bin`` is a sequence of records: ``magic "5NL1", u32 crc, u64 length, u64 durable``, then an
+accepted frame. ``durable`` is how many bytes of the segment were on disk when the record was written. A crash can tear
+only what was written after that point. So an unreadable record is damage if a later readable record says that it was
+durable; damage is reported, never truncated. Only :meth:`Log.read` may be called from another thread.
 """
 
 import os
@@ -26,7 +26,7 @@ LENGTH_MAX = 1 << 30
 
 @dataclass(slots=True)
 class Segment:
-    """A file of the log, and where in it each entry of the feed is."""
+    """One file of the log, with the cursor and position of each feed entry in it."""
 
     number: int
     path: Path
@@ -37,7 +37,7 @@ class Segment:
 
 
 class Log:
-    """All segments of a folder; the newest is written to."""
+    """The log segments in a folder; records are appended to the newest."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -47,24 +47,24 @@ class Log:
         self._file: int | None = None
 
     def close(self) -> None:
-        """Let go of the open segment."""
+        """Close the open segment."""
         if self._file is not None:
             os.close(self._file)
             self._file = None
 
     @property
     def size(self) -> int:
-        """Bytes of all segments."""
+        """The total bytes of all segments."""
         return sum(segment.size for segment in self.segments)
 
     def size_since(self, number: int) -> int:
-        """Bytes of the segments from ``number`` on: what a restart has to read."""
+        """Return the bytes of the segments from ``number`` on, which a restart would have to replay."""
         return sum(segment.size for segment in self.segments if segment.number >= number)
 
-    # --- reading everything anew ---------------------------------------------------------------------------------------------
+    # --- replay -------------------------------------------------------------------------------------------------------
 
     def replay(self, first: int) -> Iterator[bytes]:
-        """The frames of the segments from ``first`` on, in order; the torn tail of the last is cut off.
+        """Yield the frames of the segments from ``first`` on, in order, and truncate a torn tail of the last one.
 
         Older segments are only indexed for the feed. Raises :class:`LedgerError` when the log is damaged.
         """
@@ -77,27 +77,27 @@ class Log:
     def _replay(self, segment: Segment, *, is_last: bool) -> Iterator[bytes]:
         data = segment.path.read_bytes()
         segment.cursors, segment.spans = [], []
-        at = 0
-        while at < len(data):
-            length = record_at(data, at)
+        offset = 0
+        while offset < len(data):
+            length = record_at(data, offset)
             if length is None:
-                if not is_last or is_damage(data, at):
+                if not is_last or is_damage(data, offset):
                     raise LedgerError(
-                        f"{segment.path} is damaged at byte {at}: move the folder of counters away and restore it from a copy"
+                        f"{segment.path} is damaged at byte {offset}: move the folder of counters away and restore it from a copy"
                     )
-                os.truncate(segment.path, at)
-                segment.size = at
+                os.truncate(segment.path, offset)
+                segment.size = offset
                 break
-            begin = at + RECORD.size
+            begin = offset + RECORD.size
             frame = data[begin : begin + length]
             _note(segment, frame, begin)
             yield frame
-            at = begin + length
+            offset = begin + length
 
     # --- writing ----------------------------------------------------------------------------------------------------------------
 
     def roll(self) -> int:
-        """Begin a new segment; its number."""
+        """Start a new segment and return its number."""
         self.close()
         number = self.segments[-1].number + 1 if self.segments else 1
         segment = Segment(number, self._folder / f"log-{number:010d}.bin")
@@ -107,46 +107,46 @@ class Log:
         return number
 
     def append(self, frames: Sequence[bytes]) -> None:
-        """Write ``frames`` and wait until they are on disk. After ``OSError`` nothing of them counts: :meth:`mend` first."""
+        """Write and sync ``frames``. After ``OSError`` none of them counts: call :meth:`mend` before writing again."""
         if self._file is None or self.segments[-1].size >= SEGMENT_BYTES:
             self.roll()
         segment = self.segments[-1]
         assert self._file is not None
-        at = segment.size
+        offset = segment.size
         for frame in frames:
             record = RECORD.pack(MAGIC, _checksum(frame, segment.size), len(frame), segment.size)
             _write(self._file, record)
             _write(self._file, frame)
         os.fdatasync(self._file)
         for frame in frames:
-            _note(segment, frame, at + RECORD.size)
-            at += RECORD.size + len(frame)
-        segment.size = at
+            _note(segment, frame, offset + RECORD.size)
+            offset += RECORD.size + len(frame)
+        segment.size = offset
 
     def mend(self) -> None:
-        """After a failed :meth:`append`: cut off what may be there of it."""
+        """Truncate whatever a failed :meth:`append` left in the newest segment."""
         self.close()
         if self.segments:
             os.truncate(self.segments[-1].path, self.segments[-1].size)
 
     def drop(self, *, before: int, keep_bytes: int) -> int:
-        """Delete the oldest segments below ``before`` while the log has more than ``keep_bytes``; how many went."""
-        gone = 0
+        """Delete the oldest segments below ``before`` while the log exceeds ``keep_bytes``; return how many."""
+        deleted = 0
         while len(self.segments) > 1 and self.segments[0].number < before and self.size > keep_bytes:
             self.segments[0].path.unlink(missing_ok=True)
             self.segments = self.segments[1:]
-            gone += 1
-        return gone
+            deleted += 1
+        return deleted
 
     # --- the feed -----------------------------------------------------------------------------------------------------------------
 
     def oldest(self) -> int | None:
-        """The oldest cursor that can still be read."""
+        """Return the oldest cursor that can still be read."""
         return next((segment.cursors[0] for segment in self.segments if segment.cursors), None)
 
     def read(self, after: int, most_bytes: int) -> bytes:
-        """The entries after the cursor ``after``, one after another, at least one if there is one, else up to ``most_bytes``."""
-        parts: list[bytes] = []
+        """Return the concatenated entries after the cursor ``after``: up to ``max_bytes``, but at least one if any."""
+        entries: list[bytes] = []
         size = 0
         for segment in self.segments:
             if not segment.cursors or segment.cursors[-1] <= after:
@@ -154,11 +154,11 @@ class Log:
             first = bisect_right(segment.cursors, after)
             with segment.path.open("rb", buffering=0) as file:
                 for offset, length in segment.spans[first:]:
-                    if parts and size + length > most_bytes:
-                        return b"".join(parts)
-                    parts.append(os.pread(file.fileno(), length, offset))
+                    if entries and size + length > most_bytes:
+                        return b"".join(entries)
+                    entries.append(os.pread(file.fileno(), length, offset))
                     size += length
-        return b"".join(parts)
+        return b"".join(entries)
 
 
 def _checksum(frame: bytes | memoryview, durable: int) -> int:
@@ -166,7 +166,7 @@ def _checksum(frame: bytes | memoryview, durable: int) -> int:
 
 
 def record_at(data: bytes, at: int) -> int | None:
-    """The length of the frame of the record at ``at``; None when there is no whole record."""
+    """Return the frame length of the record at offset ``at``; None if there is no intact record."""
     if len(data) - at < RECORD.size:
         return None
     magic, crc, length, durable = RECORD.unpack_from(data, at)
@@ -177,35 +177,35 @@ def record_at(data: bytes, at: int) -> int | None:
 
 
 def is_damage(data: bytes, at: int) -> bool:
-    """Whether a whole record behind ``at`` says that what is at ``at`` was on disk already."""
-    found = data.find(MAGIC, at + 1)
-    while found >= 0:
-        if record_at(data, found) is not None and RECORD.unpack_from(data, found)[3] > at:
+    """Return whether an intact later record shows that the bytes at ``at`` were already durable, so not torn."""
+    offset = data.find(MAGIC, at + 1)
+    while offset >= 0:
+        if record_at(data, offset) is not None and RECORD.unpack_from(data, offset)[3] > at:
             return True
-        found = data.find(MAGIC, found + 1)
+        offset = data.find(MAGIC, offset + 1)
     return False
 
 
 def _index(segment: Segment) -> None:
-    """Read only the headers of a segment that a checkpoint covers."""
+    """Index the feed entries of a segment that a checkpoint covers, reading only their headers."""
     segment.cursors, segment.spans = [], []
     with segment.path.open("rb") as file:
-        at = 0
-        while at + RECORD.size <= segment.size:
-            head = os.pread(file.fileno(), RECORD.size + PREFIX.size + MAX_HEADER_BYTES, at)
+        offset = 0
+        while offset + RECORD.size <= segment.size:
+            head = os.pread(file.fileno(), RECORD.size + PREFIX.size + MAX_HEADER_BYTES, offset)
             magic, _, length, _ = RECORD.unpack_from(head)
-            if magic != MAGIC or at + RECORD.size + length > segment.size:
+            if magic != MAGIC or offset + RECORD.size + length > segment.size:
                 raise LedgerError(
-                    f"{segment.path} is damaged at byte {at}: move it away; the feed then begins after it"
+                    f"{segment.path} is damaged at byte {offset}: move it away; the feed then begins after it"
                 )
-            _note(segment, head[RECORD.size :], at + RECORD.size, length)
-            at += RECORD.size + length
+            _note(segment, head[RECORD.size :], offset + RECORD.size, length)
+            offset += RECORD.size + length
 
 
 def _note(segment: Segment, frame: bytes, offset: int, length: int | None = None) -> None:
     header = decode_header(frame)
     if isinstance(header, Told):
-        # the span first: a reader of the feed on another thread looks for the cursor
+        # Append the span first: a feed reader on another thread finds entries by their cursor.
         segment.spans.append((offset, len(frame) if length is None else length))
         segment.cursors.append(header.cursor)
 

@@ -1,4 +1,4 @@
-"""What the counters' writer tells about itself (shell)."""
+"""Prometheus metrics about the ingestion and storage of bulk counters (shell)."""
 
 from typing import TYPE_CHECKING
 
@@ -13,7 +13,7 @@ _COMMIT_BUCKETS = (0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1.0, 5.
 
 
 class BulkMetrics:
-    """All metrics of the counters."""
+    """All ``collector_counters_*`` metrics."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         def counter(name: str, about: str, *labels: str) -> Counter:
@@ -45,12 +45,12 @@ class BulkMetrics:
             self.bodies.labels(result)
 
     def refuse(self, reason: BulkRefusal) -> None:
-        """Count one refusal."""
+        """Count one rejected frame."""
         self.bodies.labels("refused").inc()
         self.refused.labels(reason.value).inc()
 
     def watch(self, writer: "CounterWriter") -> None:
-        """Show what ``writer`` holds whenever the page is asked for."""
+        """Make the gauges read the state of ``writer`` on every scrape."""
         from collector.bulk.senders import missing  # noqa: PLC0415 (loaded with the writer)
 
         store = writer.store

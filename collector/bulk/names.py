@@ -1,4 +1,7 @@
-"""A message that says what series numbers mean: checked as a whole before anything is kept (pure)."""
+"""Validate a names frame, in which a sender of bulk counters defines the series behind its numbers (pure).
+
+The whole frame is checked before anything is stored. A series is a table plus a *shape*: all its other dimensions.
+"""
 
 from dataclasses import dataclass
 
@@ -14,7 +17,7 @@ from fivenines_core.wire.observation import Level, Vantage
 
 @dataclass(frozen=True, slots=True)
 class Meanings:
-    """Checked: row ``k`` is the series of ``tables[table_codes[k]]`` and ``shapes[shape_codes[k]]``."""
+    """A validated names frame: row ``k`` is the series of ``tables[table_codes[k]]`` and ``shapes[shape_codes[k]]``."""
 
     tables: tuple[str, ...]
     table_codes: NDArray[np.uint32]
@@ -22,13 +25,13 @@ class Meanings:
     shape_codes: NDArray[np.intp]
 
     def keys(self, dictionary: Dictionary) -> NDArray[np.uint64]:
-        """The rows' keys; tables and shapes that are new are interned."""
+        """Return the dictionary key of each row, interning new tables and shapes."""
         tables = np.array(dictionary.tables.intern(self.tables), np.uint64)
         shapes = np.array(dictionary.shapes.intern(self.shapes), np.uint64)
         return keys_of(tables[self.table_codes], shapes[self.shape_codes])
 
     def is_known(self, dictionary: Dictionary) -> bool:
-        """Whether all rows have ids already."""
+        """Return whether all rows already have series ids."""
         tables, shapes = dictionary.tables.number_of, dictionary.shapes.number_of
         if not all(table in tables for table in self.tables) or not all(shape in shapes for shape in self.shapes):
             return False
@@ -36,7 +39,7 @@ class Meanings:
 
 
 def check(frame: Frame, header: Names) -> Meanings:
-    """What ``frame`` says; raises :class:`BulkRefusedError`."""
+    """Validate a names frame and return its series definitions; raises :class:`BulkRefusedError`."""
     numbers = frame.numbers
     if len(numbers) and (int(numbers.max()) >= NUMBER_MAX or not bool(np.all(numbers[1:] > numbers[:-1]))):
         raise BulkRefusedError(BulkRefusal.NOT_ASCENDING, f"numbers: strictly ascending and below {NUMBER_MAX} only")
@@ -71,10 +74,12 @@ def _check_column(column: Texts) -> None:
 
 
 def _check_shape(shape: Shape, header: Names) -> None:
-    wrong = is_shape(shape)
-    if wrong is not None:
-        value = shape[DIMENSIONS.index(wrong)]
-        raise BulkRefusedError(BulkRefusal.UNKNOWN_DIMENSION, f"column {wrong!r}: {value!r} is not of its vocabulary")
+    invalid_dimension = is_shape(shape)
+    if invalid_dimension is not None:
+        value = shape[DIMENSIONS.index(invalid_dimension)]
+        raise BulkRefusedError(
+            BulkRefusal.UNKNOWN_DIMENSION, f"column {invalid_dimension!r}: {value!r} is not of its vocabulary"
+        )
     host = shape[DIMENSIONS.index("host")]
     if shape[DIMENSIONS.index("vantage")] == Vantage.CANARY and host != header.host:
         raise BulkRefusedError(
@@ -83,24 +88,24 @@ def _check_shape(shape: Shape, header: Names) -> None:
 
 
 def _shapes(columns: dict[str, Texts], header: Names, count: int) -> tuple[tuple[Shape, ...], NDArray[np.intp]]:
-    """The different shapes, and which one each row has."""
+    """Return the distinct shapes, and the index of each row's shape."""
     defaults: dict[str, str | None] = {"host": header.host, "zone": header.zone, "level": Level.ATTEMPT.value}
     combined = np.zeros(count, np.int64)
     rows = np.zeros(min(count, 1), np.int64)
     for column in columns.values():
         if column.codes is not None:
             combined = combined * (len(column.texts) + 1) + column.codes
-            # compressed to ranks at once: the product of all columns' texts need not fit into 64 bits
+            # Reduce to ranks after each column: the product of all columns' value counts may not fit in 64 bits.
             _, rows, combined = np.unique(combined, return_index=True, return_inverse=True)
     choices: list[list[str | None]] = []
     for name in DIMENSIONS:
-        column_of = columns.get(name)
+        dimension_column = columns.get(name)
         default = defaults.get(name)
-        if column_of is None:
+        if dimension_column is None:
             choices.append([default] * len(rows))
-        elif column_of.codes is None:
-            choices.append([column_of.texts[0] if column_of.texts else default] * len(rows))
+        elif dimension_column.codes is None:
+            choices.append([dimension_column.texts[0] if dimension_column.texts else default] * len(rows))
         else:
-            texts = (default, *column_of.texts)
-            choices.append([texts[code] for code in column_of.codes[rows].tolist()])
+            texts = (default, *dimension_column.texts)
+            choices.append([texts[code] for code in dimension_column.codes[rows].tolist()])
     return tuple(zip(*choices, strict=True)), combined.astype(np.intp)

@@ -1,7 +1,8 @@
-"""The counters' sender, without its connection: counts, numbers its batches, and keeps each until it is acknowledged (pure).
+"""The sender's buffer for bulk counters: it counts, builds numbered batches and keeps them until acknowledged (pure).
 
-Count with :meth:`Outgoing.add`; :meth:`Outgoing.cut` makes a batch of what was counted so far; then, as long as
-:meth:`Outgoing.next` has a frame, post it and tell :meth:`Outgoing.heard` what came back. :mod:`collector.bulk.sender` does that.
+Count with :meth:`Outgoing.add`; :meth:`Outgoing.cut` turns the counts so far into batches. Then, as long as
+:meth:`Outgoing.next` returns a frame, post it and pass the response to :meth:`Outgoing.heard`.
+:mod:`collector.bulk.sender` does that over HTTP.
 """
 
 from collections import deque
@@ -19,7 +20,7 @@ from fivenines_core.wire.series import Series
 
 KEPT_BYTES_MAX = 256 * 1024 * 1024
 BATCH_SAMPLES_MAX = 500_000
-"""Increments in one batch: six megabytes at most."""
+"""The most increments in one batch, which is then at most six megabytes."""
 
 Range = tuple[int, int]
 
@@ -32,11 +33,14 @@ class _Batch:
     highest: int
     """The highest series number in it; -1 when it is empty."""
     total: int
-    """Of its increments."""
+    """The sum of its increments."""
 
 
 class Outgoing:
-    """One life (``boot``) of one sender. ``dropped``: increments given up because too much was waiting, or because they were refused."""
+    """The unsent counts and unacknowledged batches of one process run (``boot``) of a sender.
+
+    ``dropped`` is the sum of the increments discarded because the buffer was full or the collector rejected them.
+    """
 
     def __init__(self, host: str, zone: str, boot: str, *, kept_bytes_max: int = KEPT_BYTES_MAX) -> None:
         self._sender = (host, zone, boot)
@@ -46,50 +50,50 @@ class Outgoing:
         self._tally = Tally()
         self._batches: deque[_Batch] = deque()
         self._sequence = 0
-        self._registered = 0  # numbers below are known to the collector, but for:
+        self._registered = 0  # the collector knows all lower numbers, except those in ``_unknown``
         self._unknown: deque[Range] = deque()
         self._offered: Range | None = None
         self.dropped = 0
         self.problem = ""
-        """Why the collector did not take the last frame; empty when it did."""
+        """The reason why the collector did not accept the last frame; empty if it did."""
 
     @property
     def waiting(self) -> int:
-        """Batches that are not acknowledged."""
+        """The number of unacknowledged batches."""
         return len(self._batches)
 
     # --- counting -------------------------------------------------------------------------------------------------------------------
 
     def number(self, series: Series) -> int:
-        """The number of ``series``: ask once, count by it ever after."""
-        known = self._numbers.setdefault(series, len(self._series))
-        if known == len(self._series):
+        """Return the number of ``series``, assigning one if it is new. Look it up once, then count by number."""
+        series_number = self._numbers.setdefault(series, len(self._series))
+        if series_number == len(self._series):
             self._series.append(series)
-        return known
+        return series_number
 
     def add(self, place: str, number: int, count: int = 1) -> None:
-        """``count`` more of ``place`` (an outcome, or ``bucket_N``)."""
+        """Add ``count`` to a series; ``place`` is an outcome or a latency bucket (``bucket_N``)."""
         self.add_columns(place, np.array([number], np.uint32), np.array([count], np.int64))
 
     def add_columns(self, place: str, numbers: NDArray[Any], values: NDArray[Any]) -> None:
-        """The same for many series at once; numbers in any order."""
+        """Add ``values`` to many series at once; ``numbers`` may be in any order."""
         self._tally.add(place, numbers, values, len(self._series))
 
     def cut(self, at: int, *, sent_at: float) -> None:
-        """Everything counted since the last cut becomes batches of the UTC second ``at``."""
-        rest, self._tally = self._tally, Tally()
-        used = rest.used()
-        step = max(1, BATCH_SAMPLES_MAX // max(1, len(rest.columns)))
+        """Turn everything counted since the last cut into batches for the UTC second ``at``."""
+        counts, self._tally = self._tally, Tally()
+        used = counts.used()
+        step = max(1, BATCH_SAMPLES_MAX // max(1, len(counts.columns)))
         for first in range(0, len(used), step):
-            self._batch(rest, used[first : first + step], at, sent_at)
+            self._batch(counts, used[first : first + step], at, sent_at)
         self._bound(sent_at)
 
     def _batch(self, tally: Tally, used: NDArray[Any], at: int, sent_at: float) -> None:
         increments, total = [], 0
         for place, values in tally.at(used).items():
-            is_told = values != 0
+            is_nonzero = values != 0
             narrow = np.uint32 if int(values.max()) < 2**32 else np.uint64
-            increments.append(Increments(place, used[is_told].astype(np.uint32), values[is_told].astype(narrow)))
+            increments.append(Increments(place, used[is_nonzero].astype(np.uint32), values[is_nonzero].astype(narrow)))
             total += int(values.sum())
         self._sequence += 1
         body = self._body(self._sequence, at, sent_at, increments)
@@ -104,7 +108,7 @@ class Outgoing:
         return encode(header, arrays)
 
     def _bound(self, sent_at: float) -> None:
-        """Too much is waiting: the oldest batches keep their numbers and lose their counts, and say so."""
+        """Empty the oldest batches while the buffer is too large; they keep their numbers and report the loss."""
         size = sum(len(batch.body) for batch in self._batches)
         for batch in self._batches:
             if size <= self._kept_bytes_max:
@@ -122,7 +126,7 @@ class Outgoing:
     # --- sending --------------------------------------------------------------------------------------------------------------------
 
     def next(self) -> bytes | None:
-        """The frame to post now: series that the collector must know first, then the oldest batch; None when all is told."""
+        """Return the next frame to post: series to register first, then the oldest batch; None if there is none."""
         self._offered = None
         if not self._batches:
             return None
@@ -135,12 +139,12 @@ class Outgoing:
         return self._names(*self._offered)
 
     def _names(self, first: int, last: int) -> bytes:
-        told = self._series[first : last + 1]
-        columns = [(name, _texts(told, name)) for name in ("table", *DIMENSIONS)]
+        series = self._series[first : last + 1]
+        columns = [(name, _texts(series, name)) for name in ("table", *DIMENSIONS)]
         return encode_names(self._sender, np.arange(first, last + 1, dtype=np.uint32), columns)
 
     def heard(self, status: int, answer: dict[str, Any], *, at: float) -> None:
-        """What came back for the frame of the last :meth:`next`; ``status`` 0: nothing came back."""
+        """Handle the response to the frame from the last :meth:`next`; ``status`` 0 means that there was none."""
         self.problem = "" if status == 200 else f"{status} {answer.get('error', '')}: {answer.get('detail', '')}"
         if status == 200:
             self._taken()
@@ -158,7 +162,10 @@ class Outgoing:
             self._registered = self._offered[1] + 1
 
     def _refused(self, at: float) -> None:
-        """For good: its number is used up by an empty batch that says how much is missing; one that is refused, too, is a hole."""
+        """Replace a permanently rejected batch with an empty one that reports the loss.
+
+        If that is rejected too, its sequence number stays missing.
+        """
         if self._batches[0].highest >= 0:
             self._empty(self._batches[0], at)
         else:
@@ -166,12 +173,12 @@ class Outgoing:
 
 
 def _texts(series: list[Series], dimension: str) -> list[str | None]:
-    values = [getattr(one, dimension) for one in series]
+    values = [getattr(item, dimension) for item in series]
     return [None if value is None else str(value) for value in values]
 
 
 def _pieces(ranges: Iterable[Any], size: int) -> list[Range]:
-    """Ranges of numbers that are ours, none too long for one message."""
+    """Clip ranges to this sender's series numbers, and split them so that each fits in one frame."""
     pieces = []
     for first, last in ranges:
         for begin in range(int(first), min(int(last), size - 1) + 1, MAX_NAMES):

@@ -1,11 +1,11 @@
-"""Why a frame of counters is not taken (pure)."""
+"""The reasons for rejecting a frame of bulk counters, with their HTTP statuses (pure)."""
 
 from enum import StrEnum
 from typing import Any
 
 
 class BulkRefusal(StrEnum):
-    """Closed set: also the label of ``collector_counters_refused_total``."""
+    """The reason for rejecting a frame (a closed set, also the label of ``collector_counters_refused_total``)."""
 
     UNAUTHORIZED = "unauthorized"
     OVERSIZED = "oversized"
@@ -43,11 +43,14 @@ STATUS: dict[BulkRefusal, int] = {
     BulkRefusal.BUSY: 503,
     BulkRefusal.STORAGE_UNAVAILABLE: 503,
 }
-"""What is not here is 422: well-formed, but not to be believed. 503 and 409 may be sent again; all others are for good."""
+"""The HTTP status of each reason; all others are 422 (well-formed, but implausible).
+
+Only 503 and 409 may be retried.
+"""
 
 
 class BulkRefusedError(ValueError):
-    """A frame that is not taken; ``detail`` names the place, ``more`` are further fields of the answer."""
+    """The rejection of a frame; ``detail`` names the offending field, ``more`` holds extra fields for the response."""
 
     def __init__(self, reason: BulkRefusal, detail: str, **more: Any) -> None:
         super().__init__(f"{reason}: {detail}")

@@ -1,8 +1,9 @@
-"""Sealed intervals: one Parquet file a version, with the names in it, so that anybody can read it (shell).
+"""Write and read finished intervals of bulk counters as self-describing Parquet files, one per version (shell).
 
-``<start>-v<version>-<cursor>.parquet`` in the folder ``sealed``: all counts of the interval up to the cursor. A file is never
-changed; late counts make the next version. Rows are in the order of series ids; a row group has 32,768 of them, so that the
-few rows of one table are found by the statistics of the first column without reading the rest.
+``sealed/<start>-v<version>-<cursor>.parquet`` holds all counts of the interval up to that feed cursor, with the
+dimensions by name so that any tool can read it. A file is never changed; late counts make the next version. Rows are
+sorted by series id in row groups of 32,768, so the statistics of the first column locate the few rows of one table
+without reading the rest.
 """
 
 import os
@@ -33,13 +34,13 @@ COLUMN_OF = dict(
         strict=True,
     )
 )
-"""What a place is called in a file, as in the ledger's own history."""
+"""The Parquet column name of each outcome and latency bucket, the same as in the ledger's history."""
 _NAME = re.compile(r"(\d+)-v(\d+)-(\d+)\.parquet")
 
 
 @dataclass(frozen=True, slots=True)
 class Sealed:
-    """One version of an interval. ``through``: the cursor up to which it has everything."""
+    """The file of one version of an interval; it includes all counts up to the feed cursor ``through``."""
 
     start: int
     version: int
@@ -48,7 +49,7 @@ class Sealed:
 
 
 class SealedIntervals:
-    """The files of a folder, newest version of each interval first asked."""
+    """The sealed files in a folder; reads use the newest version of each interval."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
@@ -58,8 +59,8 @@ class SealedIntervals:
         for path in sorted(folder.glob("*.draft")):
             path.unlink()
         for path in folder.glob("*.parquet"):
-            if found := _NAME.fullmatch(path.name):
-                self._add(Sealed(int(found[1]), int(found[2]), int(found[3]), path))
+            if match := _NAME.fullmatch(path.name):
+                self._add(Sealed(int(match[1]), int(match[2]), int(match[3]), path))
 
     def _add(self, one: Sealed) -> None:
         if one.start not in self.newest or self.newest[one.start].version < one.version:
@@ -67,50 +68,50 @@ class SealedIntervals:
 
     @property
     def through(self) -> dict[int, int]:
-        """By start: the cursor up to which the interval is sealed."""
-        return {start: one.through for start, one in list(self.newest.items())}
+        """The feed cursor up to which each interval is sealed, by interval start."""
+        return {start: sealed.through for start, sealed in list(self.newest.items())}
 
     def write(self, start: int, late: Tally, through: int, dictionary: Dictionary) -> Sealed:
-        """Seal ``late`` on top of what is sealed of the interval: its next version, durable on return."""
+        """Write the interval's next version, the previous one plus ``late``; durable on return."""
         before = self.newest.get(start)
-        tally = Tally()
-        tally.merge(late)
+        counts = Tally()
+        counts.merge(late)
         if before is not None:
-            tally.merge(_tally_of(before.path))
+            counts.merge(_tally_of(before.path))
         version = before.version + 1 if before else 1
         path = self._folder / f"{start}-v{version}-{through}.parquet"
         draft = path.with_suffix(".draft")
         pq.write_table(
-            table_of(start, version, tally, dictionary), draft, compression="zstd", row_group_size=ROW_GROUP,
+            table_of(start, version, counts, dictionary), draft, compression="zstd", row_group_size=ROW_GROUP,
             use_dictionary=[*DIMENSIONS, "table"], write_statistics=["series"],
         )  # fmt: skip
         with draft.open("rb") as file:
             os.fsync(file.fileno())
         draft.replace(path)
         sync_folder(self._folder)
-        one = Sealed(start, version, through, path)
-        self._add(one)
-        return one
+        sealed = Sealed(start, version, through, path)
+        self._add(sealed)
+        return sealed
 
     def starts(self, first: int, end: float) -> list[int]:
-        """Sealed intervals that begin in ``[first, end)``."""
+        """Return the starts of the sealed intervals that begin in ``[first, end)``."""
         return sorted(start for start in list(self.newest) if first <= start < end)
 
     def rows(self, start: int, ids: NDArray[np.uint32]) -> tuple[int, dict[str, NDArray[np.int64]], NDArray[np.uint32]]:
-        """Version, counts by place, and series ids of those of ``ids`` (ascending) that were counted in the interval."""
-        one = self.newest[start]
-        with pq.ParquetFile(one.path, metadata=self._metadata_of(one.path)) as file:
+        """Return the version, the counts by column and the ids of those ``ids`` (ascending) counted in the interval."""
+        sealed = self.newest[start]
+        with pq.ParquetFile(sealed.path, metadata=self._metadata_of(sealed.path)) as file:
             groups = _groups_with(file.metadata, ids)
             places = _places(file)
             columns = ["series", *(COLUMN_OF[place] for place in places)]
-            found = file.read_row_groups(groups, columns=columns, use_threads=False)
-        series = found["series"].to_numpy()
-        is_asked = np.isin(series, ids)
-        counts = {place: found[COLUMN_OF[place]].to_numpy()[is_asked] for place in places}
-        return one.version, counts, series[is_asked]
+            table = file.read_row_groups(groups, columns=columns, use_threads=False)
+        series = table["series"].to_numpy()
+        is_requested = np.isin(series, ids)
+        counts = {place: table[COLUMN_OF[place]].to_numpy()[is_requested] for place in places}
+        return sealed.version, counts, series[is_requested]
 
     def outcomes(self, start: int) -> Tally:
-        """The outcomes of every series in one interval, without latencies."""
+        """Read the outcome counts of every series in one interval, without latencies."""
         return _tally_of(self.newest[start].path, OUTCOMES)
 
     def _metadata_of(self, path: Path) -> Any:
@@ -121,19 +122,19 @@ class SealedIntervals:
         return self._metadata[path]
 
     def forget(self, before: float) -> int:
-        """Delete the intervals that began before this time; how many files went."""
-        gone = 0
+        """Delete the intervals that began before this time; return the number of files deleted."""
+        deleted = 0
         for path in self._folder.glob("*.parquet"):
-            found = _NAME.fullmatch(path.name)
-            if found and int(found[1]) < before:
+            match = _NAME.fullmatch(path.name)
+            if match and int(match[1]) < before:
                 path.unlink(missing_ok=True)
-                self.newest.pop(int(found[1]), None)
-                gone += 1
-        return gone
+                self.newest.pop(int(match[1]), None)
+                deleted += 1
+        return deleted
 
 
 def table_of(start: int, version: int, tally: Tally, dictionary: Dictionary) -> "pa.Table":
-    """An interval as an Arrow table: series id, start, version, the dimensions by name, the counts by place."""
+    """Return an interval as an Arrow table: series id, start, version, the dimensions by name, and the counts."""
     used = tally.used()
     tables, shapes = split(dictionary.keys(0, len(dictionary))[used])
     columns: dict[str, Any] = {
@@ -142,13 +143,13 @@ def table_of(start: int, version: int, tally: Tally, dictionary: Dictionary) -> 
         "version": pa.array(np.full(len(used), version, np.int32)),
         "table": _plain(tables, dictionary.tables.values),
     }
-    for place, name in enumerate(DIMENSIONS):
-        columns[name] = _encoded(shapes, [shape[place] for shape in dictionary.shapes.values])
+    for index, name in enumerate(DIMENSIONS):
+        columns[name] = _encoded(shapes, [shape[index] for shape in dictionary.shapes.values])
     return pa.table(columns | {COLUMN_OF[place]: pa.array(counts) for place, counts in tally.at(used).items()})
 
 
 def _plain(codes: NDArray[np.uint32], texts: list[str]) -> "pa.Array":
-    """Texts by code, each written out: as one dictionary, every row group would hold the names of all tables."""
+    """Return a plain string column; dictionary-encoded, every row group would hold the names of all tables."""
     used = np.flatnonzero(np.bincount(codes, minlength=len(texts)))
     ranks = np.zeros(len(texts) + 1, np.int32)
     ranks[used] = np.arange(len(used))
@@ -156,7 +157,7 @@ def _plain(codes: NDArray[np.uint32], texts: list[str]) -> "pa.Array":
 
 
 def _encoded(codes: NDArray[np.uint32], texts: list[str | None]) -> "pa.DictionaryArray":
-    """Texts by code, as a column that keeps each different text once."""
+    """Return a dictionary-encoded column of the ``texts`` that ``codes`` select."""
     used = np.flatnonzero(np.bincount(codes, minlength=len(texts)))
     distinct: dict[str, int] = {}
     ranks = np.full(len(texts) + 1, -1, np.int32)
@@ -174,10 +175,10 @@ def _tally_of(path: Path, wanted: tuple[str, ...] = PLACES) -> Tally:
         read = file.read(columns=["series", *(COLUMN_OF[place] for place in places)], use_threads=False)
     series = read["series"].to_numpy()
     size = int(series[-1]) + 1 if len(series) else 0
-    tally = Tally()
+    counts = Tally()
     for place in places:
-        tally.add(place, series, read[COLUMN_OF[place]].to_numpy(), size)
-    return tally
+        counts.add(place, series, read[COLUMN_OF[place]].to_numpy(), size)
+    return counts
 
 
 def _places(file: Any) -> list[str]:
@@ -185,7 +186,7 @@ def _places(file: Any) -> list[str]:
 
 
 def _groups_with(metadata: Any, ids: NDArray[np.uint32]) -> list[int]:
-    """The row groups whose range of series ids holds any of ``ids``."""
+    """Return the row groups whose range of series ids includes any of ``ids``."""
     groups = []
     for n in range(metadata.num_row_groups):
         statistics = metadata.row_group(n).column(0).statistics

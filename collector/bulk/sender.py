@@ -1,4 +1,4 @@
-"""Sends counters to a collector over HTTP, again and again until they are acknowledged (shell).
+"""Client that sends bulk counters to a collector over HTTP, retrying until they are acknowledged (shell).
 
 ::
 
@@ -31,7 +31,7 @@ PAUSE_SECONDS, PAUSE_SECONDS_MAX = 0.1, 10.0
 
 
 class CounterSender:
-    """Count on :attr:`outgoing`; :meth:`flush` sends, or :meth:`run` does so every few seconds. One task at a time."""
+    """Sender of counters: count on :attr:`outgoing`, then call :meth:`flush` or :meth:`run`. One task at a time."""
 
     def __init__(
         self, url: str, *, host: str, zone: str, token: str | None = None, clock: Callable[[], float] = time.time
@@ -53,19 +53,19 @@ class CounterSender:
         await self._session.close()
 
     async def run(self, every_seconds: float = 10.0) -> None:
-        """Until cancelled: send what was counted, every few seconds."""
+        """Flush every ``every_seconds`` until cancelled."""
         while True:
             await asyncio.sleep(every_seconds - self._clock() % every_seconds)
             await self.flush()
 
     async def flush(self) -> None:
-        """Return when everything counted so far is acknowledged, however long the collector is away."""
+        """Send everything counted so far and wait until it is acknowledged, however long the collector is down."""
         now = self._clock()
         self.outgoing.cut(int(now), sent_at=now)
         pause = PAUSE_SECONDS
         while (body := self.outgoing.next()) is not None:
-            status, answer = await self._post(body)
-            self.outgoing.heard(status, answer, at=self._clock())
+            status, response = await self._post(body)
+            self.outgoing.heard(status, response, at=self._clock())
             if status in (200, 409):
                 pause = PAUSE_SECONDS
                 continue
@@ -80,11 +80,11 @@ class CounterSender:
                 self._url,
                 data=body,
                 headers=self._headers,
-                allow_redirects=False,  # a POST may become a GET, and its 200 is no receipt
+                allow_redirects=False,  # a redirect may turn the POST into a GET, whose 200 is no acknowledgement
             ) as response:
-                answer: dict[str, Any] = {}
+                payload: dict[str, Any] = {}
                 with contextlib.suppress(msgspec.DecodeError):
-                    answer = msgspec.json.decode(await response.read(), type=dict[str, Any])
-                return response.status, answer
+                    payload = msgspec.json.decode(await response.read(), type=dict[str, Any])
+                return response.status, payload
         except (aiohttp.ClientError, OSError, TimeoutError) as error:
             return 0, {"error": "no answer", "detail": str(error)}

@@ -1,4 +1,7 @@
-"""Who sends counters: which of its batches were seen, and what its series numbers mean (pure)."""
+"""The collector's state for each sender of bulk counters: batches received, and series ids of its numbers (pure).
+
+Each sender numbers its series itself; the collector translates those numbers to its own ids.
+"""
 
 from dataclasses import dataclass, field
 from typing import Any
@@ -13,14 +16,17 @@ from collector.ingest.sequence import Ranges
 UNKNOWN = np.uint32(0xFFFFFFFF)
 SENDERS_MAX = 100_000
 MAP_CELLS_MAX = 64 * 1024 * 1024
-"""Series numbers that are remembered for all senders together (four bytes each). Above it the map of the sender that was
-silent longest is forgotten: it is then told that its series are unknown, and registers them again."""
+"""The limit on series numbers remembered for all senders together (four bytes each).
+
+Above it, the map of the longest idle sender is dropped; that sender then gets ``unknown_series`` and registers its
+series again.
+"""
 TOLD_RANGES_MAX = 100
 
 
 @dataclass(slots=True)
 class Sender:
-    """One life (``boot``) of one host. ``ids[number]`` is the series id of one of its numbers."""
+    """One process run (``boot``) of a sending host. ``ids[number]`` is the series id for each of its numbers."""
 
     host: str
     boot: str
@@ -31,7 +37,7 @@ class Sender:
     ids: NDArray[np.uint32] = field(default_factory=lambda: np.empty(0, np.uint32))
 
     def translate(self, numbers: NDArray[Any]) -> NDArray[np.uint32]:
-        """The series ids of ascending ``numbers``; raises :class:`BulkRefusedError` with the ranges that are unknown."""
+        """Return the series ids of ascending ``numbers``; raises :class:`BulkRefusedError` listing unknown ranges."""
         if not len(numbers):
             return np.empty(0, np.uint32)
         if int(numbers[-1]) < len(self.ids):
@@ -51,14 +57,14 @@ class Sender:
         )
 
     def known(self, numbers: NDArray[Any]) -> NDArray[np.uint32]:
-        """The ids of ``numbers``, ``UNKNOWN`` where there is none."""
+        """Return the series ids of ``numbers``, with ``UNKNOWN`` for those that are not registered."""
         ids = np.full(len(numbers), UNKNOWN, np.uint32)
         is_inside = numbers < len(self.ids)
         ids[is_inside] = self.ids[numbers[is_inside]]
         return ids
 
     def learn(self, numbers: NDArray[Any], ids: NDArray[np.uint32]) -> None:
-        """``numbers`` mean ``ids`` from now on."""
+        """Map ``numbers`` to the series ``ids``."""
         size = int(numbers[-1]) + 1 if len(numbers) else 0
         if size > len(self.ids):
             grown = np.full(max(size, min(2 * len(self.ids), size + 2**20)), UNKNOWN, np.uint32)
@@ -68,18 +74,18 @@ class Sender:
 
 
 class Senders:
-    """All that are remembered, the longest silent first."""
+    """All known senders, ordered from least to most recently active."""
 
     def __init__(self) -> None:
         self.by_name: dict[tuple[str, str], Sender] = {}
         self.cells = 0
 
     def of(self, host: str, boot: str) -> Sender | None:
-        """The sender, if it is known."""
+        """Return the sender, or None if it is unknown."""
         return self.by_name.get((host, boot))
 
     def heard(self, host: str, boot: str, zone: str, at: float) -> Sender:
-        """The sender, new or known, which has just spoken; raises :class:`BulkRefusedError` when there are too many."""
+        """Mark a sender as active, adding it if new, and return it; raises :class:`BulkRefusedError` if too many."""
         sender = self.by_name.pop((host, boot), None)
         if sender is None:
             if len(self.by_name) >= SENDERS_MAX:
@@ -90,7 +96,7 @@ class Senders:
         return sender
 
     def learn(self, sender: Sender, numbers: NDArray[Any], ids: NDArray[np.uint32]) -> None:
-        """``sender``'s ``numbers`` mean ``ids``; others' maps may have to make room."""
+        """Map the sender's ``numbers`` to ``ids``, evicting other senders' maps if the limit is exceeded."""
         before = len(sender.ids)
         sender.learn(numbers, ids)
         self.cells += len(sender.ids) - before
@@ -102,12 +108,12 @@ class Senders:
                 other.ids = np.empty(0, np.uint32)
 
     def restore(self, sender: Sender) -> None:
-        """A sender out of a checkpoint."""
+        """Add a sender from a checkpoint."""
         self.by_name[sender.host, sender.boot] = sender
         self.cells += len(sender.ids)
 
     def forget(self, before: float) -> int:
-        """Forget those last heard before this time: nothing that they may still repeat would be taken."""
+        """Forget the senders idle since ``before``, whose resent batches would be too old anyway; return how many."""
         old = [name for name, sender in self.by_name.items() if sender.last_at < before]
         for name in old:
             self.cells -= len(self.by_name.pop(name).ids)
@@ -115,7 +121,7 @@ class Senders:
 
 
 def note(sender: Sender, number: int) -> None:
-    """Remember that this batch was taken; raises :class:`BulkRefusedError` when there are too many holes."""
+    """Record a batch's sequence number as received; raises :class:`BulkRefusedError` if there are too many gaps."""
     after = sequence.add(sender.seen, number)
     if len(after) > sequence.RANGES_MAX:
         raise BulkRefusedError(
@@ -125,12 +131,12 @@ def note(sender: Sender, number: int) -> None:
 
 
 def missing(seen: Ranges) -> int:
-    """How many batches up to the newest have not arrived (yet)."""
+    """Return how many batches below the newest have not arrived yet."""
     return seen[-1][1] - sum(last - first + 1 for first, last in seen) if seen else 0
 
 
 def ranges_of(numbers: NDArray[Any], most: int) -> list[list[int]]:
-    """Ascending numbers as inclusive ranges, the first ``most`` of them: there may be millions."""
+    """Convert ascending numbers to inclusive ranges, and return only the first ``limit``: there may be millions."""
     breaks = np.flatnonzero(np.diff(numbers.astype(np.int64)) != 1)
     firsts, lasts = numbers[np.r_[0, breaks + 1][:most]], numbers[np.r_[breaks, len(numbers) - 1][:most]]
     return [[int(first), int(last)] for first, last in zip(firsts, lasts, strict=True)]

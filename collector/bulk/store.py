@@ -1,7 +1,8 @@
-"""The counters' folder: log, checkpoint and sealed intervals, and the state in memory that they add up to (shell).
+"""Durable storage of bulk counters: log, checkpoint and sealed intervals, and the state rebuilt from them (shell).
 
-Layout: ``log-*.bin``, ``state-<segment>.bin``, ``names-*.bin`` (:mod:`collector.bulk.checkpoint`) and ``sealed/``.
-Methods block; those under "the writer's thread" belong to one thread, the others to the keeper's (:mod:`collector.bulk.writer`).
+The folder holds ``log-*.bin``, ``state-<segment>.bin``, ``names-*.bin`` (:mod:`collector.bulk.checkpoint`) and
+``sealed/``. Methods block; each belongs either to the writer's thread or to the housekeeping thread, as marked below
+(:mod:`collector.bulk.writer`).
 """
 
 import logging
@@ -25,14 +26,14 @@ logger = logging.getLogger("collector")
 
 @dataclass(frozen=True, slots=True)
 class Kept:
-    """A moment of the state to be written as a checkpoint: ``segment`` is the first of the log that is not in it."""
+    """A snapshot to be written as a checkpoint; ``segment`` is the first log segment that it does not cover."""
 
     segment: int
     snapshot: Snapshot
 
 
 class CounterStore:
-    """Counters that survive kill -9."""
+    """The bulk counters in memory and on disk. Acknowledged counts survive kill -9."""
 
     def __init__(self, folder: Path, limits: Limits) -> None:
         self._folder = folder
@@ -43,11 +44,11 @@ class CounterStore:
         self._load()
 
     def close(self) -> None:
-        """Let go of the files."""
+        """Close the log."""
         self.log.close()
 
     def _load(self) -> None:
-        """The state from what is on disk; raises :class:`LedgerError` when that is damaged."""
+        """Load the checkpoint and replay the log; raises :class:`LedgerError` if either is damaged."""
         self.log = Log(self._folder)
         self.admission = self._restored()
         records = 0
@@ -77,57 +78,58 @@ class CounterStore:
     # --- the writer's thread ----------------------------------------------------------------------------------------------------
 
     def apply(self, bodies: Sequence[bytes], *, at: float) -> list[Decision | BulkRefusedError]:
-        """Take all of ``bodies``, durable on return with one fsync. After any other error than a refusal: :meth:`recover`."""
-        answers: list[Decision | BulkRefusedError] = []
+        """Ingest all ``bodies`` with one fsync, durable on return. If it raises, call :meth:`recover`."""
+        decisions: list[Decision | BulkRefusedError] = []
         for body in bodies:
             try:
-                answers.append(self.admission.take(read(body), body, at=at))
-            except BulkRefusedError as refused:
-                answers.append(refused)
-        records = [a.record for a in answers if isinstance(a, Taken | Registered) and a.record is not None]
+                decisions.append(self.admission.take(read(body), body, at=at))
+            except BulkRefusedError as rejection:
+                decisions.append(rejection)
+        records = [a.record for a in decisions if isinstance(a, Taken | Registered) and a.record is not None]
         if records:
             self.log.append(records)
-        for answer in answers:
-            if isinstance(answer, Taken):
-                self.admission.count(answer.told, answer.increments)
-        return answers
+        for decision in decisions:
+            if isinstance(decision, Taken):
+                self.admission.count(decision.told, decision.increments)
+        return decisions
 
     def recover(self) -> None:
-        """After an error: what was not durable is cut off, and the state is read anew. Raises ``OSError`` when that fails too."""
+        """Truncate what was not durable after an error, and reload the state; raises ``OSError`` if that fails too."""
         self.log.mend()
         self.log.close()
         self.sealing.clear()
         self._load()
 
     def take_out(self, start: int) -> tuple[Tally, int]:
-        """An open interval's counts, for sealing, and the cursor up to which they have everything."""
-        tally = self.sealing[start] = self.admission.tallies.pop(start)
-        return tally, self.admission.cursor
+        """Detach an open interval for sealing; return its counts and the cursor up to which they are complete."""
+        counts = self.sealing[start] = self.admission.tallies.pop(start)
+        return counts, self.admission.cursor
 
     def put_back(self, start: int, tally: Tally) -> None:
-        """Sealing failed: the counts are open again. Not after :meth:`recover`, which has them from the log."""
+        """Reopen the counts after sealing failed, unless :meth:`recover` has already reloaded them from the log."""
         if self.sealing.pop(start, None) is tally:
             self.admission.tallies.setdefault(start, Tally()).merge(tally)
 
     def has_sealed(self, one: Sealed) -> None:
-        """The interval's counts are in its file."""
+        """Record that the interval's counts are now in its sealed file."""
         if self.sealing.pop(one.start, None) is None:
-            # The state was read anew meanwhile, and holds from the log what the file has too: once more, now that it is there.
+            # The state was reloaded meanwhile, so it holds counts from the log that the file has too. Reload it again,
+            # now that the file exists.
             self.log.close()
             self._load()
         self.admission.through[one.start] = one.through
 
     def keep(self, *, forget_before: float) -> Kept:
-        """What a checkpoint has to hold, at the beginning of a new segment of the log."""
+        """Forget idle senders, start a new log segment and return a snapshot of the state to write."""
         self.admission.senders.forget(forget_before)
         return Kept(self.log.roll(), checkpoint.snapshot(self.admission))
 
     def has_kept(self, kept: Kept, *, feed_bytes: int) -> None:
-        """The checkpoint is on disk: what only the feed still needs may go when it is too much."""
+        """Record that the checkpoint is on disk, and delete older segments while the log exceeds ``feed_bytes``."""
         self.first_segment = kept.segment
         self.log.drop(before=kept.segment, keep_bytes=feed_bytes)
 
-    # --- the keeper's thread --------------------------------------------------------------------------------------------------------
+    # --- the housekeeping thread --------------------------------------------------------------------------------------
 
     def seal(self, start: int, tally: Tally, through: int) -> Sealed:
         """Write the interval's next version; raises ``OSError``."""

@@ -1,4 +1,4 @@
-"""One thread that takes counters: bodies that wait at the same time share one fsync; beside it, sealing and checkpoints (shell)."""
+"""Async writer of bulk counters: concurrent frames share one fsync, and a loop seals and checkpoints (shell)."""
 
 import asyncio
 import logging
@@ -25,16 +25,16 @@ WAITING_BYTES_MAX = 128 * 1024 * 1024
 ROUND_SECONDS = 2.0
 FORGET_SECONDS = 3600.0
 RESEAL_SECONDS = 60.0
-"""Late counts are gathered for this long before they make a version."""
+"""Late counts are gathered for this long before they are sealed into a new version."""
 CHECKPOINT_BYTES = 1024 * 1024 * 1024
-"""So much of the log at most has to be read again at a restart; at more a checkpoint is made before the next interval ends."""
+"""The most log bytes that a restart should replay; above this, a checkpoint is written before the interval ends."""
 
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CounterSettings:
-    """What the configuration says. Seconds, bytes."""
+    """The configured settings of the bulk counters, in seconds and bytes."""
 
     seal_after_seconds: float = 600.0
     late_seconds: float = 7 * 86400.0
@@ -45,7 +45,7 @@ class CounterSettings:
 
 @dataclass(slots=True)
 class CounterFigures(WriteFigures):
-    """What the writer tells about itself; ``on_sealed`` is called on the loop with the version of an interval that was sealed."""
+    """The status of the counters' writer; ``on_sealed`` is called on the loop with each newly sealed version number."""
 
     on_sealed: Callable[[int], None] = field(default=lambda _version: None)
 
@@ -58,12 +58,12 @@ class _Job:
 
     @property
     def size(self) -> int:
-        """Bytes."""
+        """The size of the body in bytes."""
         return len(self.body or b"")
 
 
 class CounterWriter:
-    """The counters of one collector. :meth:`open` it; :meth:`close` takes what was handed in first."""
+    """Owner of a collector's counter store. Create it with :meth:`open`; :meth:`close` finishes pending writes."""
 
     def __init__(
         self, store: CounterStore, settings: CounterSettings, *, clock: Callable[[], float] = time.time
@@ -85,12 +85,12 @@ class CounterWriter:
     async def open(
         cls, folder: Path, settings: CounterSettings, *, clock: Callable[[], float] = time.time
     ) -> "CounterWriter":
-        """A writer over ``folder``; raises :class:`LedgerError` when what is there is damaged."""
+        """Open a writer on ``folder``; raises :class:`LedgerError` if its contents are damaged."""
         limits = Limits(series_max=settings.series_max, late_seconds=settings.late_seconds)
         return cls(await asyncio.to_thread(CounterStore, folder, limits), settings, clock=clock)
 
     async def submit(self, body: bytes) -> Decision:
-        """Durable on return; raises :class:`BulkRefusedError`."""
+        """Ingest one frame, durable on return; raises :class:`BulkRefusedError`."""
         if self._waiting_bytes + len(body) > WAITING_BYTES_MAX:
             raise BulkRefusedError(BulkRefusal.BUSY, "too much is waiting to be written: send it again")
         self._waiting_bytes += len(body)
@@ -108,7 +108,7 @@ class CounterWriter:
         await self._thread.grown(after)
 
     async def close(self) -> None:
-        """Take what waits, then stop the thread and let go of the files."""
+        """Finish the pending writes, then stop the thread and close the files."""
         await self._thread.close()
         self.store.close()
 
@@ -125,17 +125,20 @@ class CounterWriter:
     def _take(self, jobs: list[_Job]) -> None:
         begin = time.perf_counter()
         bodies = [cast("bytes", job.body) for job in jobs]
-        answers = self._attempt(lambda: self.store.apply(bodies, at=self._clock()))
-        if isinstance(answers, BulkRefusedError) or (isinstance(answers, Exception) and len(jobs) == 1):
-            self._tell(jobs, [answers] * len(jobs))
-        elif isinstance(answers, Exception):
-            for job in jobs:  # something is wrong with one of them: only that one shall suffer
+        results = self._attempt(lambda: self.store.apply(bodies, at=self._clock()))
+        if isinstance(results, BulkRefusedError) or (isinstance(results, Exception) and len(jobs) == 1):
+            self._tell(jobs, [results] * len(jobs))
+        elif isinstance(results, Exception):
+            for job in jobs:  # one of them is faulty: retry each alone, so that only that one fails
                 self._take([job])
         else:
-            self._tell(jobs, answers, seconds=time.perf_counter() - begin)
+            self._tell(jobs, results, seconds=time.perf_counter() - begin)
 
     def _attempt(self, work: Callable[[], Any]) -> Any:
-        """The result, or the exception; after a failure the state is read anew before anything else is done."""
+        """Run ``work`` and return its result or exception.
+
+        After a failure, the state is reloaded before the next job.
+        """
         try:
             if self._broken:
                 self.store.recover()
@@ -163,10 +166,10 @@ class CounterWriter:
             self.figures.on_commit(seconds, len(jobs))
         self._thread.wake(newest)
 
-    # --- keeping: sealing and checkpoints -----------------------------------------------------------------------------------------
+    # --- housekeeping: sealing and checkpoints ------------------------------------------------------------------------
 
     async def keep(self) -> None:
-        """Until cancelled: a round every two seconds; what fails is tried again in the next."""
+        """Run a housekeeping round every two seconds until cancelled; a failed step is retried in the next round."""
         while True:
             try:
                 await self.round(self._clock())
@@ -179,37 +182,39 @@ class CounterWriter:
             await asyncio.sleep(ROUND_SECONDS)
 
     async def round(self, at: float) -> None:
-        """Seal what is due at ``at`` (UTC), make a checkpoint when something was sealed or the log is long, forget what is old."""
-        due, old = self._due(at), self._age.now(at, time.monotonic())
+        """Seal the intervals due at ``at`` (UTC), checkpoint if any were or the log is long, and delete old files."""
+        due, retention_time = self._due(at), self._age.now(at, time.monotonic())
         for start in due:
             await self._seal(start)
         if due or self.store.log.size_since(self.store.first_segment) > CHECKPOINT_BYTES:
-            await self._checkpoint(old)
-        if at - self._forgot_at >= FORGET_SECONDS:  # looks at every file: a hundred thousand in a year
+            await self._checkpoint(retention_time)
+        if at - self._forgot_at >= FORGET_SECONDS:  # lists every file: a hundred thousand in a year
             self._forgot_at = at
-            await asyncio.to_thread(self.store.sealed.forget, old - self._settings.interval_retention_seconds)
+            await asyncio.to_thread(
+                self.store.sealed.forget, retention_time - self._settings.interval_retention_seconds
+            )
 
     def _due(self, at: float) -> list[int]:
-        """Open intervals that are over: sealed for the first time at once, again once a minute or when there is no more room."""
-        tallies = list(self.store.admission.tallies)
-        over = sorted(s for s in tallies if s + INTERVAL_SECONDS + self._settings.seal_after_seconds <= at)
-        again = at - self._resealed_at >= RESEAL_SECONDS or len(tallies) >= OPEN_INTERVALS_MAX - 2
-        if again:
+        """Return the finished intervals to seal: new ones at once, reopened ones each minute or near the limit."""
+        open_starts = list(self.store.admission.tallies)
+        finished = sorted(s for s in open_starts if s + INTERVAL_SECONDS + self._settings.seal_after_seconds <= at)
+        reseal = at - self._resealed_at >= RESEAL_SECONDS or len(open_starts) >= OPEN_INTERVALS_MAX - 2
+        if reseal:
             self._resealed_at = at
-        return [start for start in over if again or start not in self.store.sealed.newest]
+        return [start for start in finished if reseal or start not in self.store.sealed.newest]
 
     async def _seal(self, start: int) -> None:
-        tally, through = await self.work(lambda store: store.take_out(start))
+        counts, through = await self.work(lambda store: store.take_out(start))
         try:
-            one = await asyncio.to_thread(self.store.seal, start, tally, through)
+            sealed = await asyncio.to_thread(self.store.seal, start, counts, through)
         except BaseException:
-            await asyncio.shield(self.work(lambda store: store.put_back(start, tally)))
+            await asyncio.shield(self.work(lambda store: store.put_back(start, counts)))
             raise
-        await self.work(lambda store: store.has_sealed(one))
-        logger.info("counters: interval %d sealed as version %d", start, one.version)
-        self.figures.on_sealed(one.version)
+        await self.work(lambda store: store.has_sealed(sealed))
+        logger.info("counters: interval %d sealed as version %d", start, sealed.version)
+        self.figures.on_sealed(sealed.version)
 
     async def _checkpoint(self, at: float) -> None:
-        kept = await self.work(lambda store: store.keep(forget_before=at - 2 * self._settings.late_seconds))
-        await asyncio.to_thread(self.store.write, kept)
-        await self.work(lambda store: store.has_kept(kept, feed_bytes=self._settings.feed_bytes))
+        pending = await self.work(lambda store: store.keep(forget_before=at - 2 * self._settings.late_seconds))
+        await asyncio.to_thread(self.store.write, pending)
+        await self.work(lambda store: store.has_kept(pending, feed_bytes=self._settings.feed_bytes))

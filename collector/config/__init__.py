@@ -1,4 +1,4 @@
-"""The collector's section of ``fivenines.yaml``."""
+"""Pydantic models of the ``collector`` section of ``fivenines.yaml``."""
 
 from pathlib import Path
 from typing import Self
@@ -12,25 +12,25 @@ from collector.config.scrape import ScrapeShare, ScrapeTarget, ServiceCounters
 
 
 class HistoryConfig(BaseModel):
-    """Where sealed hours go as Parquet files (docs/internals/ledger.md)."""
+    """Storage of the ledger's sealed hours as Parquet files (docs/internals/ledger.md)."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    enabled: bool = Field(True, description="false: everything stays in the ledger's own file")
+    enabled: bool = Field(True, description="false: keep everything in the ledger's SQLite file")
     url: str | None = Field(
         None, description="s3://BUCKET/PREFIX, file:///PATH or a path; none: the folder history in data_dir"
     )
-    endpoint_url: str | None = Field(None, description="s3: another store than Amazon's that speaks its protocol")
+    endpoint_url: str | None = Field(None, description="s3: URL of an S3-compatible store other than Amazon's")
     region: str | None = Field(None, description="s3: the bucket's region")
     local_seconds: float = Field(
         8 * 86400.0,
         gt=0,
-        description="how long a sealed hour stays in the ledger's own file as well; never shorter than late_seconds",
+        description="how long a sealed hour also stays in the ledger's SQLite file; never shorter than late_seconds",
     )
 
 
 class CollectorConfig(BaseModel):
-    """Where observations arrive, what servers are scraped, where the ledger lives."""
+    """Settings of the collector: its listening address, the servers that it scrapes, and its storage."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -39,7 +39,7 @@ class CollectorConfig(BaseModel):
     data_dir: Path = Field(Path(".fivenines/collector"), description="folder of the ledger")
     token_file: Path | None = Field(
         None,
-        description="file with the bearer token that writers and readers must show; none: only programs on this machine may write",
+        description="file with the bearer token that writers and readers must present; none: only programs on this machine may write",
     )
     read_token_file: Path | None = Field(
         None, description="file with a second token that may only read; needs token_file"
@@ -47,23 +47,23 @@ class CollectorConfig(BaseModel):
     tls_certificate_file: Path | None = Field(None, description="certificate with its chain; none: plain HTTP")
     tls_key_file: Path | None = Field(None, description="the certificate's key")
     client_ca_file: Path | None = Field(
-        None, description="whoever connects must show a certificate from this authority (mTLS); needs a certificate"
+        None, description="clients must present a certificate from this authority (mTLS); needs tls_certificate_file"
     )
     scrape: tuple[ScrapeTarget, ...] = Field(
         (), description="servers' /metrics pages; the embedded stack fills this in"
     )
     service_counters: tuple[ServiceCounters, ...] = Field(
-        (), description="what the servers of your own services count; `services` fills this in"
+        (), description="request counters to scrape from the servers of your own services; `services` fills this in"
     )
     scrape_share: ScrapeShare | None = Field(
-        None, description="several collectors have the same scrape list: which part is this one's; none: all of it"
+        None, description="this collector's part of a scrape list that several collectors share; none: all of it"
     )
     scrape_interval_seconds: float = Field(2.0, gt=0)
     scrape_timeout_seconds: float = Field(1.0, gt=0)
     feed_retention_seconds: float = Field(
         3600.0 * 6,
         gt=0,
-        description="how long the alarm engine may be away and still catch up entry by entry, and how far a backtest is exact",
+        description="how long the alarm engine may be down and still catch up entry by entry, and how far back a backtest is exact",
     )
     seal_after_seconds: float = Field(
         600.0,
@@ -71,52 +71,66 @@ class CollectorConfig(BaseModel):
         description="a five-minute interval stays open this long after its end; later data makes a new version",
     )
     late_seconds: float = Field(
-        7 * 86400.0, gt=0, description="readings older than this are refused (a canary's spool is shorter)"
+        7 * 86400.0, gt=0, description="readings older than this are rejected (a canary's spool holds less)"
     )
     failure_retention_seconds: float = Field(
-        30 * 86400.0, gt=0, description="how long failed attempts are kept whole; counts stay"
+        30 * 86400.0, gt=0, description="how long the details of failed attempts are kept; their counts stay"
     )
     interval_retention_seconds: float = Field(
-        400 * 86400.0, gt=0, description="how long counts, unobserved probes and health statements are kept"
+        400 * 86400.0, gt=0, description="how long counts, unobserved probes and health reports are kept"
     )
-    jetstream: JetStreamIntakeConfig | None = Field(None, description="batches from a NATS stream as well as over HTTP")
+    jetstream: JetStreamIntakeConfig | None = Field(
+        None, description="receive batches from a NATS stream as well as over HTTP"
+    )
     history: HistoryConfig = HistoryConfig()
     counters_series_max: int = Field(
-        4_000_000, ge=1, description="series of counters by columns (POST /v1/counters); more are refused"
+        4_000_000, ge=1, description="maximum number of series of bulk counters (POST /v1/counters); more are rejected"
     )
     counters_feed_bytes: int = Field(
-        1024**3, ge=0, description="how much of the log of counters by columns is kept for readers of its feed"
+        1024**3, ge=0, description="how much of the bulk counters' log is kept for readers of its feed"
     )
     customers: CustomersConfig = CustomersConfig()
-    connections_max: int = Field(256, ge=1, description="connections at a time; then an idle one gives way")
-    request_seconds: float = Field(10.0, gt=0, description="patience with a request's headers and with its body")
+    connections_max: int = Field(
+        256, ge=1, description="maximum number of open connections; at the limit, an idle one is closed"
+    )
+    request_seconds: float = Field(
+        10.0, gt=0, description="timeout for reading a request's headers, and for reading its body"
+    )
     confirm_asks_per_minute: int = Field(
         12,
         ge=0,
         le=600,
-        description="how often canaries of other zones are asked to look at an endpoint that has failed for one; 0: never",
+        description="how often canaries in other zones are asked to recheck an endpoint that failed in one zone; 0: never",
     )
-    expose_merged: bool = Field(True, description="show the merged observations on /metrics, to those who may read")
+    expose_merged: bool = Field(
+        True, description="show the merged observations on /metrics to clients with read access"
+    )
     remote_write: tuple[RemoteWriteConfig, ...] = Field(
         (), description="receivers of Prometheus remote write 1.0 that the merged observations are pushed to"
     )
 
     @property
     def scraped(self) -> tuple[ScrapeTarget, ...]:
-        """The store's servers that this collector reads."""
+        """The bundled store's servers that this collector scrapes."""
         return tuple(filter(self.reads, self.scrape))
 
     def reads(self, target: ScrapeTarget) -> bool:
-        """Whether this collector reads it, and no other."""
+        """Return whether this collector, rather than another one, scrapes ``target``."""
         return self.scrape_share is None or self.scrape_share.has(target.name)
 
     @model_validator(mode="after")
     def _servers_have_names_of_their_own(self) -> Self:
         names = [
-            target.name for target in (*self.scrape, *(one for its in self.service_counters for one in its.targets))
+            target.name
+            for target in (
+                *self.scrape,
+                *(service_target for counters in self.service_counters for service_target in counters.targets),
+            )
         ]
-        if twice := sorted({name for name in names if names.count(name) > 1}):
-            raise ValueError(f"scrape: {', '.join(twice)} is listed twice, and would be counted twice: leave one out")
+        if duplicates := sorted({name for name in names if names.count(name) > 1}):
+            raise ValueError(
+                f"scrape: {', '.join(duplicates)} is listed twice, and would be counted twice: leave one out"
+            )
         return self
 
     @model_validator(mode="after")

@@ -1,4 +1,4 @@
-"""Configuration of the intake from NATS JetStream."""
+"""Settings for receiving batches from NATS JetStream: ``collector.jetstream`` in ``fivenines.yaml``."""
 
 from typing import Self
 
@@ -8,14 +8,16 @@ from fivenines_core.io.nats_access import NatsAccess
 
 
 class JetStreamIntakeConfig(NatsAccess):
-    """Batches come from a stream as well as over HTTP (needs the extra ``nats``): docs/reference/collectors.md."""
+    """Intake of batches from a NATS stream as well as HTTP (needs the extra ``nats``): docs/reference/collectors.md."""
 
-    stream: str = Field("FIVENINES", pattern=r"^[A-Za-z0-9_-]{1,64}$", description="made if it is not there")
-    shards: int = Field(1, ge=1, le=1024, description="the same number as the canaries'")
+    stream: str = Field(
+        "FIVENINES", pattern=r"^[A-Za-z0-9_-]{1,64}$", description="name of the stream; created if it does not exist"
+    )
+    shards: int = Field(1, ge=1, le=1024, description="number of shards; must match the canaries' setting")
     mine: tuple[int, ...] = Field((0,), description="the shards of this collector; each belongs to one collector only")
-    replicas: int = Field(1, ge=1, le=5, description="of the stream, in a cluster of servers")
+    replicas: int = Field(1, ge=1, le=5, description="number of replicas of the stream in a NATS cluster")
     max_bytes: int = Field(
-        8 * 1024**3, gt=0, description="of the stream; when it is full, reports wait in the canaries' spools"
+        8 * 1024**3, gt=0, description="size limit of the stream; when it is full, batches wait in the canaries' spools"
     )
 
     @model_validator(mode="after")

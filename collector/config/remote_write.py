@@ -1,4 +1,4 @@
-"""The collector's ``remote_write`` section of ``fivenines.yaml``."""
+"""Settings for pushing metrics by Prometheus remote write: ``collector.remote_write`` in ``fivenines.yaml``."""
 
 import re
 from pathlib import Path
@@ -19,7 +19,7 @@ RESERVED = frozenset(
         "x-prometheus-remote-write-version",
     }
 )
-"""Headers that belong to the protocol, in lower case."""
+"""The headers that the protocol sets and users may not override, in lower case."""
 
 
 class RemoteWriteConfig(BaseModel):
@@ -27,7 +27,9 @@ class RemoteWriteConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    name: str = Field(pattern=r"^[a-z0-9][a-z0-9_-]{0,39}$", description="names its cursor on disk and its metrics")
+    name: str = Field(
+        pattern=r"^[a-z0-9][a-z0-9_-]{0,39}$", description="identifies the receiver's cursor on disk and its metrics"
+    )
     url: str = Field(description="for Prometheus http://HOST:9090/api/v1/write")
     labels: dict[str, str] = Field(
         default_factory=dict,
@@ -40,20 +42,20 @@ class RemoteWriteConfig(BaseModel):
     bearer_token_file: Path | None = None
     username: str | None = None
     password_file: Path | None = None
-    ca_file: Path | None = Field(
-        None, description="certificates that its certificate must come from; none: the system's"
-    )
-    client_certificate_file: Path | None = Field(None, description="our certificate, with its chain")
+    ca_file: Path | None = Field(None, description="CA certificates that verify the receiver; none: the system's")
+    client_certificate_file: Path | None = Field(None, description="the collector's client certificate, with its chain")
     client_key_file: Path | None = None
-    step_seconds: float = Field(5.0, ge=0.1, le=60, description="a sample of a series at most this often")
+    step_seconds: float = Field(5.0, ge=0.1, le=60, description="minimum time between two samples of a series")
     samples_per_request: int = Field(5000, ge=1, le=100_000)
-    shards: int = Field(4, ge=1, le=64, description="requests side by side")
+    shards: int = Field(4, ge=1, le=64, description="number of parallel requests")
     timeout_seconds: float = Field(30.0, gt=0)
-    first_wait_seconds: float = Field(0.1, gt=0, description="back-off: doubles with every failure, with jitter, …")
-    longest_wait_seconds: float = Field(10.0, gt=0, description="… up to this")
+    first_wait_seconds: float = Field(
+        0.1, gt=0, description="first retry delay; it doubles with every failure, with jitter"
+    )
+    longest_wait_seconds: float = Field(10.0, gt=0, description="maximum retry delay")
     backfill: bool = Field(
         False,
-        description="begin with the oldest feed entry that is kept, not with the newest; receivers may refuse what is old",
+        description="begin with the oldest feed entry that is kept, not with the newest; receivers may reject old samples",
     )
 
     @field_validator("url")

@@ -1,4 +1,4 @@
-"""Whose counters the collector reads: servers of the bundled store, and those of a service of one's own."""
+"""Settings for the servers whose metrics the collector scrapes: the bundled store's and the user's own services'."""
 
 import zlib
 from typing import Annotated, Literal, Self
@@ -20,15 +20,15 @@ def _matchers(text: str) -> str:
 
 
 def _histogram(text: str) -> str:
-    name, only = selector(text)
-    if only:
+    name, label_matchers = selector(text)
+    if label_matchers:
         raise ValueError("write the histogram's name alone, such as shop_request_seconds")
     return name.removesuffix("_bucket")
 
 
 def _metric(text: str) -> str:
-    name, only = selector(text)
-    if only:
+    name, label_matchers = selector(text)
+    if label_matchers:
         raise ValueError("write the metric's name alone, such as shop_build_info")
     return name
 
@@ -43,23 +43,23 @@ Matching = Annotated[str, AfterValidator(_matchers)]
 
 
 class ScrapeTarget(BaseModel):
-    """One server's ``/metrics`` page; ``name`` and ``zone`` are what its series carry."""
+    """One server's ``/metrics`` page; its series are labelled with ``name`` and ``zone``."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     name: str
     zone: str
-    role: str = Field(description="router or node; server: of a service of your own")
+    role: str = Field(description="router or node (the bundled store), or server (your own service)")
     url: str
 
 
 class ScrapeShare(BaseModel):
-    """Which part of the servers this collector reads, when several have the same list: each server belongs to exactly one."""
+    """This collector's part of a scrape list that several collectors share; each server belongs to exactly one."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     of: int = Field(ge=1, le=1000, description="how many collectors share the list")
-    mine: int = Field(ge=0, description="this one's number, from 0")
+    mine: int = Field(ge=0, description="this collector's number, from 0")
 
     @model_validator(mode="after")
     def _is_one_of_them(self) -> Self:
@@ -68,12 +68,12 @@ class ScrapeShare(BaseModel):
         return self
 
     def has(self, name: str) -> bool:
-        """Whether the server of this name is ours: by its CRC32, the same on every machine."""
+        """Return whether this collector scrapes the named server, by the name's CRC32: the same on every machine."""
         return zlib.crc32(name.encode()) % self.of == self.mine
 
 
 class CountedRequests(BaseModel):
-    """Which counter counts a service's requests, and what its labels mean."""
+    """The counter of a service's requests, and the meaning of its labels."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
@@ -100,12 +100,14 @@ class CountedRequests(BaseModel):
 
 
 class ServiceCounters(CountedRequests):
-    """What the servers of one service count, and where they say it."""
+    """The request counters of one service's servers, and the targets to read them from."""
 
     service: str = Field(min_length=1, max_length=64)
     source: Literal["page", "prometheus"] = Field(
         "page",
-        description="page: the targets are the servers' own pages; prometheus: Prometheus servers that are asked",
+        description="page: the targets are the servers' own pages; prometheus: they are Prometheus servers to query",
     )
     targets: tuple[ScrapeTarget, ...] = ()
-    asked: tuple[str, ...] = Field((), description="parts that checks ask, and canaries judge: not counted here")
+    asked: tuple[str, ...] = Field(
+        (), description="parts of the service that canaries already probe with checks; they are not counted here"
+    )

@@ -1,6 +1,6 @@
-"""PromQL's way to pick time series: ``shop_requests_total{method!="OPTIONS", code=~"5.."}`` (pure).
+"""Parse and evaluate PromQL selectors such as ``shop_requests_total{method!="OPTIONS", code=~"5.."}`` (pure).
 
-The part of it that names one metric and matches labels: https://prometheus.io/docs/prometheus/latest/querying/basics/
+Only one metric name with label matchers is supported: https://prometheus.io/docs/prometheus/latest/querying/basics/
 """
 
 import json
@@ -19,16 +19,16 @@ _ESCAPED = {"n": "\n", "t": "\t"}
 
 
 class Matcher(NamedTuple):
-    """What one label must be. A label that is missing is one without a value, and a pattern must match all of it."""
+    """A condition on one label; ``sign`` is the operator. A missing label is empty, and a pattern must match fully."""
 
     label: str
     sign: str
     value: str
 
     def holds(self, labels: Mapping[str, str]) -> bool:
-        """Whether it is so in these ``labels``."""
-        found = labels.get(self.label, "")
-        same = found == self.value if "~" not in self.sign else re.fullmatch(self.value, found) is not None
+        """Return whether ``labels`` satisfy the condition."""
+        actual = labels.get(self.label, "")
+        same = actual == self.value if "~" not in self.sign else re.fullmatch(self.value, actual) is not None
         return same is not self.sign.startswith("!")
 
 
@@ -37,27 +37,27 @@ Matchers = tuple[Matcher, ...]
 
 @lru_cache(maxsize=1024)
 def matchers(text: str) -> Matchers:
-    """``code=~"5..", method!="OPTIONS"``, with or without braces. Raises ``ValueError`` that says what would be right."""
+    """Parse ``code=~"5..", method!="OPTIONS"``, with or without braces; raises ``ValueError`` with a hint."""
     inside = text.strip()
     if inside.startswith("{") and inside.endswith("}"):
         inside = inside[1:-1]
-    found, at = [], 0
-    while inside[at:].strip():
-        match = _MATCHER.match(inside, at)
+    parsed, position = [], 0
+    while inside[position:].strip():
+        match = _MATCHER.match(inside, position)
         if match is None:
             raise ValueError(
-                f"not understood at {inside[at:].strip()!r}; write a label, one of = != =~ !~, and its value in quotes, "
+                f"not understood at {inside[position:].strip()!r}; write a label, one of = != =~ !~, and its value in quotes, "
                 'such as code=~"5.."'
             )
         label, sign, quoted = match.groups()
-        found.append(Matcher(label, sign, _pattern(_plain(quoted)) if "~" in sign else _plain(quoted)))
-        at = match.end()
-    return tuple(found)
+        parsed.append(Matcher(label, sign, _pattern(_plain(quoted)) if "~" in sign else _plain(quoted)))
+        position = match.end()
+    return tuple(parsed)
 
 
 @lru_cache(maxsize=1024)
 def selector(text: str) -> tuple[str, Matchers]:
-    """A metric's name, and what its labels must be. Raises ``ValueError`` that says what would be right."""
+    """Parse a selector into its metric name and label matchers; raises ``ValueError`` with a hint."""
     match = _SELECTOR.fullmatch(text)
     if match is None:
         raise ValueError(
@@ -67,23 +67,25 @@ def selector(text: str) -> tuple[str, Matchers]:
 
 
 def written(found: Matchers) -> str:
-    """As PromQL has it."""
-    return ",".join(f"{one.label}{one.sign}{json.dumps(one.value, ensure_ascii=False)}" for one in found)
+    """Format matchers in PromQL syntax, without braces."""
+    return ",".join(
+        f"{matcher.label}{matcher.sign}{json.dumps(matcher.value, ensure_ascii=False)}" for matcher in found
+    )
 
 
 def hold(found: Matchers, labels: Mapping[str, str]) -> bool:
-    """Whether all of them do."""
-    return all(one.holds(labels) for one in found)
+    """Return whether ``labels`` satisfy all the matchers."""
+    return all(matcher.holds(labels) for matcher in found)
 
 
 def _plain(quoted: str) -> str:
-    """Without quotes and escapes; a backslash that escapes nothing stays, as people write patterns."""
+    """Remove quotes and escapes; a backslash that escapes nothing is kept, because users write patterns that way."""
     inside = quoted[1:-1]
-    return inside if quoted[0] == "`" else _ESCAPE.sub(lambda found: _ESCAPED.get(found[1], found[1]), inside)
+    return inside if quoted[0] == "`" else _ESCAPE.sub(lambda match: _ESCAPED.get(match[1], match[1]), inside)
 
 
 def _pattern(text: str) -> str:
-    if "[[:" in text:  # which Python would take for something else
+    if "[[:" in text:  # Python would misread a POSIX character class
         raise ValueError(f"{text!r}: write \\d, \\w or [a-z] in place of [[:…:]]")
     try:
         re.compile(text)

@@ -1,1 +1,1 @@
-"""The ledger's history: hourly-sealed Parquet files, partitioned by date and zone, in a folder or in an object store."""
+"""The ledger's long-term history: hourly Parquet files by date and zone, in a folder or an object store."""

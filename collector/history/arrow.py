@@ -1,4 +1,8 @@
-"""Sealed intervals as Arrow tables and Parquet bytes, and back (pure)."""
+"""Convert sealed ledger intervals to Arrow tables and Parquet bytes for the history, and back (pure).
+
+There are two kinds of table: one with a row for each series and interval, and roll-ups, which are summed by table or by
+zone and endpoint.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -19,12 +23,12 @@ Ints = NDArray[np.int64]
 
 INTERVAL_GROUP_ROWS = 32_768
 ROLLUP_GROUP_ROWS = 8_192
-"""Rows are sorted, so that a question about one table reads one or two row groups of a file."""
+"""Rows per row group. Rows are sorted, so a query about one table reads only one or two row groups of a file."""
 
 
 @dataclass(frozen=True, slots=True)
 class Slice:
-    """One version of one interval; the first column of ``table`` is a series number (:class:`Dimensions`)."""
+    """One version of one interval; the first column of ``table`` is a series id (:class:`Dimensions`)."""
 
     start: int
     version: int
@@ -32,7 +36,7 @@ class Slice:
 
 
 class Dimensions:
-    """Every series' dimensions as codes, for arrays of series numbers (which begin with 1); grows with the ledger's series."""
+    """Integer codes for each dimension of every series, indexed by series id (from 1); grows with the ledger."""
 
     def __init__(self) -> None:
         self._count = 0
@@ -43,7 +47,7 @@ class Dimensions:
         self.learn(())
 
     def learn(self, names: Iterable[Series]) -> None:
-        """Take in more series, in the order of their numbers."""
+        """Add more series, in order of their ids."""
         self._codes = self._codes or {name: [0] for name in self._values}
         for series in names:
             self._count += 1
@@ -67,32 +71,32 @@ class Dimensions:
         return self._count
 
     def codes(self, name: str) -> Ints:
-        """By series number: the code of a dimension, or the group of a roll-up."""
+        """Return the code of a dimension, or the group of a roll-up, indexed by series id."""
         if name not in self._arrays:
             self._arrays[name] = np.array(self._codes[name], dtype=np.int64)
         return self._arrays[name]
 
     def zones(self) -> list[str]:
-        """All zones, by code."""
+        """Return all zones, indexed by code."""
         return [str(zone) for zone in self._values["zone"]]
 
     def group_codes(self, kind: str, name: str) -> Ints:
-        """By group of the roll-up ``kind``: the code of a dimension."""
+        """Return the code of a dimension for each group of the roll-up ``kind``."""
         key = f"{kind}.{name}"
         if key not in self._arrays:
-            place = ROLLUPS[kind].index(name)
+            index = ROLLUPS[kind].index(name)
             values = self._values[name]
-            found = [values[group[place]] for group in self._values[kind]]  # type: ignore[index]
-            self._arrays[key] = np.array(found, dtype=np.int64)
+            codes = [values[group[index]] for group in self._values[kind]]  # type: ignore[index]
+            self._arrays[key] = np.array(codes, dtype=np.int64)
         return self._arrays[key]
 
     def at_node(self, kind: str) -> NDArray[np.bool_]:
-        """By group of the roll-up ``kind``: whether it was counted at a storage node."""
-        place = ROLLUPS[kind].index("at_node")
-        return np.array([bool(group[place]) for group in self._values[kind]], dtype=np.bool_)  # type: ignore[index]
+        """Return for each group of the roll-up ``kind`` whether it was counted at a storage node."""
+        index = ROLLUPS[kind].index("at_node")
+        return np.array([bool(group[index]) for group in self._values[kind]], dtype=np.bool_)  # type: ignore[index]
 
     def ranks(self, kind: str | None = None) -> Ints:
-        """By series number (or group): its place in the order of a file's rows."""
+        """Return the position of each series (or group of the roll-up ``kind``) in a file's sort order."""
         key = f"rank.{kind}"
         if key not in self._arrays:
             names = DIMENSIONS if kind is None else ROLLUPS[kind]
@@ -106,32 +110,32 @@ class Dimensions:
         return self._arrays[key]
 
     def _order(self, name: str) -> Ints:
-        """By code: the place of its value among the sorted values."""
+        """Return the sort position of each value of a dimension, indexed by code."""
         values = ["" if value is None else str(value) for value in self._values[name]] or [""]
-        places = np.empty(len(values), dtype=np.int64)
-        places[np.argsort(np.array(values))] = np.arange(len(values))
-        return places
+        positions = np.empty(len(values), dtype=np.int64)
+        positions[np.argsort(np.array(values))] = np.arange(len(values))
+        return positions
 
     def column(self, name: str, codes: Ints) -> pa.Array:
-        """Codes as a dictionary column of texts; None becomes null."""
+        """Convert codes to a dictionary-encoded string column; None becomes null."""
         values = [None if value is None else str(value) for value in self._values[name]]
         if None in values:
-            where = values.index(None)
-            indices = pa.array(codes.astype(np.int32), mask=codes == where)
-            values[where] = ""
+            null_code = values.index(None)
+            indices = pa.array(codes.astype(np.int32), mask=codes == null_code)
+            values[null_code] = ""
         else:
             indices = pa.array(codes.astype(np.int32))
         return pa.DictionaryArray.from_arrays(indices, pa.array(values, pa.string()))
 
 
 def interval_tables(dimensions: Dimensions, ledger: str, slices: Sequence[Slice]) -> dict[str, pa.Table]:
-    """The rows of all slices, by zone, each sorted by dimensions, then time and version."""
-    found: dict[str, pa.Table] = {}
+    """Return one table for each zone with the rows of all slices, sorted by dimensions, then time and version."""
+    by_zone: dict[str, pa.Table] = {}
     for code, zone in enumerate(dimensions.zones()):
-        pieces = [_of_zone(dimensions, one, code) for one in slices]
-        if any(one.table.shape[1] for one in pieces):
-            found[zone] = _interval_table(dimensions, ledger, pieces)
-    return found
+        pieces = [_of_zone(dimensions, interval, code) for interval in slices]
+        if any(piece.table.shape[1] for piece in pieces):
+            by_zone[zone] = _interval_table(dimensions, ledger, pieces)
+    return by_zone
 
 
 def _of_zone(dimensions: Dimensions, one: Slice, code: int) -> Slice:
@@ -146,9 +150,12 @@ def _interval_table(dimensions: Dimensions, ledger: str, slices: Sequence[Slice]
 
 
 def rollup_table(dimensions: Dimensions, ledger: str, kind: str, slices: Sequence[Slice]) -> pa.Table:
-    """The rows of all slices, added up by the roll-up's dimensions."""
+    """Return the rows of all slices, summed by the roll-up's dimensions."""
     groups = dimensions.codes(kind)
-    rolled = [Slice(one.start, one.version, regroup(one.table[: 2 + len(OUTCOME_COLUMNS)], groups)) for one in slices]
+    rolled = [
+        Slice(interval.start, interval.version, regroup(interval.table[: 2 + len(OUTCOME_COLUMNS)], groups))
+        for interval in slices
+    ]
     rows = _joined(rolled, dimensions.ranks(kind))
     numbers = rows.table[0]
     arrays = {
@@ -162,7 +169,7 @@ def rollup_table(dimensions: Dimensions, ledger: str, kind: str, slices: Sequenc
 
 @dataclass(frozen=True, slots=True)
 class _Rows:
-    """Slices one after another, in the order of a file."""
+    """The rows of several slices in a file's order, with the interval start and version of each row."""
 
     table: Table
     starts: Ints
@@ -170,13 +177,13 @@ class _Rows:
 
 
 def _joined(slices: Sequence[Slice], ranks: Ints) -> _Rows:
-    """Rows by rank, then time and version, as one sort of one key: the slices are in order of time and version already."""
-    places = np.repeat(np.arange(len(slices)), [one.table.shape[1] for one in slices])
-    table = np.concatenate([one.table for one in slices], axis=1)
-    order = np.argsort(ranks[table[0]] * len(slices) + places, kind="stable")
-    slots = places[order]
-    starts = np.array([one.start for one in slices], dtype=np.int64)[slots]
-    versions = np.array([one.version for one in slices], dtype=np.int64)[slots]
+    """Merge slices, which must be ordered by time and version, and sort by rank, time and version with one key."""
+    slice_indices = np.repeat(np.arange(len(slices)), [interval.table.shape[1] for interval in slices])
+    table = np.concatenate([interval.table for interval in slices], axis=1)
+    order = np.argsort(ranks[table[0]] * len(slices) + slice_indices, kind="stable")
+    slots = slice_indices[order]
+    starts = np.array([interval.start for interval in slices], dtype=np.int64)[slots]
+    versions = np.array([interval.version for interval in slices], dtype=np.int64)[slots]
     return _Rows(table[:, order], starts, versions)
 
 
@@ -186,72 +193,74 @@ def _finished(arrays: dict[str, pa.Array], ledger: str, rows: _Rows, counts: Seq
     arrays["version"] = pa.array(rows.versions.astype(np.int32))
     arrays["recused"] = pa.array((flags & RECUSED) > 0)
     arrays["excluded"] = pa.array((flags & EXCLUDED) > 0)
-    for place, name in enumerate(counts):
-        arrays[name] = pa.array(rows.table[2 + place])
+    for index, name in enumerate(counts):
+        arrays[name] = pa.array(rows.table[2 + index])
     source = pa.array(np.zeros(len(flags), dtype=np.int32))
     arrays["ledger"] = pa.DictionaryArray.from_arrays(source, pa.array([ledger], pa.string()))
     return pa.table(arrays)
 
 
 def encode(table: pa.Table, *, group_rows: int) -> bytes:
-    """As a Parquet file."""
+    """Encode a table as a Parquet file."""
     sink = pa.BufferOutputStream()
     with pq.ParquetWriter(sink, table.schema, compression="zstd", compression_level=1) as writer:
         for first in range(0, table.num_rows or 1, group_rows):
-            columns = [_own_dictionary(one, group_rows) for one in table.slice(first, group_rows).columns]
+            columns = [_own_dictionary(column, group_rows) for column in table.slice(first, group_rows).columns]
             writer.write_table(pa.Table.from_arrays(columns, schema=table.schema))
     return bytes(sink.getvalue())
 
 
 def _own_dictionary(column: pa.ChunkedArray, group_rows: int) -> pa.ChunkedArray:
-    """Each row group stores its column's whole dictionary: of a large one, keep only the names that its rows use."""
-    is_large = pa.types.is_dictionary(column.type) and any(len(one.dictionary) > group_rows for one in column.chunks)
+    """Reduce a large dictionary to the values in use, because each row group stores its column's whole dictionary."""
+    is_large = pa.types.is_dictionary(column.type) and any(
+        len(chunk.dictionary) > group_rows for chunk in column.chunks
+    )
     return column.cast(pa.string()).dictionary_encode() if is_large else column
 
 
 def sums(table: pa.Table) -> dict[str, int]:
-    """The sum of each count column."""
+    """Return the sum of each count column."""
     names = [name for name in COUNT_COLUMNS if name in table.column_names]
     return {name: int(table[name].to_numpy().sum(dtype=np.int64)) if table.num_rows else 0 for name in names}
 
 
 def numbers(column: pa.ChunkedArray | pa.Array) -> NDArray[Any]:
-    """A column of numbers or flags without nulls, as it lies in memory.
+    """Return a numeric or boolean column without nulls as a numpy array, read straight from its buffer.
 
-    pyarrow's own ``to_numpy`` imports pandas with its first call: half a second, in which whoever asked first would wait.
+    pyarrow's own ``to_numpy`` imports pandas on its first call, which would delay the first query by half a second.
     """
-    whole = _one_piece(column)
-    data = whole.buffers()[1]
-    if pa.types.is_boolean(whole.type):
-        return _bits(data, whole)
-    kind = np.dtype(np.int64 if pa.types.is_timestamp(whole.type) else str(whole.type))
+    array = _one_piece(column)
+    data = array.buffers()[1]
+    if pa.types.is_boolean(array.type):
+        return _bits(data, array)
+    kind = np.dtype(np.int64 if pa.types.is_timestamp(array.type) else str(array.type))
     return (
-        np.frombuffer(data, kind, count=len(whole), offset=whole.offset * kind.itemsize)
-        if len(whole)
+        np.frombuffer(data, kind, count=len(array), offset=array.offset * kind.itemsize)
+        if len(array)
         else np.zeros(0, kind)
     )
 
 
 def codes_of(column: pa.ChunkedArray) -> tuple[Ints, list[str]]:
-    """A dictionary column as codes and what they mean; null is the code after the last."""
-    whole = _one_piece(column)
-    known: list[str] = whole.dictionary.to_pylist()
-    indices = whole.indices
+    """Return a dictionary column's codes and values; null gets the code after the last value."""
+    array = _one_piece(column)
+    values: list[str] = array.dictionary.to_pylist()
+    indices = array.indices
     codes = numbers(indices).astype(np.int64)
     if indices.null_count:
-        codes[~_bits(indices.buffers()[0], indices)] = len(known)
-    return codes, known
+        codes[~_bits(indices.buffers()[0], indices)] = len(values)
+    return codes, values
 
 
 def pick(table: pa.Table, rows: NDArray[np.bool_]) -> pa.Table:
-    """The rows that are meant."""
-    places = np.flatnonzero(rows).astype(np.int64)
-    return table.take(pa.Array.from_buffers(pa.int64(), len(places), [None, pa.py_buffer(places)]))
+    """Return the rows that a boolean mask selects."""
+    indices = np.flatnonzero(rows).astype(np.int64)
+    return table.take(pa.Array.from_buffers(pa.int64(), len(indices), [None, pa.py_buffer(indices)]))
 
 
 def _one_piece(column: pa.ChunkedArray | pa.Array) -> pa.Array:
-    whole = column.combine_chunks() if isinstance(column, pa.ChunkedArray) else column
-    return whole.chunk(0) if isinstance(whole, pa.ChunkedArray) else whole
+    array = column.combine_chunks() if isinstance(column, pa.ChunkedArray) else column
+    return array.chunk(0) if isinstance(array, pa.ChunkedArray) else array
 
 
 def _bits(data: Any, whole: pa.Array) -> NDArray[np.bool_]:
@@ -262,34 +271,36 @@ def _bits(data: Any, whole: pa.Array) -> NDArray[np.bool_]:
 
 
 def starts_of(table: pa.Table) -> Ints:
-    """The ``start`` column as UTC epoch seconds."""
+    """Return the ``start`` column as UTC epoch seconds."""
     starts: Ints = numbers(table["start"]) // 1000
     return starts
 
 
 def series_and_table(tables: Mapping[str, pa.Table]) -> tuple[list[Series], Table]:
-    """Rows by zone as series and a table whose first column is an index into them."""
+    """Convert Arrow tables by zone to a list of series and a ledger table whose first column is an index into it."""
     import msgspec  # noqa: PLC0415
 
     names: dict[Series, int] = {}
     pieces: list[Table] = []
-    for zone, one in tables.items():
-        columns = [one[name].to_pylist() for name in DIMENSIONS]
-        ids = np.empty(one.num_rows, dtype=np.int64)
+    for zone, zone_table in tables.items():
+        columns = [zone_table[name].to_pylist() for name in DIMENSIONS]
+        ids = np.empty(zone_table.num_rows, dtype=np.int64)
         seen: dict[tuple[object, ...], int] = {}
         for index, values in enumerate(zip(*columns, strict=True)):
             if values not in seen:
                 series = msgspec.convert({**dict(zip(DIMENSIONS, values, strict=True)), "zone": zone}, Series)
                 seen[values] = names.setdefault(series, len(names))
             ids[index] = seen[values]
-        flags = one["recused"].to_numpy().astype(np.int64) * RECUSED + one["excluded"].to_numpy() * EXCLUDED
-        pieces.append(np.array([ids, flags, *(one[name].to_numpy() for name in COUNT_COLUMNS)], dtype=np.int64))
+        flags = (
+            zone_table["recused"].to_numpy().astype(np.int64) * RECUSED + zone_table["excluded"].to_numpy() * EXCLUDED
+        )
+        pieces.append(np.array([ids, flags, *(zone_table[name].to_numpy() for name in COUNT_COLUMNS)], dtype=np.int64))
     table = np.concatenate(pieces, axis=1) if pieces else np.zeros((COLUMNS, 0), dtype=np.int64)
     return list(names), table
 
 
 def order_of(table: pa.Table, names: Sequence[str]) -> Ints:
-    """The places of a table's rows in order of ``names``, texts by the alphabet and null first."""
+    """Return the indices that sort a table by the columns ``names``, with strings alphabetical and null first."""
     keys: list[NDArray[np.int64]] = []
     for name in names:
         column = table[name].combine_chunks()

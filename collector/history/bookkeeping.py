@@ -1,4 +1,4 @@
-"""What the ledger's SQLite file knows of its history: which versions are there, under which manifest (shell)."""
+"""Track in the ledger's SQLite file which sealed versions are in the Parquet history, under which manifest (shell)."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -21,16 +21,16 @@ _FORGET = (
 
 
 def place(database: sqlite3.Connection) -> Place:
-    """Where the next manifest comes."""
+    """Return the position of the ledger's next manifest in its chain."""
     last = database.execute("SELECT serial, digest FROM manifests ORDER BY serial DESC LIMIT 1").fetchone()
     serial, digest = last or (0, "")
     return Place(identity(database), serial + 1, digest)
 
 
 def hour_due(database: sqlite3.Connection, at: float, *, seal_after: float, gather: float, oldest: float) -> int | None:
-    """The first hour from ``oldest`` on that is over and sealed and has versions that are not in the history.
+    """Return the first hour after ``oldest`` that is over and sealed, and has versions not yet in the history.
 
-    Versions that are younger than ``gather`` seconds wait for others that may follow: a late hour should not be many files.
+    Late versions wait until the newest is ``gather`` seconds old, so that late data does not produce many files.
     """
     open_hours = {hour_of(start) for start in _open_starts(database)}
     versions: dict[int, float] = {}
@@ -62,7 +62,7 @@ def _open_starts(database: sqlite3.Connection) -> Iterator[int]:
 
 
 def sealed_of(database: sqlite3.Connection, hour: int) -> list[SealedTable]:
-    """The versions of an hour's intervals that are not in the history; raises ValueError when one is damaged."""
+    """Return the versions of an hour's intervals that are not in the history; raises ValueError if one is damaged."""
     query = (
         "SELECT start, version, sealed_at, cause, body FROM sealed WHERE start BETWEEN ? AND ? AND NOT EXISTS"
         " (SELECT 1 FROM exports WHERE exports.start = sealed.start AND exports.version = sealed.version) ORDER BY start, version"
@@ -77,24 +77,27 @@ def sealed_of(database: sqlite3.Connection, hour: int) -> list[SealedTable]:
 
 
 def record(database: sqlite3.Connection, path: str, manifest: Manifest) -> None:
-    """The manifest is written; within a transaction."""
+    """Record a written manifest and the versions that it covers; call this within a transaction."""
     database.execute("INSERT OR IGNORE INTO manifests VALUES (?, ?, ?, NULL)", (manifest.serial, path, manifest.digest))
     if manifest.seconds == HOUR_SECONDS:
-        rows = [(one.start, one.version, path) for one in manifest.versions]
+        rows = [(sealed.start, sealed.version, path) for sealed in manifest.versions]
         database.executemany("INSERT OR IGNORE INTO exports VALUES (?, ?, ?)", rows)
 
 
 def recorded(database: sqlite3.Connection) -> dict[str, str]:
-    """Path → digest of the manifests that are known."""
+    """Return the digest of each recorded manifest, by path."""
     return dict(database.execute("SELECT name, digest FROM manifests").fetchall())
 
 
 def forget_local(database: sqlite3.Connection, before: float, most: int) -> int:
-    """Delete a bite of sealed rows that are in the history as well; how many went. Within a transaction."""
+    """Delete up to ``limit`` sealed rows that are also in the history; return how many.
+
+    Call it within a transaction.
+    """
     return database.execute(_FORGET, (before, most)).rowcount
 
 
 def removed(database: sqlite3.Connection, path: str, at: float) -> None:
-    """Retention took the manifest's files away; within a transaction."""
+    """Record that retention deleted a manifest's files; call this within a transaction."""
     database.execute("UPDATE manifests SET removed_at = ? WHERE name = ?", (at, path))
     database.execute("DELETE FROM exports WHERE manifest = ?", (path,))

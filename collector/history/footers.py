@@ -1,4 +1,4 @@
-"""What Parquet files say of their row groups, remembered: reading it anew would be most of a question's time (shell)."""
+"""Cache of Parquet footers (row group metadata), because rereading them would dominate a history query (shell)."""
 
 import threading
 from collections import OrderedDict
@@ -8,39 +8,43 @@ from typing import Any
 import pyarrow.parquet as pq
 
 BYTES_MAX = 256 * 1024 * 1024
-"""Of all footers that are remembered, as they are in memory: 30 days of a thousand tables need about 60 MB."""
+"""The memory limit of all cached footers; 30 days of a thousand tables need about 60 MB."""
 UNPACKED = 9
-"""So many times larger than in its file is a footer in memory (measured with pyarrow 21)."""
+"""The ratio of a footer's size in memory to its size in the file (measured with pyarrow 21)."""
 
 
 class Footer:
-    """A file's row groups, and the least and greatest value of a column in each; None where the file does not say."""
+    """A Parquet file's metadata, with the minimum and maximum of each column in each row group."""
 
     def __init__(self, metadata: Any) -> None:
         self.metadata = metadata
         self.bytes = metadata.serialized_size * UNPACKED
-        self._places = {metadata.schema.column(place).name: place for place in range(metadata.num_columns)}
+        self._places = {metadata.schema.column(index).name: index for index in range(metadata.num_columns)}
         self._ranges: dict[str, list[tuple[str, str] | None]] = {}
 
     def groups(self, where: Mapping[str, str]) -> list[int]:
-        """The row groups that may hold rows with these values."""
-        found = list(range(self.metadata.num_row_groups))
+        """Return the row groups that may hold rows with these values."""
+        candidates = list(range(self.metadata.num_row_groups))
         for name, value in where.items():
             ranges = self.ranges(name)
-            found = [g for g in found if (one := ranges[g]) is None or one[0] <= value <= one[1]]
-        return found
+            candidates = [g for g in candidates if (bounds := ranges[g]) is None or bounds[0] <= value <= bounds[1]]
+        return candidates
 
     def ranges(self, name: str) -> list[tuple[str, str] | None]:
-        """The least and greatest value of a column, by row group."""
+        """Return a column's minimum and maximum in each row group; None where the file has no statistics."""
         if name not in self._ranges:
-            place = self._places[name]
-            seen = [self.metadata.row_group(g).column(place).statistics for g in range(self.metadata.num_row_groups)]
-            self._ranges[name] = [(one.min, one.max) if one is not None and one.has_min_max else None for one in seen]
+            index = self._places[name]
+            statistics = [
+                self.metadata.row_group(g).column(index).statistics for g in range(self.metadata.num_row_groups)
+            ]
+            self._ranges[name] = [
+                (stats.min, stats.max) if stats is not None and stats.has_min_max else None for stats in statistics
+            ]
         return self._ranges[name]
 
 
 class Footers:
-    """By path; files never change. Those that were not asked for the longest go first. For several threads."""
+    """Thread-safe LRU cache of footers by path. The files never change, so entries never go stale."""
 
     def __init__(self, bytes_max: int = BYTES_MAX) -> None:
         self._bytes_max = bytes_max
@@ -55,7 +59,7 @@ class Footers:
         return path in self._known
 
     def of(self, path: str, source: Any) -> Footer:
-        """The footer of the file that is open as ``source``."""
+        """Return the footer of the file at ``path``, reading it from the open ``source`` if it is not cached."""
         with self._lock:
             if path in self._known:
                 self._known.move_to_end(path)

@@ -1,8 +1,8 @@
-"""What each file of the history says of each table, zone and endpoint, in one small SQLite file (shell).
+"""A small SQLite index of the Parquet history: availability counts per file for each table, zone and endpoint (shell).
 
-A question about 30 days then reads thirty rows that lie side by side, and no Parquet. Whatever is here follows from the history's
-files: what is missing is made again from them, and a damaged index is thrown away. The manifests are kept here, too, so that a
-collector that starts knows its history without reading a thousand small files.
+A query about 30 days then reads thirty adjacent rows and no Parquet. Everything here is derived from the history's
+files: missing entries are rebuilt from them, and a damaged index is discarded. The manifests are cached here too, so
+that a starting collector need not read a thousand small files.
 """
 
 import contextlib
@@ -24,9 +24,9 @@ FILE_NAME = "history-index.db"
 VERSION = 1
 _TABLES = (
     "CREATE TABLE manifests (path TEXT PRIMARY KEY, body BLOB NOT NULL) WITHOUT ROWID",
-    # The files that are in here, by the digest of their manifest.
+    # The indexed files, by the digest of their manifest.
     "CREATE TABLE files (digest TEXT PRIMARY KEY, start INTEGER NOT NULL) WITHOUT ROWID",
-    # A subject's rows lie side by side, by time.
+    # The rows of a subject (such as a table or a zone) are adjacent, ordered by time.
     "CREATE TABLE shares (subject TEXT, start INTEGER, digest TEXT, body BLOB NOT NULL, PRIMARY KEY (subject, start, digest)) WITHOUT ROWID",
     f"PRAGMA user_version = {VERSION}",
 )
@@ -34,16 +34,16 @@ _SHARES = msgspec.json.Decoder(list[Share])
 
 
 class Index:
-    """For several threads: one connection writes, one reads, and neither waits for the other.
+    """The thread-safe index: one connection writes, one reads, and neither waits for the other.
 
-    A file that is damaged is made anew. Methods raise ``sqlite3.Error`` when the disk refuses, or when damage turns up later.
+    A file found damaged on opening is recreated. Methods raise ``sqlite3.Error`` on disk errors or damage found later.
     """
 
     def __init__(self, folder: Path) -> None:
         self._path = folder / FILE_NAME
         try:
             self._writing = _opened(self._path)
-        except sqlite3.OperationalError:  # locked, full, not ours: throwing it away would not help
+        except sqlite3.OperationalError:  # locked, disk full or no permission: discarding it would not help
             raise
         except sqlite3.DatabaseError as error:
             logger.warning("%s is made anew from the history: %s", self._path, error)
@@ -53,55 +53,61 @@ class Index:
         self._write_lock, self._read_lock = threading.Lock(), threading.Lock()
 
     def close(self) -> None:
-        """Let go of the file."""
+        """Close both connections."""
         with self._write_lock, self._read_lock:
             self._writing.close()
             self._reading.close()
 
     def discard(self) -> None:
-        """Remove the file: whoever opens it next begins with nothing."""
+        """Delete the index's files, so that it starts empty when it is next opened."""
         for path in self._path.parent.glob(f"{FILE_NAME}*"):
             path.unlink()
 
     # --- manifests --------------------------------------------------------------------------------------------------------
 
     def manifests(self) -> dict[str, bytes]:
-        """Those that were kept, by path."""
+        """Return the cached manifests by path."""
         with self._read_lock:
             return dict(self._reading.execute("SELECT path, body FROM manifests").fetchall())
 
     def keep_manifests(self, new: Mapping[str, bytes], gone: Iterable[str] = ()) -> None:
-        """Remember ``new``, forget ``gone``."""
+        """Cache the ``new`` manifests and delete those in ``gone``."""
         with self._change() as database:
             database.executemany("INSERT OR REPLACE INTO manifests VALUES (?, ?)", new.items())
             database.executemany("DELETE FROM manifests WHERE path = ?", ((path,) for path in gone))
 
-    # --- what files say ---------------------------------------------------------------------------------------------------
+    # --- counts per file ----------------------------------------------------------------------------------------------
 
     def files(self) -> set[str]:
-        """The digests of the manifests whose files are in here."""
+        """Return the digests of the manifests whose files are indexed."""
         with self._read_lock:
             return {digest for (digest,) in self._reading.execute("SELECT digest FROM files")}
 
     def learn(self, manifest: Manifest, shares: Mapping[str, Sequence[Share]]) -> None:
-        """What a manifest's files say, by subject."""
-        rows = ((subject, manifest.start, manifest.digest, msgspec.json.encode(one)) for subject, one in shares.items())
+        """Store the partial availability counts of a manifest's files, by subject."""
+        rows = (
+            (subject, manifest.start, manifest.digest, msgspec.json.encode(counts))
+            for subject, counts in shares.items()
+        )
         with self._change() as database:
             database.executemany("INSERT OR REPLACE INTO shares VALUES (?, ?, ?, ?)", rows)
             database.execute("INSERT OR REPLACE INTO files VALUES (?, ?)", (manifest.digest, manifest.start))
 
     def forget(self, digests: Collection[str]) -> None:
-        """Files that answer nothing any more. It walks over everything: not for one file at a time."""
+        """Delete the entries of files that are no longer needed. This scans the whole index, so pass many at once."""
         marks = ", ".join("?" * len(digests))
         with self._change() as database:
             database.execute(f"DELETE FROM shares WHERE digest IN ({marks})", tuple(digests))  # noqa: S608
             database.execute(f"DELETE FROM files WHERE digest IN ({marks})", tuple(digests))  # noqa: S608
 
     def shares(self, where: Mapping[str, str], start: float, end: float) -> dict[str, list[Share]]:
-        """By the digest of the manifest: what each file that begins in ``[start, end)`` says of a subject; empty: it does not know it."""
+        """Return the counts for ``where`` in each indexed file that begins in ``[start, end)``, by manifest digest.
+
+        The list is empty for a file that has no such counts.
+        """
         span = (start, end)
         with self._read_lock:
-            self._reading.execute("BEGIN")  # one snapshot: what is forgotten meanwhile is in both answers, or in none
+            self._reading.execute("BEGIN")  # one snapshot: a concurrent delete affects both queries or neither
             try:
                 files = self._reading.execute(
                     "SELECT digest FROM files WHERE start >= ? AND start < ?", span
@@ -110,8 +116,8 @@ class Index:
                 rows = self._reading.execute(query, (subject_of(where), *span)).fetchall()
             finally:
                 self._reading.execute("COMMIT")
-        found: dict[str, list[Share]] = {digest: [] for (digest,) in files}
-        return found | {digest: _SHARES.decode(body) for digest, body in rows}
+        empty_by_digest: dict[str, list[Share]] = {digest: [] for (digest,) in files}
+        return empty_by_digest | {digest: _SHARES.decode(body) for digest, body in rows}
 
     @contextlib.contextmanager
     def _change(self) -> Iterator[sqlite3.Connection]:

@@ -1,4 +1,4 @@
-"""Where what lies in the history, and what its columns are called; ``docs/internals/ledger.md`` tells it to users (pure).
+"""File paths and column names of the Parquet history, as documented in ``docs/internals/ledger.md`` (pure).
 
 ::
 
@@ -24,50 +24,53 @@ from fivenines_core.wire.counts import LATENCY_COLUMNS, OUTCOME_COLUMNS
 
 HOUR_SECONDS, DAY_SECONDS = 3600, 86400
 NO_ZONE = "_none"
-"""The partition of series without a zone. Hive's own name for it makes a null, which pandas cannot read among dictionaries."""
+"""The partition of series without a zone.
+
+Hive's default name yields a null, which pandas cannot read in a dictionary.
+"""
 
 DIMENSIONS: tuple[str, ...] = (
     "table", "vantage", "level", "operation", "endpoint", "connection", "host", "partition", "router", "router_zone", "node", "node_zone",
 )  # fmt: skip
 """A series' dimensions in the order by which the rows of a file are sorted; the zone is in the path."""
 COUNT_COLUMNS = (*OUTCOME_COLUMNS, *LATENCY_COLUMNS)
-"""The places of :data:`fivenines_core.wire.counts.Tally`, by name."""
+"""The column name of each element of :data:`fivenines_core.wire.counts.Tally`."""
 ROLLUPS: dict[str, tuple[str, ...]] = {
     "tables": ("table", "vantage", "level", "operation", "at_node"),
     "cells": ("zone", "endpoint", "vantage", "level", "operation", "at_node"),
 }
-"""The roll-ups and their dimensions, in the order of their rows. ``at_node``: counted at a storage node, the same requests once more."""
+"""The roll-ups and their dimensions, in sort order. ``at_node`` marks requests counted again at a storage node."""
 SUMMED = {**ROLLUPS, "latency": ("table", "vantage", "level", "operation")}
-"""What sums can be asked for, and their dimensions; those of latencies are made from every series' rows, for no roll-up has any."""
+"""The kinds of totals and their dimensions. Latency totals come from the per-series rows: no roll-up has latencies."""
 
 
 def date_of(at: int) -> str:
-    """The UTC date as a partition's value."""
+    """Format the UTC date as a partition value."""
     return dt.datetime.fromtimestamp(at, dt.UTC).strftime("%Y-%m-%d")
 
 
 def hour_of(start: int) -> int:
-    """The start of the UTC hour of an interval."""
+    """Return the start of the UTC hour that contains an interval."""
     return start // HOUR_SECONDS * HOUR_SECONDS
 
 
 def day_of(start: int) -> int:
-    """The start of the UTC day of an interval."""
+    """Return the start of the UTC day that contains an interval."""
     return start // DAY_SECONDS * DAY_SECONDS
 
 
 def hour_stem(hour: int, ledger: str, number: int) -> str:
-    """The name of an hour's files, without their ending."""
+    """Return the name of an hour's files, without the extension."""
     return f"{hour % DAY_SECONDS // HOUR_SECONDS:02d}-{ledger}-{number}"
 
 
 def intervals(hour: int, zone: str, stem: str) -> str:
-    """Where the series of one zone are."""
+    """Return the path of the file with one zone's series for an hour."""
     return f"intervals/date={date_of(hour)}/zone={_escaped(zone)}/{stem}.parquet"
 
 
 def _escaped(zone: str) -> str:
-    """A folder's name, percent-encoded as in a URL, which readers of Hive partitions undo."""
+    """Return a zone's folder name, percent-encoded as in a URL; readers of Hive partitions decode it."""
     if not zone:
         return NO_ZONE
     plain = string.ascii_letters + string.digits + "-" + ("_" if zone != NO_ZONE else "")
@@ -75,43 +78,43 @@ def _escaped(zone: str) -> str:
 
 
 def zone_of(path: str) -> str:
-    """The zone that a path of :func:`intervals` names."""
+    """Return the zone in a path built by :func:`intervals`."""
     folder = path.split("/zone=", 1)[1].split("/", 1)[0]
     if folder == NO_ZONE:
         return ""
-    return re.sub(rb"%([0-9A-F]{2})", lambda found: bytes([int(found[1], 16)]), folder.encode()).decode()
+    return re.sub(rb"%([0-9A-F]{2})", lambda match: bytes([int(match[1], 16)]), folder.encode()).decode()
 
 
 def hourly(kind: str, hour: int, stem: str) -> str:
-    """Where an hour's roll-up is."""
+    """Return the path of an hour's roll-up."""
     return f"hourly/{kind}/date={date_of(hour)}/{stem}.parquet"
 
 
 def daily(kind: str, day: int, ledger: str, number: int) -> str:
-    """Where a day's roll-up is."""
+    """Return the path of a day's roll-up."""
     return f"daily/{kind}/date={date_of(day)}/{ledger}-{number}.parquet"
 
 
 def hour_manifest(hour: int, ledger: str, number: int) -> str:
-    """The manifest of an hour's files."""
+    """Return the path of the manifest of an hour's files."""
     return f"manifests/date={date_of(hour)}/{hour_stem(hour, ledger, number)}.json"
 
 
 def day_manifest(day: int, ledger: str, number: int) -> str:
-    """The manifest of a day's roll-ups."""
+    """Return the path of the manifest of a day's roll-ups."""
     return f"manifests/date={date_of(day)}/day-{ledger}-{number}.json"
 
 
 def removal(manifest: str) -> str:
-    """What says that retention took the files of a manifest away; the manifest itself stays."""
+    """Return the path of the marker that says retention deleted a manifest's files; the manifest itself stays."""
     return manifest.removesuffix(".json") + ".removed.json"
 
 
 def kind_of(where: Mapping[str, str]) -> str:
-    """The roll-up that knows these dimensions."""
+    """Return the kind of roll-up that has the dimensions in ``where``."""
     return "tables" if "table" in where else "cells"
 
 
 def subject_of(where: Mapping[str, str]) -> str:
-    """The name of whatever has these dimensions."""
+    """Return the canonical string for a set of dimension values, used as a key in the index."""
     return msgspec.json.encode(where, order="sorted").decode()

@@ -1,7 +1,7 @@
-"""What a manifest says of the files that it names, and that it is itself whole (pure).
+"""The manifest format: a checksummed list of the history's Parquet files for one hour or day (pure).
 
-Manifests of one ledger are numbered and each holds the digest of the one before, so that none can be changed, taken away
-or slipped in without it being seen.
+A ledger's manifests are numbered and each holds the digest of the previous one, so that changing, removing or inserting
+one is detected.
 """
 
 import hashlib
@@ -13,15 +13,15 @@ FORMAT = 1
 
 
 class HistoryUnavailable(OSError):
-    """The folder or bucket cannot be read or written; the text says why."""
+    """The history's folder or bucket cannot be read or written; the message gives the cause."""
 
 
 class ManifestError(ValueError):
-    """Bytes that are no manifest, or not what was written."""
+    """The data is not a manifest, or does not match its digest."""
 
 
 class SealedVersion(msgspec.Struct, frozen=True, forbid_unknown_fields=True, array_like=True):
-    """One version of an interval that the files hold; ``rows`` of it over all zones (0: sealed as empty)."""
+    """One version of an interval in the files; ``rows`` is its row count over all zones (0: sealed as empty)."""
 
     start: int
     version: int
@@ -31,7 +31,7 @@ class SealedVersion(msgspec.Struct, frozen=True, forbid_unknown_fields=True, arr
 
 
 class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A file: its path below the root, its kind (``intervals`` or a roll-up), size, SHA-256, rows and the sum of each count."""
+    """One file in a manifest: relative path, kind (``intervals`` or a roll-up), size, SHA-256, rows and column sums."""
 
     path: str
     kind: str
@@ -42,7 +42,11 @@ class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
 
 
 class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """``number`` counts the files of a span (an hour or a day), ``serial`` all manifests of the ledger, both from 1."""
+    """The list of files (``parts``) written for an hour or a day, and the interval versions that they hold.
+
+    ``number`` counts the manifests of that span and ``serial`` all manifests of the ledger, both from 1. ``previous``
+    is the digest of the preceding manifest.
+    """
 
     format: int = FORMAT
     ledger: str
@@ -57,19 +61,19 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     digest: str = ""
 
     def signed(self) -> Self:
-        """With the digest of all the rest, as it will be read: a whole number of seconds is a float then."""
-        read = msgspec.json.decode(msgspec.json.encode(self), type=type(self))
-        return msgspec.structs.replace(read, digest=read._digest())
+        """Return a copy with its digest set, computed after a JSON round trip that turns integer times into floats."""
+        decoded = msgspec.json.decode(msgspec.json.encode(self), type=type(self))
+        return msgspec.structs.replace(decoded, digest=decoded._digest())
 
     def _digest(self) -> str:
         return hashlib.sha256(msgspec.json.encode(msgspec.structs.replace(self, digest=""))).hexdigest()
 
     def encode(self) -> bytes:
-        """As it is stored."""
+        """Encode the manifest as stored: indented JSON."""
         return msgspec.json.format(msgspec.json.encode(self), indent=1) + b"\n"
 
     def of_kind(self, kind: str) -> list[Part]:
-        """Its files of one kind."""
+        """Return the manifest's files of one kind."""
         return [part for part in self.parts if part.kind == kind]
 
 
@@ -77,7 +81,7 @@ _DECODER = msgspec.json.Decoder(Manifest)
 
 
 def decode(data: bytes) -> Manifest:
-    """A stored manifest; raises :class:`ManifestError` when it is not what was written."""
+    """Decode a stored manifest and verify its digest; raises :class:`ManifestError`."""
     try:
         manifest = _DECODER.decode(data)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:

@@ -1,4 +1,8 @@
-"""Which files answer a question: the newest version of each interval, or what was known then, and nothing twice (pure)."""
+"""Choose the history files to read for a query, so that each interval is read once, at the right version (pure).
+
+That is the newest version, or the newest up to a requested one. The choice is made from manifests, which list the files
+of an hour or a day. Daily roll-ups (pre-summed files) are preferred where they are up to date.
+"""
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -8,12 +12,12 @@ from collector.history.manifest import Manifest, SealedVersion
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Wanted = dict[int, int]
-"""Start of an interval → the version of it that is wanted."""
+"""The version to read of each interval, by interval start."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reading:
-    """``manifest``'s files hold these versions of these intervals; ``whole``: they hold nothing else."""
+    """The interval versions (``wanted``) to read from a manifest's files; ``whole`` means that they hold no others."""
 
     manifest: Manifest
     wanted: Wanted
@@ -22,77 +26,80 @@ class Reading:
 
 @dataclass(slots=True)
 class Known:
-    """All manifests of a history, by ledger; what retention removed is left out."""
+    """All manifests of a history, indexed by ledger and time; those whose files retention removed are left out."""
 
     manifests: dict[str, Manifest] = field(default_factory=dict)
-    """By path."""
+    """The manifests by path."""
     _versions: dict[str, dict[int, dict[int, dict[int, Manifest]]]] = field(default_factory=dict)
     """Ledger → day → start → version → the hour's manifest."""
     _newest: dict[tuple[str, int], Wanted] = field(default_factory=dict)
     _days: dict[tuple[str, int], list[tuple[Manifest, Wanted]]] = field(default_factory=dict)
-    """Ledger and day → the day's roll-ups and what they hold, oldest first."""
+    """Ledger and day → the day's roll-up manifests and the versions that each holds, oldest first."""
 
     def add(self, path: str, manifest: Manifest) -> None:
-        """Take in one more."""
+        """Add a manifest to the catalog."""
         self.manifests[path] = manifest
         if manifest.seconds == DAY_SECONDS:
             days = self._days.setdefault((manifest.ledger, manifest.start), [])
-            days.append((manifest, {one.start: one.version for one in manifest.versions}))
-            days.sort(key=lambda one: one[0].number)
+            days.append((manifest, {sealed.start: sealed.version for sealed in manifest.versions}))
+            days.sort(key=lambda entry: entry[0].number)
             return
         day = day_of(manifest.start)
         by_start = self._versions.setdefault(manifest.ledger, {}).setdefault(day, {})
         newest = self._newest.setdefault((manifest.ledger, day), {})
-        for one in manifest.versions:
-            by_start.setdefault(one.start, {})[one.version] = manifest
-            newest[one.start] = max(newest.get(one.start, 0), one.version)
+        for sealed in manifest.versions:
+            by_start.setdefault(sealed.start, {})[sealed.version] = manifest
+            newest[sealed.start] = max(newest.get(sealed.start, 0), sealed.version)
 
     def ledgers(self) -> list[str]:
-        """Whose files there are."""
+        """Return the names of the ledgers that have files in the history."""
         return sorted(self._versions)
 
     def newest(self, ledger: str, start: int, asked: int | None = None) -> int:
-        """The version of an interval that holds, at most ``asked``; 0: none."""
+        """Return an interval's newest version up to ``max_version``; 0 if there is none."""
         versions = self._versions.get(ledger, {}).get(day_of(start), {}).get(start, {})
-        return max((one for one in versions if asked is None or one <= asked), default=0)
+        return max((version for version in versions if asked is None or version <= asked), default=0)
 
     def starts(self, ledger: str, first: int, end: float) -> list[int]:
-        """The intervals of ``[first, end)`` that are known."""
+        """Return the starts of the history's intervals in ``[first, end)``."""
         days = self._versions.get(ledger, {})
         return sorted(s for day in days if first - DAY_SECONDS < day < end for s in days[day] if first <= s < end)
 
     @property
     def end(self) -> int:
-        """Where the newest hour of all ends; 0: there is none."""
+        """The end of the newest span of any ledger; 0 if there is none."""
         return max((m.start + m.seconds for m in self.manifests.values()), default=0)
 
     def hours(self, ledger: str, wanted: Wanted) -> list[Reading]:
-        """The hours' files that hold ``wanted``."""
-        found: dict[int, Reading] = {}
+        """Return the reads of hourly files that cover ``wanted``."""
+        by_serial: dict[int, Reading] = {}
         by_day = self._versions.get(ledger, {})
         for start, version in wanted.items():
             manifest = by_day.get(day_of(start), {}).get(start, {}).get(version)
             if manifest is not None:
-                found.setdefault(manifest.serial, Reading(manifest, {}, whole=False)).wanted[start] = version
-        return [Reading(one.manifest, one.wanted, _is_whole(one)) for one in found.values()]
+                by_serial.setdefault(manifest.serial, Reading(manifest, {}, whole=False)).wanted[start] = version
+        return [Reading(read.manifest, read.wanted, _is_whole(read)) for read in by_serial.values()]
 
     def rollups(self, ledger: str, first: int, end: float, asked: int | None, leave: frozenset[int]) -> list[Reading]:
-        """The roll-ups that answer for ``[first, end)``, those of whole days where they hold what is wanted; not for ``leave``."""
-        found: list[Reading] = []
+        """Return the roll-up reads for ``[first, end)``, skipping the intervals in ``leave``.
+
+        A daily roll-up is used where it holds the wanted versions, and hourly ones otherwise.
+        """
+        reads: list[Reading] = []
         for day in sorted(self._versions.get(ledger, {})):
             if not first - DAY_SECONDS < day < end:
                 continue
             wanted = self._wanted(ledger, day, asked)
             if first <= day and day + DAY_SECONDS <= end and leave.isdisjoint(wanted):
-                cut = wanted
+                in_span = wanted
             else:
-                cut = {s: v for s, v in wanted.items() if first <= s < end and s not in leave}
-            fitting = next((m for m, held in reversed(self._days.get((ledger, day), ())) if held == wanted), None)
-            if fitting is None:
-                found += self.hours(ledger, cut)
-            elif cut:
-                found.append(Reading(fitting, cut, whole=len(cut) == len(wanted)))
-        return found
+                in_span = {s: v for s, v in wanted.items() if first <= s < end and s not in leave}
+            daily = next((m for m, held in reversed(self._days.get((ledger, day), ())) if held == wanted), None)
+            if daily is None:
+                reads += self.hours(ledger, in_span)
+            elif in_span:
+                reads.append(Reading(daily, in_span, whole=len(in_span) == len(wanted)))
+        return reads
 
     def _wanted(self, ledger: str, day: int, asked: int | None) -> Wanted:
         if asked is None:
@@ -101,33 +108,33 @@ class Known:
         return {start: version for start in starts if (version := self.newest(ledger, start, asked))}
 
     def day_is_due(self, ledger: str, day: int) -> bool:
-        """Whether a day is complete, and no roll-up holds its newest versions."""
+        """Return whether a day is complete and no daily roll-up holds its newest versions yet."""
         newest = self._newest.get((ledger, day), {})
         complete = len(newest) == DAY_SECONDS // INTERVAL_SECONDS
         return complete and all(held != newest for _, held in self._days.get((ledger, day), ()))
 
     def newest_of_day(self, ledger: str, day: int) -> list[SealedVersion]:
-        """What holds of a day, for its roll-up's manifest."""
-        found = []
+        """Return the newest version of each of a day's intervals, for the manifest of its roll-up."""
+        newest = []
         for start, version in sorted(self._newest.get((ledger, day), {}).items()):
             held = self._versions[ledger][day][start][version].versions
-            found.append(next(one for one in held if (one.start, one.version) == (start, version)))
-        return found
+            newest.append(next(sealed for sealed in held if (sealed.start, sealed.version) == (start, version)))
+        return newest
 
     def next_number(self, ledger: str, start: int, seconds: int) -> int:
-        """The number of the next file of a span."""
+        """Return the number of the next file of an hour or a day."""
         return 1 + max((m.number for m in self.of_span(ledger, start, seconds)), default=0)
 
     def of_span(self, ledger: str, start: int, seconds: int) -> list[Manifest]:
-        """All manifests of an hour or a day, oldest first."""
+        """Return all manifests of an hour or a day, oldest first."""
         if seconds == DAY_SECONDS:
             return [manifest for manifest, _ in self._days.get((ledger, start), ())]
         by_start = self._versions.get(ledger, {}).get(day_of(start), {})
-        found = {m.serial: m for s, held in by_start.items() if hour_of(s) == start for m in held.values()}
-        return [found[serial] for serial in sorted(found)]
+        by_serial = {m.serial: m for s, held in by_start.items() if hour_of(s) == start for m in held.values()}
+        return [by_serial[serial] for serial in sorted(by_serial)]
 
     def days(self, ledger: str) -> Iterable[int]:
-        """The days that there is something of."""
+        """Return the starts of the days that have any data."""
         return sorted(self._versions.get(ledger, {}))
 
 

@@ -1,4 +1,8 @@
-"""Questions to the history: one interval as it was sealed, sums from the roll-ups, or what the index says of one subject (shell)."""
+"""Query the ledger's Parquet history: one sealed interval, totals, or availability counts (shell).
+
+Totals come from roll-ups (files summed by table, or by zone and endpoint). Availability comes from a SQLite index of
+those files where possible. Manifests list the files that exist.
+"""
 
 import logging
 import math
@@ -31,7 +35,7 @@ from fivenines_core.wire.totals import KINDS, Totals, merged
 logger = logging.getLogger("collector.history")
 
 READERS = 4
-"""Files read at a time: they wait for a disk or a bucket more than for a core."""
+"""The number of files read at a time; reading waits more for the disk or bucket than for the CPU."""
 KEPT_MAX, KEPT_BYTES_MAX = 8, 32 * 1024 * 1024
 AGAIN_SECONDS = 10.0
 
@@ -41,7 +45,7 @@ T = TypeVar("T")
 
 
 class History:
-    """Knows the manifests; :meth:`refresh` looks for new ones. May be used from several threads."""
+    """Thread-safe reader of a history. It keeps the manifests in memory; :meth:`refresh` loads new ones."""
 
     def __init__(self, store: Store, index: Index | None = None) -> None:
         self.store = store
@@ -54,18 +58,21 @@ class History:
         self._is_known = False
         self._unknown: tuple[float, str] | None = None
         self._readers = ThreadPoolExecutor(READERS, thread_name_prefix="history")
-        # A question about one table must not wait for the files of a whole report.
+        # A query about one table must not wait for the files of a whole report.
         self._quick_readers = ThreadPoolExecutor(READERS, thread_name_prefix="history-quick")
 
     def close(self) -> None:
-        """Wait for what is being read."""
+        """Wait for running reads, then close the index."""
         for readers in (self._readers, self._quick_readers):
             readers.shutdown(wait=True, cancel_futures=True)
         if self._index is not None:
             self._index.close()
 
     def know(self) -> None:
-        """Read the manifests, if that was never done; raises as :meth:`refresh`. A store that failed just now is not asked again."""
+        """Load the manifests unless already loaded; raises as :meth:`refresh`.
+
+        A recent failure is raised without a retry.
+        """
         if self._is_known:
             return
         if self._unknown is not None and time.monotonic() - self._unknown[0] < AGAIN_SECONDS:
@@ -77,41 +84,46 @@ class History:
             raise
 
     def recall(self) -> None:
-        """Know what the index knows: a question that comes first need not wait for the manifests. :meth:`refresh` brings what is new."""
+        """Load the manifests cached in the index, so that the first query need not wait for :meth:`refresh`."""
         try:
-            kept = {path: manifest.decode(body) for path, body in (self._ask_index(Index.manifests) or {}).items()}
+            cached = {path: manifest.decode(body) for path, body in (self._ask_index(Index.manifests) or {}).items()}
         except ManifestError as error:
             logger.warning("the history is read anew, its index holds a damaged manifest: %s", error)
             return
         with self._lock:
-            for path, one in kept.items():
-                self.known.add(path, one)
-            self._seen |= set(kept)
-            self._is_known = bool(kept)
+            for path, cached_manifest in cached.items():
+                self.known.add(path, cached_manifest)
+            self._seen |= set(cached)
+            self._is_known = bool(cached)
 
     def index_next(self, ledger: str) -> bool:
-        """Take one more file into the index, the newest first, or let go of those that answer nothing any more; False: all is done.
+        """Index one more manifest's files, newest first; if none is left, prune the index and return False.
 
         Raises as :meth:`refresh`.
         """
-        have = self._ask_index(Index.files)
-        if have is None:
+        indexed = self._ask_index(Index.files)
+        if indexed is None:
             return False
         self.know()
         wanted = {
-            one.manifest.digest: one for one in self.known.rollups(ledger, 0, math.inf, None, frozenset()) if one.whole
+            read.manifest.digest: read
+            for read in self.known.rollups(ledger, 0, math.inf, None, frozenset())
+            if read.whole
         }
-        missing = [one for digest, one in wanted.items() if digest not in have]
+        missing = [read for digest, read in wanted.items() if digest not in indexed]
         if missing:
-            newest = max(missing, key=lambda one: one.manifest.start).manifest
-            said = self.said_by(newest)
-            self._ask_index(lambda index: index.learn(newest, said))
-        elif old := have - wanted.keys():
-            self._ask_index(lambda index: index.forget(old))
+            newest = max(missing, key=lambda read: read.manifest.start).manifest
+            by_name = self.said_by(newest)
+            self._ask_index(lambda index: index.learn(newest, by_name))
+        elif obsolete := indexed - wanted.keys():
+            self._ask_index(lambda index: index.forget(obsolete))
         return bool(missing)
 
     def _ask_index(self, work: Callable[[Index], T]) -> T | None:
-        """None without an index. One that fails is done without, and made anew at the next start: files say the same."""
+        """Run ``work`` on the index; return None if there is none.
+
+        An index that fails is discarded, and rebuilt at the next start. The files hold the same data.
+        """
         if self._index is None:
             return None
         try:
@@ -123,17 +135,17 @@ class History:
             return None
 
     def said_by(self, one: Manifest) -> dict[str, list[Share]]:
-        """What the files of a manifest say of everything that can be asked about."""
-        found: dict[str, list[Share]] = {}
+        """Read a manifest's roll-ups and return the partial availability counts of every subject in them."""
+        counts: dict[str, list[Share]] = {}
         for kind in ROLLUPS:
             everything = Reading(one, {}, whole=True)
             tables = [self._read(part.path, _COLUMNS[kind], {}, everything) for part in one.of_kind(kind)]
             for totals in (totals_of(kind, table) for table in tables if table.num_rows):
-                found |= by_subject(totals)
-        return found
+                counts |= by_subject(totals)
+        return counts
 
     def refresh(self) -> None:
-        """Take in the manifests that are new, and forget those whose files retention removed.
+        """Load new manifests, and forget those whose files retention removed.
 
         Raises :class:`collector.history.store.HistoryUnavailable`, or :class:`collector.history.manifest.ManifestError`.
         """
@@ -153,7 +165,7 @@ class History:
             self._is_known = True
 
     def add(self, one: Manifest) -> None:
-        """A manifest that was just written by this process."""
+        """Add a manifest that this process has just written."""
         naming = layout.day_manifest if one.seconds == DAY_SECONDS else layout.hour_manifest
         path = naming(one.start, one.ledger, one.number)
         with self._lock:
@@ -163,18 +175,18 @@ class History:
                 self._ask_index(lambda index: index.keep_manifests({path: one.encode()}))
 
     def interval(self, ledger: str, start: int, version: int) -> tuple[list[Series], Table]:
-        """A version as it was sealed: series, and a table whose first column is an index into them."""
+        """Return one sealed version of an interval: its series, and a table whose first column indexes them."""
         zones: dict[str, pa.Table] = {}
-        for one in self.known.hours(ledger, {start: version}):
-            for part in one.manifest.of_kind("intervals"):
+        for read in self.known.hours(ledger, {start: version}):
+            for part in read.manifest.of_kind("intervals"):
                 table = self._whole(part.path)
-                table = arrow.pick(table, _is_wanted(table, one)) if table.num_rows else table
+                table = arrow.pick(table, _is_wanted(table, read)) if table.num_rows else table
                 if table.num_rows:
                     zones[layout.zone_of(part.path)] = table
         return arrow.series_and_table(zones)
 
     def _whole(self, path: str) -> pa.Table:
-        """A whole file; the last few that are not large are kept, for who asks for an interval asks for the next one, too."""
+        """Read a whole file. The last few small ones are cached, because the next interval is usually requested too."""
         with self._lock:
             if path in self._kept:
                 return self._kept[path]
@@ -198,13 +210,16 @@ class History:
         where: Mapping[str, str] | None = None,
         leave: frozenset[int] = frozenset(),
     ) -> Totals:
-        """Sums of the intervals that begin in ``[start, end)``, of all ``ledgers`` together; ``where``: dimensions of the roll-up."""
-        readings = [
-            one
+        """Return the sums of the intervals that begin in ``[start, end)``, over all ``ledgers``.
+
+        ``where`` filters by dimensions of the roll-up; the intervals in ``leave`` are skipped.
+        """
+        reads = [
+            read
             for ledger in (self.known.ledgers() if ledgers is None else ledgers)
-            for one in self.known.rollups(ledger, interval_of(start), end, version, leave)
+            for read in self.known.rollups(ledger, interval_of(start), end, version, leave)
         ]
-        return self._latency(readings, where or {}) if kind == "latency" else self._totals(kind, readings, where or {})
+        return self._latency(reads, where or {}) if kind == "latency" else self._totals(kind, reads, where or {})
 
     def shares(
         self,
@@ -216,47 +231,53 @@ class History:
         where: Mapping[str, str],
         leave: frozenset[int],
     ) -> list[Share]:
-        """What one ledger's intervals that begin in ``[start, end)`` say of one subject; files that the index does not know are read."""
+        """Return one ledger's partial availability counts for ``where``, over intervals beginning in ``[start, end)``.
+
+        They come from the index; files that it does not cover are read directly.
+        """
         first = interval_of(start)
-        readings = self.known.rollups(ledger, first, end, version, leave)
-        known = self._ask_index(lambda index: index.shares(where, first - DAY_SECONDS, end)) or {}
-        rest = [one for one in readings if not one.whole or one.manifest.digest not in known]
-        found = [share for one in readings if one.whole for share in known.get(one.manifest.digest, ())]
-        return found + (shares(self._totals(kind_of(where), rest, where)).get(0, []) if rest else [])
+        reads = self.known.rollups(ledger, first, end, version, leave)
+        indexed = self._ask_index(lambda index: index.shares(where, first - DAY_SECONDS, end)) or {}
+        unindexed = [read for read in reads if not read.whole or read.manifest.digest not in indexed]
+        from_index = [counts for read in reads if read.whole for counts in indexed.get(read.manifest.digest, ())]
+        return from_index + (shares(self._totals(kind_of(where), unindexed, where)).get(0, []) if unindexed else [])
 
     def _totals(self, kind: str, readings: Sequence[Reading], where: Mapping[str, str]) -> Totals:
-        jobs = [(part.path, one) for one in readings for part in one.manifest.of_kind(kind)]
+        jobs = [(part.path, read) for read in readings for part in read.manifest.of_kind(kind)]
         readers = self._quick_readers if where else self._readers
         tables = list(readers.map(lambda job: self._read(job[0], _COLUMNS[kind], where, job[1]), jobs))
-        found = [table for table in tables if table.num_rows]
-        if not found:
+        non_empty = [table for table in tables if table.num_rows]
+        if not non_empty:
             return Totals.empty(kind)
-        return merged([totals_of(kind, pa.concat_tables(found).unify_dictionaries())])
+        return merged([totals_of(kind, pa.concat_tables(non_empty).unify_dictionaries())])
 
     def _latency(self, readings: Iterable[Reading], where: Mapping[str, str]) -> Totals:
-        """From the files of every series: no roll-up has latencies. They are large, so each is added up as soon as it is read."""
+        """Sum latencies from the per-series files, as no roll-up has them.
 
-        def summed(job: tuple[str, Reading]) -> Totals:
+        Each file is large, so it is summed at once.
+        """
+
+        def sum_file(job: tuple[str, Reading]) -> Totals:
             table = self._read(job[0], _COLUMNS["latency"], where, job[1])
             return merged([totals_of("latency", table)]) if table.num_rows else Totals.empty("latency")
 
-        hours = [hour for one in readings for hour in self.known.hours(one.manifest.ledger, one.wanted)]
-        jobs = [(part.path, one) for one in hours for part in one.manifest.of_kind("intervals")]
-        return merged([Totals.empty("latency"), *self._readers.map(summed, jobs)])
+        hours = [hour for read in readings for hour in self.known.hours(read.manifest.ledger, read.wanted)]
+        jobs = [(part.path, read) for read in hours for part in read.manifest.of_kind("intervals")]
+        return merged([Totals.empty("latency"), *self._readers.map(sum_file, jobs)])
 
     def day_rollups(self, ledger: str, day: int) -> dict[str, pa.Table]:
-        """The newest versions of a day out of the hours' roll-ups, in the order of a file."""
-        found = {}
+        """Combine the newest versions of a day from its hourly roll-ups, sorted for writing."""
+        by_kind = {}
         wanted = {s: self.known.newest(ledger, s) for s in range(day, day + DAY_SECONDS, INTERVAL_SECONDS)}
         for kind, by in ROLLUPS.items():
-            readings = self.known.hours(ledger, {s: v for s, v in wanted.items() if v})
-            tables = [self._read(part.path, None, {}, one) for one in readings for part in one.manifest.of_kind(kind)]
-            whole = pa.concat_tables(tables).unify_dictionaries().combine_chunks()
-            found[kind] = whole.take(arrow.order_of(whole, (*by, "start", "version")))
-        return found
+            reads = self.known.hours(ledger, {s: v for s, v in wanted.items() if v})
+            tables = [self._read(part.path, None, {}, read) for read in reads for part in read.manifest.of_kind(kind)]
+            combined = pa.concat_tables(tables).unify_dictionaries().combine_chunks()
+            by_kind[kind] = combined.take(arrow.order_of(combined, (*by, "start", "version")))
+        return by_kind
 
     def _read(self, path: str, columns: Iterable[str] | None, where: Mapping[str, str], wanted: Reading) -> pa.Table:
-        """The rows of a file that are wanted; row groups that cannot have any are not read."""
+        """Read the wanted rows of a file, skipping row groups that cannot contain any."""
         names = list(columns) if columns is not None else None
         with self.store.open(path) as source:
             footer = self._footers.of(path, source)
@@ -265,18 +286,18 @@ class History:
                 groups, columns=names, use_threads=False
             )
         for name, value in where.items():
-            codes, known = arrow.codes_of(table[name])
-            table = arrow.pick(table, codes == (known.index(value) if value in known else -1))
+            codes, values = arrow.codes_of(table[name])
+            table = arrow.pick(table, codes == (values.index(value) if value in values else -1))
         if not wanted.whole and table.num_rows:
             table = arrow.pick(table, _is_wanted(table, wanted))
         return table
 
 
 def _is_wanted(table: pa.Table, wanted: Reading) -> NDArray[np.bool_]:
-    """Rows whose interval is wanted, at the version that is."""
+    """Return a mask of the rows that belong to a wanted interval at its wanted version."""
     starts = np.array(sorted(wanted.wanted), dtype=np.int64)
     versions = np.array([wanted.wanted[start] for start in starts.tolist()], dtype=np.int64)
-    mine = arrow.starts_of(table)
-    place = np.minimum(np.searchsorted(starts, mine), len(starts) - 1)
-    found: NDArray[np.bool_] = (starts[place] == mine) & (versions[place] == arrow.numbers(table["version"]))
-    return found
+    row_starts = arrow.starts_of(table)
+    index = np.minimum(np.searchsorted(starts, row_starts), len(starts) - 1)
+    mask: NDArray[np.bool_] = (starts[index] == row_starts) & (versions[index] == arrow.numbers(table["version"]))
+    return mask

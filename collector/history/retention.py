@@ -1,4 +1,4 @@
-"""The collector's history over time: hours go into it, days get roll-ups, what is too old goes (shell)."""
+"""Background upkeep of the Parquet history: export sealed hours, write daily roll-ups, delete expired files (shell)."""
 
 import asyncio
 import logging
@@ -28,16 +28,16 @@ logger = logging.getLogger("collector.history")
 
 ROUND_SECONDS, BETWEEN_SECONDS = 5.0, 0.05
 GATHER_SECONDS = 600.0
-"""Late versions of an hour wait this long for others."""
+"""Late versions of an hour wait this long, so that several are exported together."""
 BITE = 24
-"""Sealed rows deleted at a time: each is up to some megabytes."""
+"""The number of sealed rows deleted or restored at a time; each is up to a few megabytes."""
 REMOVED_AT_ONCE = 24
 
 T = TypeVar("T")
 
 
 def open_history(config: CollectorConfig, index: Index | None = None) -> History | None:
-    """The history as configured; None when it is turned off. Raises ValueError for an address that is none."""
+    """Open the configured history, or return None if it is disabled. Raises ValueError for an invalid address."""
     if not config.history.enabled:
         return None
     url = config.history.url or str(config.data_dir / "history")
@@ -46,7 +46,10 @@ def open_history(config: CollectorConfig, index: Index | None = None) -> History
 
 
 class Keeper:
-    """Does one thing a round, so that a backlog keeps nobody waiting. What the store refuses is tried again."""
+    """Maintains the history one step per round, so that a backlog blocks nobody.
+
+    Failed storage operations are retried.
+    """
 
     def __init__(
         self,
@@ -70,19 +73,19 @@ class Keeper:
         self._problem = ""
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Run rounds until cancelled."""
         while True:
             done = False
             try:
                 done = await self.round(self._age.now(self._clock(), time.monotonic()))
             except StorageUnavailableError:
-                pass  # the writer has said so
+                pass  # the writer has logged it
             except Exception:
                 logger.exception("the history was not carried on; batches are taken all the same")
             await asyncio.sleep(BETWEEN_SECONDS if done else ROUND_SECONDS)
 
     async def round(self, at: float) -> bool:
-        """Whether something was done, so that there may be more. Raises nothing that the store's absence explains."""
+        """Run one round and return whether it did any work. An unavailable history is logged, not raised."""
         try:
             done = await self._round(at)
         except (HistoryUnavailable, ManifestError) as error:
@@ -110,17 +113,19 @@ class Keeper:
         return await asyncio.to_thread(self._history.index_next, name)
 
     async def close(self) -> None:
-        """Let go of the file."""
+        """Close the read connection to the ledger."""
         if self._database is not None:
             await asyncio.to_thread(self._database.close)
 
     async def _adopt(self) -> None:
-        """What was written before a crash, but not noted, counts."""
+        """Record the manifests that were written to the history, but not noted in the ledger, before a crash."""
         await asyncio.to_thread(self._history.refresh)
-        known = await self._writer.work(lambda ledger: _on(ledger, bookkeeping.recorded))
+        recorded_digests = await self._writer.work(lambda ledger: _on(ledger, bookkeeping.recorded))
         name = await self._writer.work(lambda ledger: _on(ledger, identity))
-        mine = [m for m in self._history.known.manifests.values() if m.ledger == name and _path(m) not in known]
-        for manifest in sorted(mine, key=lambda one: one.serial):
+        unrecorded = [
+            m for m in self._history.known.manifests.values() if m.ledger == name and _path(m) not in recorded_digests
+        ]
+        for manifest in sorted(unrecorded, key=lambda entry: entry.serial):
             await self._record(manifest)
         self._adopted = True
         logger.info("the history has %d manifests", len(self._history.known.manifests))
@@ -131,9 +136,9 @@ class Keeper:
         await self._writer.work(lambda ledger: _on(ledger, work))
 
     def _write_next(self, at: float) -> Manifest | None:
-        """On a thread of its own: the files of the next hour, else the roll-ups of the next day."""
+        """Write the next due hour or, if there is none, the next due day's roll-ups. Runs on a worker thread."""
         database = self._reading()
-        place = bookkeeping.place(database)
+        position = bookkeeping.place(database)
         hour = bookkeeping.hour_due(
             database,
             at,
@@ -141,20 +146,20 @@ class Keeper:
             gather=GATHER_SECONDS,
             oldest=at - self._config.interval_retention_seconds,
         )
-        known = self._history.known
+        catalog = self._history.known
         if hour is not None:
             self._dimensions.learn(series for _, series in read_series(database, after=len(self._dimensions)))
             sealed = bookkeeping.sealed_of(database, hour)
-            number = known.next_number(place.ledger, hour, HOUR_SECONDS)
-            manifest = self._files.write_hour(place, hour, number, sealed, self._dimensions, at=at)
+            number = catalog.next_number(position.ledger, hour, HOUR_SECONDS)
+            manifest = self._files.write_hour(position, hour, number, sealed, self._dimensions, at=at)
             logger.info("hour %d is in the history: %d versions, file %d", hour, len(sealed), number)
             return manifest
-        day = next((day for day in known.days(place.ledger) if known.day_is_due(place.ledger, day)), None)
+        day = next((day for day in catalog.days(position.ledger) if catalog.day_is_due(position.ledger, day)), None)
         if day is None:
             return None
-        rollups = self._history.day_rollups(place.ledger, day)
-        number = known.next_number(place.ledger, day, DAY_SECONDS)
-        return self._files.write_day(place, day, number, known.newest_of_day(place.ledger, day), rollups, at=at)
+        rollups = self._history.day_rollups(position.ledger, day)
+        number = catalog.next_number(position.ledger, day, DAY_SECONDS)
+        return self._files.write_day(position, day, number, catalog.newest_of_day(position.ledger, day), rollups, at=at)
 
     def _reading(self) -> sqlite3.Connection:
         if self._database is None:
@@ -164,7 +169,7 @@ class Keeper:
         return self._database
 
     async def _restore(self, at: float) -> None:
-        """Bring back what a next version needs, and only the history has: an exclusion may reach back for months."""
+        """Copy back the versions that resealing needs and only the history has: an exclusion may reach back months."""
         for start, version in (await self._writer.work(Ledger.absent))[:BITE]:
             name = await self._writer.work(lambda ledger: _on(ledger, identity))
             names, table = await asyncio.to_thread(self._history.interval, name, start, version)
@@ -178,24 +183,26 @@ class Keeper:
         return await self._writer.work(lambda ledger: _on(ledger, work)) > 0
 
     async def _remove(self, at: float) -> bool:
-        """Retention: first the word that the files are gone, then the files; the manifest stays as the proof that they were."""
+        """Delete the files of expired manifests. Each manifest stays, as proof that its files existed."""
         before = at - self._config.interval_retention_seconds
         name = await self._writer.work(lambda ledger: _on(ledger, identity))
-        known = self._history.known.manifests
-        old = [m for m in known.values() if m.ledger == name and m.start + m.seconds <= before][:REMOVED_AT_ONCE]
-        for manifest in old:
+        manifests = self._history.known.manifests
+        expired = [m for m in manifests.values() if m.ledger == name and m.start + m.seconds <= before][
+            :REMOVED_AT_ONCE
+        ]
+        for manifest in expired:
             await asyncio.to_thread(remove_files, self._history, manifest, at)
             work = partial(bookkeeping.removed, path=_path(manifest), at=at)
             await self._writer.work(lambda ledger, work=work: _on(ledger, work))  # type: ignore[misc]
-        if old:
+        if expired:
             await asyncio.to_thread(self._history.refresh)
-        return bool(old)
+        return bool(expired)
 
 
 def remove_files(history: History, manifest: Manifest, at: float) -> None:
-    """Take a manifest's files away, saying so first."""
-    word = b'{"removed_at": %d, "why": "retention"}\n' % int(at)
-    history.store.write(layout.removal(_path(manifest)), word)
+    """Write the removal marker, then delete the manifest's files."""
+    marker = b'{"removed_at": %d, "why": "retention"}\n' % int(at)
+    history.store.write(layout.removal(_path(manifest)), marker)
     for part in manifest.parts:
         history.store.delete(part.path)
 

@@ -1,6 +1,6 @@
-"""The history's files: a folder, or a bucket by S3's protocol (shell).
+"""File storage for the ledger's Parquet history: a local folder or an S3-compatible bucket (shell).
 
-A file appears whole or not at all: in a folder by rename after fsync, in a bucket because a PUT is atomic.
+Writes are atomic: in a folder by rename after fsync, in a bucket because a PUT is atomic.
 """
 
 import os
@@ -17,7 +17,7 @@ from fivenines_core.io.durable_files import make_folder, sync_folder
 
 
 class Store:
-    """Paths are below the root, with ``/``. Methods block; they may be called from several threads."""
+    """A folder or bucket. Paths are relative to its root and use ``/``. Methods block and are thread-safe."""
 
     def __init__(self, filesystem: Any, root: str, *, is_local: bool, address: str) -> None:
         self._fs = filesystem
@@ -26,7 +26,7 @@ class Store:
         self.address = address
 
     def write(self, path: str, data: bytes) -> None:
-        """Durable and visible under ``path`` on return; raises :class:`HistoryUnavailable`."""
+        """Write a file, durable and visible under ``path`` on return; raises :class:`HistoryUnavailable`."""
         try:
             if self._is_local:
                 _write_file(Path(self._root) / path, data)
@@ -37,7 +37,7 @@ class Store:
             raise HistoryUnavailable(f"{self.address}: {path} cannot be written: {error}") from error
 
     def read(self, path: str) -> bytes:
-        """The whole file; raises :class:`FileNotFoundError` or :class:`HistoryUnavailable`."""
+        """Read a whole file; raises :class:`FileNotFoundError` or :class:`HistoryUnavailable`."""
         try:
             with self._fs.open_input_stream(self._at(path)) as stream:
                 return bytes(stream.read())
@@ -47,22 +47,22 @@ class Store:
             raise HistoryUnavailable(f"{self.address}: {path} cannot be read: {error}") from error
 
     def open(self, path: str) -> Any:
-        """For random access (a pyarrow file); raises :class:`FileNotFoundError`."""
+        """Open a pyarrow file for random access; raises :class:`FileNotFoundError`."""
         if self._is_local:
             return pa.memory_map(self._at(path))
         return self._fs.open_input_file(self._at(path))
 
     def list(self, folder: str = "") -> list[str]:
-        """All files below ``folder``, sorted; none when there is no such folder."""
+        """Return the sorted paths of all files below ``folder``; empty if there is no such folder."""
         selector = fs.FileSelector(self._at(folder).rstrip("/"), recursive=True, allow_not_found=True)
         try:
-            found = self._fs.get_file_info(selector)
+            entries = self._fs.get_file_info(selector)
         except (OSError, pa.ArrowException) as error:
             raise HistoryUnavailable(f"{self.address} cannot be listed: {error}") from error
-        return sorted(one.path[len(self._root) + 1 :] for one in found if one.type == fs.FileType.File)
+        return sorted(entry.path[len(self._root) + 1 :] for entry in entries if entry.type == fs.FileType.File)
 
     def delete(self, path: str) -> None:
-        """Take a file away; it is well when it is gone already."""
+        """Delete a file; it is no error if it does not exist."""
         try:
             self._fs.delete_file(self._at(path))
         except FileNotFoundError:
@@ -76,23 +76,23 @@ class Store:
 
 def _write_file(path: Path, data: bytes) -> None:
     make_folder(path.parent)
-    part = path.with_name(f".{path.name}.{uuid.uuid4().hex}.part")
+    temporary = path.with_name(f".{path.name}.{uuid.uuid4().hex}.part")
     try:
-        with part.open("wb") as file:
+        with temporary.open("wb") as file:
             file.write(data)
             file.flush()
             os.fsync(file.fileno())
-        part.replace(path)
+        temporary.replace(path)
     except BaseException:
-        part.unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)
         raise
     sync_folder(path.parent)
 
 
 def open_store(address: str, *, endpoint_url: str | None = None, region: str | None = None) -> Store:
-    """``s3://BUCKET/PREFIX``, ``file:///PATH`` or a path. Credentials of S3 come from the environment, as with every AWS SDK.
+    """Open the store at ``s3://BUCKET/PREFIX``, ``file:///PATH`` or a path; raises ValueError for any other address.
 
-    Raises ValueError for another kind of address.
+    S3 credentials come from the environment, as with every AWS SDK.
     """
     if not address.startswith("s3://"):
         if "://" in address and not address.startswith("file://"):

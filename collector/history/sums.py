@@ -1,4 +1,8 @@
-"""Rows of a roll-up as totals, and what they say of each subject that can be asked about (pure)."""
+"""Convert rows of the history's roll-up files to totals, and split totals by subject (pure).
+
+A roll-up holds counts summed by table, or by zone and endpoint. A subject is something whose availability can be
+queried: a table, a zone, an endpoint, a zone and endpoint, or everything.
+"""
 
 import msgspec
 import numpy as np
@@ -16,31 +20,31 @@ SUBJECTS: dict[str, tuple[tuple[str, ...], ...]] = {
     "tables": (("table",),),
     "cells": (("zone", "endpoint"), ("zone",), ("endpoint",), ()),
 }
-"""By roll-up: the dimensions by which availability is asked for; none: all together."""
+"""For each roll-up, the sets of dimensions by which availability can be queried; the empty set means everything."""
 
 
 def by_subject(totals: Totals) -> dict[str, list[Share]]:
-    """What the totals say of each subject."""
-    found: dict[str, list[Share]] = {}
+    """Return the partial availability counts of each subject in ``totals``."""
+    by_name: dict[str, list[Share]] = {}
     for names in SUBJECTS[totals.kind]:
         wheres = [{name: getattr(key, name) for name in names} for key in totals.keys]
         subjects = ["" if None in where.values() else subject_of(where) for where in wheres]
         numbers = {subject: number for number, subject in enumerate(sorted(set(subjects) - {""}))}
-        known = shares(totals, [numbers.get(subject, -1) for subject in subjects])
-        found |= {subject: known[number] for subject, number in numbers.items() if number in known}
-    return found
+        by_number = shares(totals, [numbers.get(subject, -1) for subject in subjects])
+        by_name |= {subject: by_number[number] for subject, number in numbers.items() if number in by_number}
+    return by_name
 
 
 def totals_of(kind: str, table: pa.Table) -> Totals:
-    """The rows as they are; what has equal keys is not added up yet."""
+    """Convert an Arrow table to totals row by row, without summing rows that have equal keys."""
     table = table.combine_chunks()
     names = (*SUMMED[kind], "recused", "excluded")
     combined = np.zeros(table.num_rows, dtype=np.int64)
     values: list[list[object]] = []
     for name in names:
-        codes, known = _codes(table[name])
-        combined = combined * len(known) + codes
-        values.append(known)
+        codes, distinct_values = _codes(table[name])
+        combined = combined * len(distinct_values) + codes
+        values.append(distinct_values)
     distinct, key = np.unique(combined, return_inverse=True)
     keys = _keys(names, values, distinct)
     counts = np.array([numbers(table[name]) for name in KINDS[kind]], dtype=np.int64)
@@ -50,14 +54,17 @@ def totals_of(kind: str, table: pa.Table) -> Totals:
 
 
 def _codes(column: pa.ChunkedArray) -> tuple[Ints, list[object]]:
-    """A column as codes and what they mean; the last one may be None."""
+    """Return a column's integer codes and the value of each code; the last value may be None."""
     if pa.types.is_boolean(column.type):
         return numbers(column).astype(np.int64), [False, True]
-    codes, known = codes_of(column)
-    return codes, [*known, None]
+    codes, values = codes_of(column)
+    return codes, [*values, None]
 
 
 def _keys(names: tuple[str, ...], values: list[list[object]], combined: Ints) -> tuple[TotalKey, ...]:
-    codes = np.unravel_index(combined, [len(known) for known in values])
-    columns = [[known[code] for code in its.tolist()] for known, its in zip(values, codes, strict=True)]
+    codes = np.unravel_index(combined, [len(column_values) for column_values in values])
+    columns = [
+        [column_values[code] for code in column_codes.tolist()]
+        for column_values, column_codes in zip(values, codes, strict=True)
+    ]
     return tuple(msgspec.convert(dict(zip(names, row, strict=True)), TotalKey) for row in zip(*columns, strict=True))

@@ -1,4 +1,7 @@
-"""Sealed intervals become Parquet files; each is read back before its manifest is written, and the manifest is last (shell)."""
+"""Write sealed ledger intervals to the history as Parquet files (shell).
+
+Each file is read back and verified. The manifest that lists the files is written last, and only then do they count.
+"""
 
 import hashlib
 from collections.abc import Sequence
@@ -15,7 +18,7 @@ from collector.ledger.columns import Table
 
 @dataclass(frozen=True, slots=True)
 class SealedTable:
-    """A sealed version to write; the first column of ``table`` is a series number."""
+    """A sealed version of an interval, ready to write; the first column of ``table`` is a series id."""
 
     start: int
     version: int
@@ -26,7 +29,7 @@ class SealedTable:
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where in the ledger's chain of manifests the next one comes: its serial number and the digest of the one before."""
+    """The position of a ledger's next manifest in its chain: its serial number and the digest of the previous one."""
 
     ledger: str
     serial: int
@@ -42,9 +45,12 @@ class HistoryWriter:
     def write_hour(
         self, place: Place, hour: int, number: int, sealed: Sequence[SealedTable], dimensions: Dimensions, *, at: float
     ) -> Manifest:
-        """Files of versions of one hour's intervals; raises :class:`HistoryUnavailable`, and then nothing is there that counts."""
-        ordered = sorted(sealed, key=lambda one: (one.start, one.version))
-        slices = [Slice(one.start, one.version, one.table) for one in ordered]
+        """Write the files and manifest for versions of one hour's intervals.
+
+        Raises :class:`HistoryUnavailable`; files written before that do not count, because no manifest lists them.
+        """
+        ordered = sorted(sealed, key=lambda version: (version.start, version.version))
+        slices = [Slice(version.start, version.version, version.table) for version in ordered]
         stem = layout.hour_stem(hour, place.ledger, number)
         parts = [
             self._put("intervals", layout.intervals(hour, zone, stem), table, arrow.INTERVAL_GROUP_ROWS)
@@ -54,7 +60,8 @@ class HistoryWriter:
             table = arrow.rollup_table(dimensions, place.ledger, kind, slices)
             parts.append(self._put(kind, layout.hourly(kind, hour, stem), table, arrow.ROLLUP_GROUP_ROWS))
         versions = tuple(
-            SealedVersion(one.start, one.version, one.sealed_at, one.cause, one.table.shape[1]) for one in ordered
+            SealedVersion(version.start, version.version, version.sealed_at, version.cause, version.table.shape[1])
+            for version in ordered
         )
         path = layout.hour_manifest(hour, place.ledger, number)
         return self._finish(path, place, hour, layout.HOUR_SECONDS, number, versions, parts, at)
@@ -69,7 +76,7 @@ class HistoryWriter:
         *,
         at: float,
     ) -> Manifest:
-        """A day's roll-ups, already added up (:meth:`collector.history.reading.History.day_rollups`)."""
+        """Write a day's roll-ups (from :meth:`collector.history.reading.History.day_rollups`) and their manifest."""
         parts = [
             self._put(kind, layout.daily(kind, day, place.ledger, number), table, arrow.ROLLUP_GROUP_ROWS)
             for kind, table in rollups.items()

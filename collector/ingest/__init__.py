@@ -1,1 +1,1 @@
-"""What becomes of a batch: accepted, a duplicate, or refused with a reason."""
+"""Validation of incoming batches of results: each is accepted, recognised as a duplicate, or rejected with a reason."""

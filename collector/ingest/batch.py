@@ -1,4 +1,8 @@
-"""What becomes of a batch: accepted, duplicate or refused, each for a named reason (pure)."""
+"""Decode and validate a batch of results, and decide if it is new, a duplicate or rejected (pure).
+
+A batch is what a sender posts at once, identified by host, boot (one process run) and sequence number. Every rejection
+carries a named reason.
+"""
 
 from dataclasses import dataclass
 from enum import StrEnum
@@ -14,14 +18,17 @@ from fivenines_core.wire.observation import Connection, OperationClass, Vantage
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Unobserved
 
 FUTURE_SECONDS = 300.0
-"""A clock that is further ahead than this is wrong; its readings would sit in intervals that have not begun."""
+"""The furthest a sender's clock may be ahead; beyond that, its readings would fall in intervals that have not begun."""
 
 LATE_SECONDS = 7 * 86400.0
-"""Older readings than this are not taken any more: a spool is shorter, and senders must be forgotten some day."""
+"""The maximum age of a reading.
+
+A canary's disk spool holds less than this, and senders must be forgotten eventually.
+"""
 
 
 class Refusal(StrEnum):
-    """Why a batch is not taken (closed set: also the label of a metric)."""
+    """The reason for rejecting a batch (a closed set, also used as a metric label)."""
 
     UNAUTHORIZED = "unauthorized"
     OVERSIZED = "oversized"
@@ -56,11 +63,11 @@ STATUS = {
     Refusal.BUSY: 503,
     Refusal.STORAGE_UNAVAILABLE: 503,
 }
-"""A refusal as an HTTP status. What is not here is 422: well-formed, but not to be believed."""
+"""The HTTP status of each rejection reason. All others are 422: well-formed, but implausible."""
 
 
 class RefusedError(ValueError):
-    """A batch that is not taken; ``detail`` names the field."""
+    """The rejection of a batch; ``detail`` names the offending field."""
 
     def __init__(self, reason: Refusal, detail: str) -> None:
         super().__init__(f"{reason}: {detail}")
@@ -70,18 +77,18 @@ class RefusedError(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Accepted:
-    """New: count it. ``seen`` is what to remember of its sender."""
+    """The decision to count a new batch. ``seen`` holds its sender's sequence numbers, including this one."""
 
     seen: Ranges
 
 
 @dataclass(frozen=True, slots=True)
 class Duplicate:
-    """Arrived before: nothing changes."""
+    """The decision to ignore a batch that was received before."""
 
 
 def _reason_of(message: str) -> Refusal:
-    """The typed reason behind the decoder's message."""
+    """Map the decoder's error message to a rejection reason."""
     if "unknown field" in message:
         return Refusal.UNKNOWN_FIELD
     if "`str` of length" in message:
@@ -96,7 +103,7 @@ def _reason_of(message: str) -> Refusal:
 
 
 def read(body: bytes) -> Batch:
-    """The batch in ``body``; raises :class:`RefusedError`."""
+    """Decode the batch in ``body``; raises :class:`RefusedError`."""
     if len(body) > MAX_BODY_BYTES:
         raise RefusedError(Refusal.OVERSIZED, f"body: {len(body)} bytes, at most {MAX_BODY_BYTES}")
     try:
@@ -107,7 +114,7 @@ def read(body: bytes) -> Batch:
 
 
 def check(batch: Batch, *, at: float, late_seconds: float = LATE_SECONDS) -> None:
-    """Raise :class:`RefusedError` unless ``batch`` may be taken when the collector's clock shows ``at``."""
+    """Raise :class:`RefusedError` unless ``batch`` is acceptable at the collector's time ``at``."""
     _check_sender(batch)
     if len(batch.readings) > MAX_READINGS_PER_BATCH or len(batch.unobserved) > MAX_READINGS_PER_BATCH:
         raise RefusedError(
@@ -115,7 +122,7 @@ def check(batch: Batch, *, at: float, late_seconds: float = LATE_SECONDS) -> Non
             f"$.readings, $.unobserved: {len(batch.readings)}, {len(batch.unobserved)}, at most {MAX_READINGS_PER_BATCH} each",
         )
     if batch.readings or batch.unobserved or batch.health:
-        # An empty batch may come from any time: it says only that its number is used up, as after a refusal.
+        # An empty batch may have any timestamp: it only marks its sequence number as used, as after a rejection.
         _check_time(batch.sent_at, "$.sent_at", at, late_seconds)
     for i, reading in enumerate(batch.readings):
         _check_reading(reading, batch, f"$.readings[{i}]", at, late_seconds)
@@ -160,7 +167,7 @@ def _check_reading(reading: Reading, batch: Batch, path: str, at: float, late_se
 
 
 def decide(batch: Batch, seen: Ranges) -> Accepted | Duplicate:
-    """Whether ``batch`` is new, given what was seen of its ``(host, boot)``; raises :class:`RefusedError`."""
+    """Decide if ``batch`` is new, given the sequence numbers ``seen`` from its sender; raises :class:`RefusedError`."""
     if sequence.contains(seen, batch.sequence):
         return Duplicate()
     after = sequence.add(seen, batch.sequence)
@@ -172,24 +179,24 @@ def decide(batch: Batch, seen: Ranges) -> Accepted | Duplicate:
 
 
 def remainder(batch: Batch, reason: Refusal, *, at: float, late_seconds: float = LATE_SECONDS) -> Batch:
-    """What may be kept of a refused batch: its number, and the count of its probes as unobserved for ``reason``.
+    """Return a stand-in for a rejected batch: same sequence number, its probes counted as unobserved for ``reason``.
 
-    A time that is not to be believed becomes ``at``. Raises :class:`RefusedError` when not even its sender can be kept.
+    Implausible timestamps are replaced by ``at``. Raises :class:`RefusedError` if the sender's identity is invalid too.
     """
     _check_sender(batch)
 
-    def believed(told: float) -> int:
+    def plausible_interval(told: float) -> int:
         return interval_of(told if isfinite(told) and at - late_seconds <= told <= at + FUTURE_SECONDS else at)
 
     counts: dict[tuple[str, Connection, OperationClass, int], int] = {}
     for reading in batch.readings:
         series = reading.series
         connection = series.connection or Connection.FRESH
-        key = (series.endpoint or "", connection, series.operation, believed(reading.at))
+        key = (series.endpoint or "", connection, series.operation, plausible_interval(reading.at))
         counts[key] = counts.get(key, 0) + sum(reading.counts.values())
-    for one in batch.unobserved:
-        key = (one.endpoint, one.connection, one.operation, believed(one.at))
-        counts[key] = counts.get(key, 0) + one.count
+    for unobserved in batch.unobserved:
+        key = (unobserved.endpoint, unobserved.connection, unobserved.operation, plausible_interval(unobserved.at))
+        counts[key] = counts.get(key, 0) + unobserved.count
     lost = tuple(
         Unobserved(endpoint=e, connection=c, operation=o, at=start, count=n, reason=f"refused_{reason}")
         for (e, c, o, start), n in counts.items()

@@ -1,4 +1,4 @@
-"""A request's body, read under limits: of its size, of its time, and of all that arrive together (shell)."""
+"""Read HTTP request bodies with limits on size, on time and on the total bytes being received at once (shell)."""
 
 import asyncio
 
@@ -8,22 +8,22 @@ from collector.ingest.batch import Refusal, RefusedError
 
 
 class Bodies:
-    """``one_max``: bytes of a body; ``all_max``: of all that are arriving at the same time."""
+    """Reader of request bodies. ``body_max`` limits one body, ``total_max`` all that are being received, in bytes."""
 
-    def __init__(self, one_max: int, all_max: int) -> None:
-        self._one_max, self._all_max = one_max, all_max
+    def __init__(self, body_max: int, total_max: int) -> None:
+        self._one_max, self._all_max = body_max, total_max
         self._arriving = 0
 
     async def read(self, request: web.Request, seconds: float) -> bytes:
-        """The whole body, if it is here within ``seconds``; raises :class:`RefusedError`."""
+        """Return the complete body; raises :class:`RefusedError` if it exceeds a limit or takes over ``seconds``."""
         if (request.content_length or 0) > self._one_max:
             raise RefusedError(Refusal.OVERSIZED, f"body: {request.content_length} bytes, at most {self._one_max}")
         body = bytearray()
         try:
             async with asyncio.timeout(seconds):
-                async for part in request.content.iter_any():
-                    self._arriving += len(part)
-                    body += part
+                async for chunk in request.content.iter_any():
+                    self._arriving += len(chunk)
+                    body += chunk
                     if len(body) > self._one_max:
                         raise RefusedError(Refusal.OVERSIZED, f"body: more than {self._one_max} bytes")
                     if self._arriving > self._all_max:
@@ -38,6 +38,6 @@ class Bodies:
 
 
 def refuse_encoded(request: web.Request) -> None:
-    """A compressed body is refused, not inflated."""
+    """Raise :class:`RefusedError` if the body is compressed; the collector does not decompress it."""
     if request.headers.get("Content-Encoding", "identity") != "identity":
         raise RefusedError(Refusal.UNSUPPORTED_ENCODING, "Content-Encoding: identity only")

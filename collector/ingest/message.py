@@ -1,4 +1,4 @@
-"""What to do with a message of the stream: its body read and checked like a request's (pure)."""
+"""Decode and validate a batch from a NATS JetStream message, with the same checks as over HTTP (pure)."""
 
 from dataclasses import dataclass
 
@@ -9,21 +9,21 @@ from fivenines_core.wire.codec import Batch
 
 @dataclass(frozen=True, slots=True)
 class Admitted:
-    """To be written. ``refused``: why only a count of it is left."""
+    """A batch to be written. If ``refused`` is set, it was rejected for that reason and holds only probe counts."""
 
     batch: Batch
     refused: Refusal | None = None
 
 
 def admit(body: bytes, *, at: float, late_seconds: float) -> Admitted:
-    """The batch, or what is left of one that is refused; raises :class:`RefusedError` when not even that can be read.
+    """Return the batch or, if it is invalid, a placeholder; raises :class:`RefusedError` if not even that can be built.
 
-    Nobody could tell the canary: its batch was acknowledged by the server. So the collector itself writes down, under
-    the batch's own number, that its probes are unobserved.
+    The canary cannot be notified of a rejection, because the NATS server has already acknowledged its batch. So the
+    collector itself records the probes as unobserved, under the batch's own sequence number.
     """
     batch = ingest.read(body)
     try:
         ingest.check(batch, at=at, late_seconds=late_seconds)
-    except RefusedError as refused:
-        return Admitted(ingest.remainder(batch, refused.reason, at=at, late_seconds=late_seconds), refused.reason)
+    except RefusedError as rejection:
+        return Admitted(ingest.remainder(batch, rejection.reason, at=at, late_seconds=late_seconds), rejection.reason)
     return Admitted(batch)

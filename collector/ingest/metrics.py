@@ -1,4 +1,4 @@
-"""What the collector tells about itself, on a registry that is passed in (shell)."""
+"""The collector's own Prometheus metrics, registered on a registry that the caller provides (shell)."""
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
@@ -60,12 +60,12 @@ class Metrics:
             self.batches.labels(result)
 
     def refuse(self, reason: Refusal) -> None:
-        """Count one refusal."""
+        """Count one rejected batch."""
         self.batches.labels("refused").inc()
         self.refused.labels(reason.value).inc()
 
     def answered(self, batch: Batch, answer: Stored | Duplicate) -> None:
-        """Count a batch that is durable, or was already."""
+        """Count a batch as accepted or as a duplicate."""
         if isinstance(answer, Duplicate):
             self.batches.labels("duplicate").inc()
         else:
@@ -73,6 +73,6 @@ class Metrics:
             self.readings.inc(len(batch.readings))
 
     def committed(self, seconds: float, batches: int) -> None:
-        """Count one commit."""
+        """Record the duration of one commit and the number of batches in it."""
         self.commit_seconds.observe(seconds)
         self.commit_batches.observe(batches)

@@ -1,8 +1,9 @@
-"""Client and server views of one request: what became, at the router, of a request that failed for its client (pure).
+"""Work out what happened at the router to a request that failed for its client (pure).
 
-The client's view is its observation; the router's is what it answers to ``GET /requests?ids=…`` (:mod:`cluster.api.seen`).
-Arrival is the router's wall clock, sending and giving up the client's: clocks that are apart by more than the time between
-them can make ``seen_and_…`` of a request that came late, or the other way round.
+The client's view is its observation of the failure; the router's view is its response to ``GET /requests?ids=…``
+(:mod:`cluster.api.seen`). The arrival time comes from the router's wall clock, the times of sending and giving up from
+the client's. If the clocks differ by more than the gap between those events, a late request can be classified as
+``seen_and_…``, or the other way round.
 """
 
 from collections.abc import Iterable, Iterator
@@ -14,28 +15,28 @@ from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Level, Observation, Outcome, Vantage
 
 CLOCKS_SECONDS = 1.0
-"""What a router's memory must reach back beyond the sending, before its silence is believed."""
+"""A router's records must begin at least this long before a request was sent to prove that it never arrived."""
 
 
 class Fate(StrEnum):
-    """What the router says (closed set)."""
+    """The outcome of a request according to the router (closed set)."""
 
     NOT_SEEN = "not_seen"
     """It never arrived."""
     SEEN_LATE = "seen_late"
-    """It arrived when its client had given up already."""
+    """It arrived after its client had given up."""
     SEEN_AND_FAILED = "seen_and_failed"
-    """It arrived, and got a 5xx, or nothing so far."""
+    """It arrived and got a 5xx response, or none so far."""
     SEEN_AND_REFUSED = "seen_and_refused"
-    """It arrived, and got a 4xx (a throttled one is one)."""
+    """It arrived and got a 4xx response, which includes throttling."""
     SEEN_AND_ANSWERED = "seen_and_answered"
-    """It arrived and was done; the answer was lost, late or wrong."""
+    """It arrived and succeeded; the response was lost, late or wrong."""
     UNKNOWN = "unknown"
-    """The router did not say, or has forgotten."""
+    """The router did not respond, or its records do not reach back far enough."""
 
 
 class Found(msgspec.Struct, frozen=True):
-    """One request that a router has seen; ``status`` 0: still under way."""
+    """One request as a router recorded it; ``status`` is 0 while it is still in progress."""
 
     id: str
     at: float
@@ -45,7 +46,10 @@ class Found(msgspec.Struct, frozen=True):
 
 
 class Remembered(msgspec.Struct, frozen=True):
-    """A router's answer; all requests from ``since`` on are known to it."""
+    """A router's response to a lookup: the matching requests (``found``).
+
+    Its records are complete from ``since`` on.
+    """
 
     since: float
     found: tuple[Found, ...] = ()
@@ -55,7 +59,7 @@ _decoder = msgspec.json.Decoder(Remembered)
 
 
 def decode(body: bytes) -> Remembered | None:
-    """A router's answer; None when it is none."""
+    """Decode a router's response; return None if it is malformed."""
     try:
         return _decoder.decode(body)
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
@@ -63,11 +67,17 @@ def decode(body: bytes) -> Remembered | None:
 
 
 def joinable(batch: Batch) -> Iterator[Observation]:
-    """The failures of a batch that a router can be asked about: single attempts that were sent, under a name, to one we know."""
+    """Yield the failures that can be looked up at a router: canary attempts with a request id and a known router."""
     for reading in batch.readings:
         if reading.series.vantage is Vantage.CANARY and reading.series.level is Level.ATTEMPT:
-            failures = (one for one in reading.failures if one.outcome is not Outcome.SUCCESS)  # no warnings
-            yield from (one for one in failures if one.request_id and one.router and _speakable(one.request_id))
+            failures = (
+                failure for failure in reading.failures if failure.outcome is not Outcome.SUCCESS
+            )  # no warnings
+            yield from (
+                failure
+                for failure in failures
+                if failure.request_id and failure.router and _speakable(failure.request_id)
+            )
 
 
 def _speakable(request_id: str) -> bool:
@@ -75,19 +85,19 @@ def _speakable(request_id: str) -> bool:
 
 
 def fate_of(one: Observation, said: Remembered | None) -> tuple[Fate, str]:
-    """The verdict and what it rests on, for people."""
+    """Return the server outcome of a failed request and a human-readable explanation."""
     if said is None:
         return Fate.UNKNOWN, "the router did not answer"
-    mine = _nearest(one, (found for found in said.found if found.id == one.request_id))
-    if mine is None:
+    request = _nearest(one, (candidate for candidate in said.found if candidate.id == one.request_id))
+    if request is None:
         if said.since > one.at - CLOCKS_SECONDS:
             return Fate.UNKNOWN, "the router's memory does not reach back so far"
         return Fate.NOT_SEEN, ""
-    after_ms = (mine.at - one.at) * 1000
-    detail = f"arrived after {after_ms:.0f} ms, {mine.status or 'under way'} {mine.error}".strip()
+    after_ms = (request.at - one.at) * 1000
+    detail = f"arrived after {after_ms:.0f} ms, {request.status or 'under way'} {request.error}".strip()
     if after_ms > one.total_ms:
         return Fate.SEEN_LATE, detail
-    return _answered(mine.status), f"{detail}, took {mine.duration_ms:.0f} ms"
+    return _answered(request.status), f"{detail}, took {request.duration_ms:.0f} ms"
 
 
 def _answered(status: int) -> Fate:
@@ -97,5 +107,5 @@ def _answered(status: int) -> Fate:
 
 
 def _nearest(one: Observation, found: Iterable[Found]) -> Found | None:
-    """Several attempts of a call bear the same name: the one that arrived closest to this one's start."""
-    return min(found, key=lambda seen: abs(seen.at - one.at), default=None)
+    """Return the request that arrived closest to this attempt's start; all attempts of a call share one id."""
+    return min(found, key=lambda request: abs(request.at - one.at), default=None)

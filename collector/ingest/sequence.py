@@ -1,7 +1,7 @@
-"""Which sequence numbers of one sender have been seen, exactly and in little room (pure).
+"""Track exactly which batch sequence numbers have arrived from one sender, as compact ranges (pure).
 
-A sender numbers its batches 1, 2, 3, … without holes; they may arrive doubled or out of order. Sorted, disjoint,
-non-adjacent ranges hold what was seen: one pair of numbers for a sender that loses nothing, one more for each hole.
+A sender numbers its batches 1, 2, 3, … without gaps; they may arrive twice or out of order. The numbers received are
+kept as sorted, disjoint, non-adjacent ranges: one pair for a sender that loses nothing, and one more for each gap.
 """
 
 from bisect import bisect_right
@@ -10,28 +10,28 @@ Ranges = tuple[tuple[int, int], ...]
 """Inclusive ``(first, last)`` pairs."""
 
 RANGES_MAX = 1000
-"""More holes than this in one life of one sender is not loss but nonsense."""
+"""The limit on ranges for one process run of a sender; more gaps mean a broken sender rather than lost batches."""
 
 
 def contains(ranges: Ranges, number: int) -> bool:
-    """Whether ``number`` was seen."""
+    """Return whether ``number`` lies in one of the ranges."""
     i = bisect_right(ranges, (number, number)) - 1
     return any(first <= number <= last for first, last in ranges[max(i, 0) : i + 2])
 
 
 def add(ranges: Ranges, number: int) -> Ranges:
-    """``ranges`` with ``number`` seen as well."""
+    """Return ``ranges`` with ``number`` added."""
     if contains(ranges, number):
         return ranges
     if ranges and ranges[-1][1] + 1 == number:  # the common case: the next one
         return (*ranges[:-1], (ranges[-1][0], number))
     first = last = number
-    kept = []
+    untouched = []
     for low, high in ranges:
         if high == number - 1:
             first = low
         elif low == number + 1:
             last = high
         else:
-            kept.append((low, high))
-    return tuple(sorted([*kept, (first, last)]))
+            untouched.append((low, high))
+    return tuple(sorted([*untouched, (first, last)]))

@@ -1,8 +1,8 @@
-"""The strict shape of a batch (pure): every field known, every text short, every count a sane integer.
+"""Strict schema check of a batch's JSON: no unknown fields, bounded strings and bounded counts (pure).
 
-The contract's dataclasses tolerate unknown fields when they are decoded. Here they are mirrored, once, as structs that
-forbid unknown fields and bound every number and text, so that the checks run in msgspec's C decoder and its message
-names the offending field.
+The wire dataclasses tolerate unknown fields when they are decoded. This module mirrors them, once at import, as structs
+that forbid unknown fields and bound every number and string, so that the checks run in msgspec's C decoder and its
+error message names the offending field.
 """
 
 import dataclasses
@@ -16,7 +16,7 @@ from fivenines_core.wire.codec import Batch
 TEXT_LENGTH_MAX = 256
 LONG_TEXT_LENGTH_MAX = 2048
 COUNT_MAX = 1_000_000_000
-"""Of one reading; a ledger interval then holds the sum of nine thousand million such readings in 64 bits."""
+"""The largest count in one reading; a ledger interval can then sum nine billion such readings in 64 bits."""
 
 _SHORT_TEXT = Annotated[str, msgspec.Meta(max_length=TEXT_LENGTH_MAX)]
 _LONG_TEXT = Annotated[str, msgspec.Meta(max_length=LONG_TEXT_LENGTH_MAX)]
@@ -34,7 +34,7 @@ _BY_FIELD: dict[str, Any] = {
 
 
 def _strict(kind: Any, field: str, seen: dict[Any, Any]) -> Any:
-    """``kind`` with bounds: dataclasses and structs become forbidding structs, texts and counts get their limits."""
+    """Return the strict version of a type: records forbid unknown fields, strings and counts get their limits."""
     if kind is str or kind is int:
         return _BY_FIELD.get(field, _SHORT_TEXT if kind is str else int)
     is_record: bool = dataclasses.is_dataclass(kind) or (isinstance(kind, type) and issubclass(kind, msgspec.Struct))
@@ -46,7 +46,7 @@ def _strict(kind: Any, field: str, seen: dict[Any, Any]) -> Any:
     if origin is dict:
         return types.GenericAlias(dict, (arguments[0], _strict(arguments[1], field, seen)))
     if origin in (Union, types.UnionType):
-        return Union[tuple(_strict(part, field, seen) for part in arguments)]  # noqa: UP007 (built at run time)
+        return Union[tuple(_strict(member, field, seen) for member in arguments)]  # noqa: UP007 (built at run time)
     return kind
 
 
@@ -70,7 +70,7 @@ _DECODER = msgspec.json.Decoder(_mirror(Batch, {}))
 
 
 def check(body: bytes) -> None:
-    """Raise ValueError, naming the field by its path (``$.readings[3].series.host``), unless ``body`` is a strict batch."""
+    """Raise ValueError unless ``body`` is a valid batch, naming the bad field (``$.readings[3].series.host``)."""
     try:
         _DECODER.decode(body)
     except RecursionError as error:

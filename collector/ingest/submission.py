@@ -1,4 +1,8 @@
-"""What is handed to the ledger, what it answers, and how the feed tells it (pure)."""
+"""The inputs and results of a ledger write, and the conversion of an input to a feed entry (pure).
+
+A submission is either a batch from a canary or customer, or the result of the collector's own scrape of servers. The
+feed is the ordered log of accepted submissions that the alarm engine reads.
+"""
 
 from dataclasses import dataclass
 
@@ -8,15 +12,16 @@ from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, RequestFate, TargetState, Unobserved
 
 COLLECTOR = "collector"
-"""The host of what the collector itself has seen."""
+"""The host name recorded for data that the collector gathered itself."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scraped:
-    """What a scrape brought: it has no identity, the collector itself made it.
+    """Data that the collector scraped from servers. Unlike a batch, it has no sender or sequence number.
 
-    ``fates``: what routers said of failed requests. ``unobserved``: scrapes that brought nothing (the endpoint is the target's name); kept in the ledger, not told in the feed,
-    where ``targets`` says that a server is silent.
+    ``fates`` are the routers' reports on requests that failed for a client. ``unobserved`` are scrapes that returned
+    nothing (their endpoint is the target's name); they are stored in the ledger but left out of the feed, where
+    ``targets`` already shows that a server is not responding.
     """
 
     zone: str
@@ -28,7 +33,7 @@ class Scraped:
 
 @dataclass(frozen=True, slots=True)
 class LastPoint:
-    """The newest point of a metric stream that was taken; ``stream`` is a digest of its name and labels."""
+    """The newest ingested point of a customer's metric stream; ``stream`` is a digest of its name and labels."""
 
     stream: bytes
     at_ns: int
@@ -38,7 +43,7 @@ class LastPoint:
 
 @dataclass(frozen=True, slots=True)
 class Counted:
-    """A customer's batch, and the last points of the metric streams that it was counted from: both are durable, or neither."""
+    """A customer's batch with the last points of the metric streams it was counted from; both are stored atomically."""
 
     batch: Batch
     streams: tuple[LastPoint, ...]
@@ -46,7 +51,7 @@ class Counted:
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """Durable under this cursor of the feed."""
+    """The result of a successful write: the submission is durable, and ``cursor`` is its position in the feed."""
 
     cursor: int
 
@@ -57,7 +62,7 @@ Answer = Stored | Duplicate | RefusedError
 
 
 def entry_of(one: Submission, *, cursor: int, received_at: float, excluded: tuple[Reading, ...] = ()) -> FeedEntry:
-    """A submission as the feed tells it, together with what exclusions change in the figures."""
+    """Return the feed entry for a submission; ``excluded`` holds the changes that exclusions make to the counts."""
     if isinstance(one, Scraped):
         return FeedEntry(
             cursor=cursor,

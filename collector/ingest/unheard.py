@@ -1,8 +1,8 @@
-"""For whom SDK events were lost while nobody listened (pure).
+"""Record the collector's downtime as unobserved for customers whose SDK events were lost in it (pure).
 
-Datagrams have no numbers: how many there were, nobody can say. But a customer who was sending when the collector fell silent, and
-is sending again when it listens, was surely not silent in between. That time is told as unobserved: one for each five-minute
-interval that it touches, whatever their number was.
+SDK monitoring events are UDP datagrams without sequence numbers, so the number lost is unknown. But a customer who was
+sending when the collector stopped, and is sending again when it restarts, must have been sending in between. That time
+is reported as one unobserved count for each five-minute interval that it touches, however many events were lost.
 """
 
 from collections.abc import Mapping
@@ -13,33 +13,44 @@ from fivenines_core.wire.observation import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
 
 CSM = "csm"
-"""What the receiver of SDK events is called, as a sender and as an endpoint."""
+"""The name of the receiver of SDK events (client-side monitoring), used as both sender and endpoint."""
 REASON = "csm_away"
 ACTIVE_SECONDS = 300.0
-"""Who was heard so shortly before and so soon after was sending all the time."""
+"""A customer active within this time before and after the downtime is assumed to have been sending throughout."""
 
 
 @dataclass(frozen=True, slots=True)
 class Heard:
-    """What an earlier life has left: when it was surely listening last, and when it last heard each customer (UTC epoch seconds)."""
+    """The last activity of the previous process run, in UTC epoch seconds.
+
+    ``until`` is the last time that the collector was certainly listening; ``customers`` has each customer's last event.
+    """
 
     until: float = 0.0
     customers: Mapping[str, float] = field(default_factory=dict)
 
 
 class UnheardTime:
-    """From ``before.until`` until ``at`` nobody listened; not told further back than ``late_seconds``: the ledger takes no more."""
+    """Reports the downtime from ``before.until`` to ``at``, once for each affected customer.
+
+    It reaches back at most ``late_seconds``, because the ledger accepts nothing older.
+    """
 
     def __init__(self, before: Heard, at: float, *, late_seconds: float) -> None:
         self._until = at
         self._since = max(before.until, at - late_seconds + INTERVAL_SECONDS)
-        near = before.until - ACTIVE_SECONDS
+        active_since = before.until - ACTIVE_SECONDS
         self._waiting = (
-            {name for name, heard in before.customers.items() if heard >= near} if before.until < at else set()
+            {name for name, last_event in before.customers.items() if last_event >= active_since}
+            if before.until < at
+            else set()
         )
 
     def told_by(self, customer: str, at: float) -> tuple[Unobserved, ...]:
-        """A customer is heard ``at``: what is to be told with its counts, once. Give it back if it cannot be kept."""
+        """Return the unobserved counts to store with a customer's first events after the restart, received at ``at``.
+
+        They are returned only once; call :meth:`give_back` if they cannot be stored.
+        """
         if customer not in self._waiting:
             return ()
         self._waiting.discard(customer)
@@ -49,7 +60,7 @@ class UnheardTime:
         return tuple(_unobserved(max(start, int(self._since))) for start in starts)
 
     def give_back(self, customer: str) -> None:
-        """It was not kept: the next counts of the customer are to tell it."""
+        """Report the downtime again with the customer's next counts, because storing it failed."""
         self._waiting.add(customer)
 
 

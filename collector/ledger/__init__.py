@@ -1,1 +1,1 @@
-"""The SQLite ledger and its one writer."""
+"""The ledger: the collector's SQLite store of request counts by series and five-minute interval, and its writer."""

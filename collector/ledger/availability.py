@@ -1,4 +1,8 @@
-"""How available a table, a zone or an endpoint was: integers that add up, and one ratio at the end (pure)."""
+"""Compute the availability of a table, zone or endpoint from the ledger's outcome counts (pure).
+
+Counts are summed as integers and divided only once, at the end. Results are kept apart by vantage (canary, customer or
+server) and level (single attempts or whole SDK calls).
+"""
 
 from collections.abc import Iterable, Sequence
 
@@ -17,12 +21,12 @@ Ints = NDArray[np.int64]
 
 
 class Availability(msgspec.Struct, frozen=True, kw_only=True):
-    """One vantage's attempts (or calls) in a span: good and bad add up to what counts.
+    """The availability seen from one vantage and level over a time span, with the counts behind it.
 
-    ``availability`` is good/(good + bad), None when nothing was seen. ``throttled`` and customers' mistakes are in
-    ``not_counted``; ``recused`` and ``excluded`` attempts are apart and in no other number. ``intervals`` is the length of the span
-    in five-minute intervals, ``seen`` how many of them had attempts, ``failing`` how many of those had bad ones.
-    ``versions``: how many intervals rest on which version (0: not sealed yet).
+    ``availability`` is good/(good + bad), None if both are zero. Throttled requests and customers' mistakes are in
+    ``not_counted``; ``recused`` (from untrusted hosts) and ``excluded`` attempts are in no other number. ``intervals``
+    is the length of the span in five-minute intervals, ``seen`` how many of them had attempts, and ``failing`` how many
+    of those had bad ones. ``versions`` counts the intervals at each version (0: not sealed yet).
     """
 
     vantage: Vantage
@@ -41,9 +45,11 @@ class Availability(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Share(msgspec.Struct, frozen=True, array_like=True, gc=False):
-    """What some intervals bring to an :class:`Availability`. Shares of *different* intervals add up; see there for the numbers.
+    """The contribution of some intervals to an :class:`Availability`, whose docstring explains the fields.
 
-    ``counts`` has a place for each :class:`~fivenines_core.wire.observation.Outcome`; ``versions`` are pairs of a version and how many intervals.
+    Contributions of *different* intervals can be added up. ``counts`` has one element for each
+    :class:`~fivenines_core.wire.observation.Outcome`; ``versions`` holds pairs of a version and its number of
+    intervals.
     """
 
     vantage: Vantage
@@ -57,31 +63,35 @@ class Share(msgspec.Struct, frozen=True, array_like=True, gc=False):
 
 
 def shares(totals: Totals, subjects: Sequence[int] | None = None) -> dict[int, list[Share]]:
-    """By subject; ``subjects``: whom each of the totals' keys is about (-1: nobody). Left out: all are about subject 0.
+    """Return the partial counts of each subject (such as a table or a zone), one for each vantage and level.
 
-    Storage nodes' share in the routers' requests is left out. An interval must have one version only.
+    ``subjects`` gives the subject number of each key of ``totals`` (-1: none); by default all belong to subject 0.
+    Storage nodes' counts are left out, because they repeat the routers' requests. Each interval must appear in one
+    version only.
     """
-    witnesses = sorted({(key.vantage, key.level) for key in totals.keys})
-    whom = subjects or [0] * len(totals.keys)
+    observers = sorted({(key.vantage, key.level) for key in totals.keys})
+    key_subjects = subjects or [0] * len(totals.keys)
     codes = [
-        -1 if key.at_node or one < 0 else one * len(witnesses) + witnesses.index((key.vantage, key.level))
-        for key, one in zip(totals.keys, whom, strict=True)
+        -1
+        if key.at_node or key_subject < 0
+        else key_subject * len(observers) + observers.index((key.vantage, key.level))
+        for key, key_subject in zip(totals.keys, key_subjects, strict=True)
     ]
-    found: dict[int, list[Share]] = {}
+    by_subject: dict[int, list[Share]] = {}
     for code, numbers in _by_group(totals, np.array(codes, dtype=np.int64)).items():
-        subject, witness = divmod(code, len(witnesses))
-        counts, lost, taken, seen, failing, versions = numbers
-        share = Share(*witnesses[witness], counts, lost, taken, seen, failing, versions)
-        found.setdefault(subject, []).append(share)
-    return found
+        subject, observer = divmod(code, len(observers))
+        counts, untrusted, excluded, seen, failing, versions = numbers
+        partial_counts = Share(*observers[observer], counts, untrusted, excluded, seen, failing, versions)
+        by_subject.setdefault(subject, []).append(partial_counts)
+    return by_subject
 
 
 _Numbers = tuple[tuple[int, ...], int, int, int, int, tuple[tuple[int, int], ...]]
-"""The numbers of a :class:`Share`, in its order."""
+"""The numeric fields of a :class:`Share`, in order."""
 
 
 def _by_group(totals: Totals, group_of: Ints) -> dict[int, _Numbers]:
-    """``group_of`` (index: key) its group; negative: none."""
+    """Return the numbers of each group; ``group_of`` maps each key's index to its group (negative: none)."""
     rows = totals.take(group_of[totals.key] >= 0)
     groups, group = np.unique(group_of[rows.key], return_inverse=True)
     recused, excluded = (
@@ -89,37 +99,44 @@ def _by_group(totals: Totals, group_of: Ints) -> dict[int, _Numbers]:
         for flag in ("recused", "excluded")
     )
     attempts = rows.counts.sum(axis=0)
-    apart = [_added(group[meant], attempts[None, meant], len(groups))[0] for meant in (recused & ~excluded, excluded)]
+    set_aside = [_added(group[mask], attempts[None, mask], len(groups))[0] for mask in (recused & ~excluded, excluded)]
     counted = ~recused & ~excluded
-    whole = _intervals(group[counted], rows.take(counted))
-    counts = _added(whole.key, whole.counts, len(groups))
-    busy = whole.take(whole.counts.sum(axis=0) > 0)
+    per_interval = _intervals(group[counted], rows.take(counted))
+    counts = _added(per_interval.key, per_interval.counts, len(groups))
+    busy = per_interval.take(per_interval.counts.sum(axis=0) > 0)
     failing = np.bincount(busy.key[busy.counts[_BAD].sum(axis=0) > 0], minlength=len(groups))
     seen = np.bincount(busy.key, minlength=len(groups))
     versions: dict[int, list[tuple[int, int]]] = {}
     pairs, times = np.unique(np.stack([busy.key, busy.version]), axis=1, return_counts=True)
     for number, version, count in zip(*pairs.tolist(), times.tolist(), strict=True):
         versions.setdefault(number, []).append((version, count))
-    lost, taken = (each.tolist() for each in apart)
+    untrusted_counts, excluded_counts = (group_sums.tolist() for group_sums in set_aside)
     sums, seen_in, failing_in = counts.T.tolist(), seen.tolist(), failing.tolist()
     return {
-        code: (tuple(sums[i]), lost[i], taken[i], seen_in[i], failing_in[i], tuple(versions.get(i, ())))
+        code: (
+            tuple(sums[i]),
+            untrusted_counts[i],
+            excluded_counts[i],
+            seen_in[i],
+            failing_in[i],
+            tuple(versions.get(i, ())),
+        )
         for i, code in enumerate(groups.tolist())
     }
 
 
 def _added(group: Ints, counts: Ints, groups: int) -> Ints:
-    """Integer sums of the columns by group."""
-    found = np.zeros((len(counts), groups), dtype=np.int64)
+    """Return the integer sums of the columns of ``counts`` by group."""
+    sums = np.zeros((len(counts), groups), dtype=np.int64)
     order = np.argsort(group, kind="stable")
     present, firsts = np.unique(group[order], return_index=True)
     if len(present):
-        found[:, present] = added(counts, order, firsts)
-    return found
+        sums[:, present] = added(counts, order, firsts)
+    return sums
 
 
 def _intervals(group: Ints, rows: Totals) -> Totals:
-    """One row for each group and interval; its key is the group."""
+    """Return one row for each group and interval, with the group as its key."""
     order = order_of(group, rows.start)
     keys, starts = group[order], rows.start[order]
     firsts = np.flatnonzero(np.diff(keys, prepend=-1) | np.diff(starts, prepend=-1))
@@ -128,24 +145,24 @@ def _intervals(group: Ints, rows: Totals) -> Totals:
 
 
 def availability(totals: Totals, start: float, end: float) -> list[Availability]:
-    """By vantage and level."""
+    """Return the availability in ``totals`` for each vantage and level."""
     return of_shares(shares(totals).get(0, ()), start, end)
 
 
 def of_shares(parts: Iterable[Share], start: float, end: float) -> list[Availability]:
-    """By vantage and level, of a span whose intervals the parts have divided among them."""
-    by_witness: dict[tuple[Vantage, Level], list[Share]] = {}
+    """Return the availability for each vantage and level, from parts that cover different intervals of the span."""
+    by_observer: dict[tuple[Vantage, Level], list[Share]] = {}
     for part in parts:
-        by_witness.setdefault((part.vantage, part.level), []).append(part)
+        by_observer.setdefault((part.vantage, part.level), []).append(part)
     intervals = max(0, -(-int(end - interval_of(start)) // INTERVAL_SECONDS))
-    return [_one(by_witness[witness], intervals) for witness in sorted(by_witness)]
+    return [_one(by_observer[observer], intervals) for observer in sorted(by_observer)]
 
 
 def _one(parts: Sequence[Share], intervals: int) -> Availability:
     sums = dict(zip(_OUTCOMES, map(sum, zip(*(part.counts for part in parts), strict=True)), strict=True))
     bad = sum(count for outcome, count in sums.items() if outcome in BAD)
-    excused = sum(count for outcome, count in sums.items() if outcome.is_excluded)
-    good = sum(sums.values()) - bad - excused
+    not_counted = sum(count for outcome, count in sums.items() if outcome.is_excluded)
+    good = sum(sums.values()) - bad - not_counted
     versions: dict[int, int] = {}
     for version, count in (pair for part in parts for pair in part.versions):
         versions[version] = versions.get(version, 0) + count
@@ -155,7 +172,7 @@ def _one(parts: Sequence[Share], intervals: int) -> Availability:
         availability=good / (good + bad) if good + bad else None,
         good=good,
         bad=bad,
-        not_counted=excused,
+        not_counted=not_counted,
         counts={outcome.value: count for outcome, count in sums.items() if count},
         recused=sum(part.recused for part in parts),
         excluded=sum(part.excluded for part in parts),

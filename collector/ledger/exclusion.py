@@ -1,7 +1,8 @@
-"""What was taken out of the figures afterwards, by whom and why (pure).
+"""Exclusions: time spans that an operator takes out of the availability statistics afterwards (pure).
 
-An exclusion names a span and, if wanted, where: its counts are moved under the flag :data:`collector.ledger.columns.EXCLUDED`
-in a new version of each interval that it touches; nothing is erased, and undoing one is a further version.
+An exclusion names a span and can be limited to a zone, table or other dimension. The matching counts get the flag
+:data:`collector.ledger.columns.EXCLUDED` in a new version of each interval that it touches. Nothing is erased, and
+undoing an exclusion makes a further version.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -21,9 +22,10 @@ WHERE: tuple[str, ...] = ("vantage", "zone", "endpoint", "host", "table", "opera
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Exclusion:
-    """All intervals that ``[start, end)`` touches, wherever ``where`` (pairs of dimension and value) holds.
+    """An exclusion of all intervals that overlap ``[start, end)``, for the series that match ``where``.
 
-    A statement of its own is also the undoing: ``undoes`` is then the number of the exclusion that no longer holds.
+    ``where`` holds pairs of dimension and value. An undoing is a record of this class too: ``undoes`` is then the id of
+    the exclusion that it cancels.
     """
 
     start: float
@@ -45,70 +47,74 @@ class Exclusion:
 
     @property
     def first(self) -> int:
-        """The first interval that it touches."""
+        """The start of the first interval that it touches."""
         return interval_of(self.start)
 
     @property
     def last(self) -> int:
-        """The last interval that it touches."""
+        """The start of the last interval that it touches."""
         return interval_of(self.end - 1e-6)
 
     def touches(self, start: int) -> bool:
-        """Whether the interval that begins at ``start`` is touched: then all of it is excluded."""
+        """Return whether it overlaps the interval that begins at ``start``, which is then excluded entirely."""
         return self.start < start + INTERVAL_SECONDS and start < self.end
 
     def matches(self, series: Series) -> bool:
-        """Whether the series is one of those meant."""
+        """Return whether the series has all the dimension values in ``where``."""
         service = service_of(series.table, series.operation)
         return all((service if name == "service" else getattr(series, name)) == value for name, value in self.where)
 
 
 def in_force(statements: Iterable[Exclusion]) -> list[Exclusion]:
-    """The exclusions that hold: those that no later statement undoes."""
-    said = list(statements)
-    undone = {one.undoes for one in said if one.undoes is not None}
-    return [one for one in said if one.undoes is None and one.id not in undone]
+    """Return the exclusions that have not been undone."""
+    records = list(statements)
+    undone = {record.undoes for record in records if record.undoes is not None}
+    return [record for record in records if record.undoes is None and record.id not in undone]
 
 
 def excluded_ids(exclusions: Sequence[Exclusion], start: int, names: Iterable[tuple[int, Series]]) -> list[int]:
-    """The ids of the series whose counts of the interval are excluded."""
-    holding = [one for one in exclusions if one.touches(start)]
-    if not holding:
+    """Return the ids of the series whose counts are excluded in the interval that begins at ``start``."""
+    applicable = [exclusion for exclusion in exclusions if exclusion.touches(start)]
+    if not applicable:
         return []
-    return [number for number, series in names if any(one.matches(series) for one in holding)]
+    return [number for number, series in names if any(exclusion.matches(series) for exclusion in applicable)]
 
 
 def apply(table: Table, ids: Sequence[int]) -> Table:
-    """``table`` with exactly the rows of the series ``ids`` under the flag, whatever was excluded before."""
-    moved = table.copy()
-    moved[1] &= RECUSED
+    """Return ``table`` with exactly the series ``ids`` flagged as excluded, replacing earlier exclusion flags."""
+    flagged = table.copy()
+    flagged[1] &= RECUSED
     if ids:
-        moved[1][np.isin(moved[0], np.array(ids, dtype=np.int64))] |= EXCLUDED
-    return total([moved])
+        flagged[1][np.isin(flagged[0], np.array(ids, dtype=np.int64))] |= EXCLUDED
+    return total([flagged])
 
 
 def of_arriving(exclusions: Sequence[Exclusion], readings: Sequence[Reading]) -> tuple[Reading, ...]:
-    """What exclusions in force take out of readings that have just come (:attr:`fivenines_core.wire.series.FeedEntry.excluded`)."""
-    starts = {interval_of(one.at) for one in readings} if exclusions else set()
-    holding = [one for one in exclusions if any(map(one.touches, starts))]  # of years of them hardly any
+    """Return the new readings that fall under an exclusion (:attr:`fivenines_core.wire.series.FeedEntry.excluded`)."""
+    starts = {interval_of(reading.at) for reading in readings} if exclusions else set()
+    applicable = [exclusion for exclusion in exclusions if any(map(exclusion.touches, starts))]  # usually few or none
     return tuple(
-        Reading(series=one.series, at=interval_of(one.at), counts=one.counts)
-        for one in (readings if holding else ())
-        if _is_told(one.series) and any(e.touches(interval_of(one.at)) and e.matches(one.series) for e in holding)
+        Reading(series=reading.series, at=interval_of(reading.at), counts=reading.counts)
+        for reading in (readings if applicable else ())
+        if _is_told(reading.series)
+        and any(e.touches(interval_of(reading.at)) and e.matches(reading.series) for e in applicable)
     )
 
 
 def moved(start: int, table: Table, ids: Sequence[int], names: Callable[[int], Series]) -> Iterator[Reading]:
-    """What changes in the figures when of ``table`` exactly the series ``ids`` are excluded; ``start``: its interval."""
-    believed = table[:, table[1] & RECUSED == 0]
-    was, will = believed[1] & EXCLUDED > 0, np.isin(believed[0], np.array(ids, dtype=np.int64))
-    for sign, changed in ((1, will & ~was), (-1, was & ~will)):
-        for number, _, *tally in believed[:, changed].T.tolist():
+    """Yield the change in excluded counts if exactly the series ``ids`` of ``table`` are excluded.
+
+    Counts are positive where newly excluded and negative where no longer excluded. ``start`` is the table's interval.
+    """
+    trusted = table[:, table[1] & RECUSED == 0]
+    was_excluded, is_excluded = trusted[1] & EXCLUDED > 0, np.isin(trusted[0], np.array(ids, dtype=np.int64))
+    for sign, changed in ((1, is_excluded & ~was_excluded), (-1, was_excluded & ~is_excluded)):
+        for number, _, *row_counts in trusted[:, changed].T.tolist():
             if _is_told(names(number)):
-                counts = {outcome: sign * count for outcome, count in counts_of(tuple(tally)).items()}
+                counts = {outcome: sign * count for outcome, count in counts_of(tuple(row_counts)).items()}
                 yield Reading(series=names(number), at=start, counts=counts)
 
 
 def _is_told(series: Series) -> bool:
-    """The judgement's figures over time are of canaries' attempts only."""
+    """Return whether the series counts canary attempts, the only kind in the alarm engine's rolling statistics."""
     return series.vantage is Vantage.CANARY and series.level is Level.ATTEMPT

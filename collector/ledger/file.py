@@ -1,4 +1,4 @@
-"""The ledger's folder and file: who may have it, and whether it is ours to write (shell)."""
+"""Lock the collector's data folder, and open, create or upgrade the ledger's SQLite file (shell)."""
 
 import sqlite3
 from collections.abc import Iterator
@@ -15,16 +15,16 @@ FILE_NAME = "ledger.db"
 
 
 class LedgerError(OSError):
-    """The ledger cannot be opened; the text says why and what to do."""
+    """A failure to open the ledger; the message gives the cause and the remedy."""
 
 
 def database_of(folder: Path) -> Path:
-    """The ledger's file in the collector's folder."""
+    """Return the path of the ledger's file in the collector's folder."""
     return folder / FILE_NAME
 
 
 def lock(folder: Path) -> IO[str]:
-    """Hold ``folder`` until the returned file is closed; raises :class:`LedgerError` when someone else does."""
+    """Lock ``folder`` until the returned file is closed; raises :class:`LedgerError` if another process holds it."""
     try:
         return data_folder.lock(folder, "collector")
     except OSError as error:
@@ -32,7 +32,7 @@ def lock(folder: Path) -> IO[str]:
 
 
 def open_for_writing(path: Path) -> sqlite3.Connection:
-    """The write connection; makes the tables in a new file. Raises :class:`LedgerError` for a file that is not ours to write."""
+    """Open the write connection, creating or upgrading the tables; raises :class:`LedgerError` for an unusable file."""
     database: sqlite3.Connection | None = None
     try:
         database = sqlite3.connect(path, isolation_level=None, check_same_thread=False)
@@ -68,12 +68,12 @@ def _prepare(database: sqlite3.Connection, path: Path) -> None:
 
 
 def identity(database: sqlite3.Connection) -> str:
-    """The ledger's name among those that share a history."""
+    """Return the ledger's name, which distinguishes it from other ledgers that share a history."""
     (name,) = database.execute("SELECT name FROM identity").fetchone()
     return str(name)
 
 
 def read_series(database: sqlite3.Connection, *, after: int = 0) -> Iterator[tuple[int, Series]]:
-    """The interned series with a higher id than ``after``."""
+    """Yield ``(id, series)`` for the stored series with an id above ``after``."""
     for row in database.execute("SELECT * FROM series WHERE id > ? ORDER BY id", (after,)):
         yield row[0], msgspec.convert(dict(zip(schema.SERIES_COLUMNS, row[1:], strict=True)), Series)

@@ -1,16 +1,19 @@
-"""Health statements folded into spans: as long as a host says the same, one row grows (pure)."""
+"""Merge a canary host's consecutive identical health reports into time spans, stored as one row each (pure)."""
 
 from dataclasses import dataclass, replace
 
 from fivenines_core.wire.series import Health
 
 GAP_SECONDS = 60.0
-"""A silence longer than this ends a span: nobody vouched for the host meanwhile."""
+"""A longer gap between two reports ends a span, because the host's health in between is unknown."""
 
 
 @dataclass(frozen=True, slots=True)
 class Span:
-    """From ``since`` to ``until`` the host said this of itself. ``id`` is its row, None before it has one."""
+    """A period in which a host reported the same health.
+
+    ``recused`` means that the host declared its own results untrusted. ``id`` is the row id, None until it is stored.
+    """
 
     id: int | None
     since: float
@@ -20,15 +23,16 @@ class Span:
 
 
 def fold(newest: Span | None, said: Health) -> Span | None:
-    """The span to write for ``said``: ``newest`` grown, a new one, or None when ``newest`` already covers it.
+    """Return the span to write for a report: ``newest`` extended, a new span, or None if ``newest`` covers it.
 
-    A statement that arrives late is placed by its own time: covered if the newest span says the same, else a span of its own.
+    A late report is placed by its own time: it is covered if it lies in the newest span and agrees with it, and
+    otherwise gets a span of its own.
     """
-    alone = Span(None, said.at, said.at, said.recused, said.reasons)
+    new_span = Span(None, said.at, said.at, said.recused, said.reasons)
     if newest is None or (newest.recused, newest.reasons) != (said.recused, said.reasons):
-        return alone
+        return new_span
     if newest.since <= said.at <= newest.until:
         return None
     if newest.until < said.at <= newest.until + GAP_SECONDS:
         return replace(newest, until=said.at)
-    return alone
+    return new_span

@@ -1,4 +1,4 @@
-"""What is done beside the requests: sealing intervals, forgetting what is old, trying a broken disk again (shell)."""
+"""The ledger's background maintenance: seal finished intervals, delete expired rows, retry a failed disk (shell)."""
 
 import asyncio
 import logging
@@ -16,12 +16,12 @@ logger = logging.getLogger("collector")
 
 ROUND_SECONDS = 2.0
 RESEAL_SECONDS = 60.0
-"""Late data is gathered for this long before it makes a version."""
+"""Late data is gathered for this long before it is sealed into a new version."""
 BITE = 500
-"""Rows deleted at a time: the writer is never away for long."""
+"""The number of rows deleted at a time, so that the writer is never blocked for long."""
 
 STREAM_SECONDS = 86400.0
-"""How long the last point of a metric stream is kept that has fallen silent."""
+"""The retention of the last point of a metric stream that has stopped."""
 
 _OLD_STREAMS = "DELETE FROM streams WHERE stream IN (SELECT stream FROM streams WHERE at_ns < ? ORDER BY at_ns LIMIT ?)"
 _BITES: tuple[tuple[str, str], ...] = (
@@ -56,7 +56,7 @@ _BITES: tuple[tuple[str, str], ...] = (
 
 
 class Housekeeper:
-    """Does a round every two seconds; what fails is tried again in the next one."""
+    """Runs a maintenance round every two seconds; a step that fails is retried in the next round."""
 
     def __init__(
         self, config: CollectorConfig, writer: Writer, metrics: Metrics, *, clock: Callable[[], float] = time.time
@@ -68,15 +68,15 @@ class Housekeeper:
         self._age = Age(writer.figures.received_at)
         self._resealed_at = 0.0
         self._gaps_since: int | None = 0
-        """The first interval next to which one may be missing; None: none is."""
+        """The earliest interval that may have a missing neighbour; None if there are no gaps."""
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Run maintenance rounds until cancelled."""
         while True:
             try:
                 await self._round(self._clock())
             except StorageUnavailableError:
-                pass  # the writer has said so
+                pass  # the writer has logged it
             except Exception:
                 logger.exception("housekeeping failed; batches are taken all the same")
             await asyncio.sleep(ROUND_SECONDS)
@@ -88,7 +88,7 @@ class Housekeeper:
         await self._writer.work(partial(forget, config=self._config, at=self._age.now(at, time.monotonic())))
 
     async def _seal(self, at: float) -> None:
-        """One interval at a time, so that batches are written in between."""
+        """Seal the due intervals one at a time, so that batches are written in between."""
         reopened = at - self._resealed_at >= RESEAL_SECONDS
         work = partial(Ledger.seal, at=at, after_seconds=self._config.seal_after_seconds, reopened=reopened)
         while sealed := await self._writer.work(work):
@@ -102,7 +102,7 @@ class Housekeeper:
             self._resealed_at = at
 
     async def _fill_gaps(self, at: float) -> None:
-        """Intervals in which nothing was heard (this collector was off) become versions, too: of nothing."""
+        """Seal empty versions for intervals that got no data, for example because this collector was down."""
         if self._gaps_since is None:
             return
         while filled := await self._writer.work(partial(Ledger.fill_gaps, since=self._gaps_since, at=at)):
@@ -111,12 +111,12 @@ class Housekeeper:
 
 
 def forget(ledger: Ledger, *, config: CollectorConfig, at: float) -> int:
-    """Delete a bite of what is older than its retention; how many rows went."""
-    gone = 0
+    """Delete a limited number of rows that are past their retention; return how many."""
+    deleted = 0
     with ledger.transaction() as database:
         for setting, statement in _BITES:
-            gone += database.execute(statement, (at - getattr(config, setting), BITE)).rowcount
-        gone += database.execute(_OLD_STREAMS, (int((at - STREAM_SECONDS) * 1e9), BITE)).rowcount
-        # A sender is remembered as long as anything it may still repeat would be taken.
-        gone += database.execute("DELETE FROM senders WHERE last_at < ?", (at - 2 * config.late_seconds,)).rowcount
-    return gone
+            deleted += database.execute(statement, (at - getattr(config, setting), BITE)).rowcount
+        deleted += database.execute(_OLD_STREAMS, (int((at - STREAM_SECONDS) * 1e9), BITE)).rowcount
+        # Remember a sender for as long as a batch that it resends could still be accepted.
+        deleted += database.execute("DELETE FROM senders WHERE last_at < ?", (at - 2 * config.late_seconds,)).rowcount
+    return deleted

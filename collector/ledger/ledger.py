@@ -1,7 +1,10 @@
-"""The durable ledger: one SQLite file, one writer; a batch's identity, feed entry and counts in one transaction (shell).
+"""The write side of the ledger, the SQLite file that stores request counts by series and interval (shell).
 
-Folder layout: ``ledger.db`` (with SQLite's ``-wal`` and ``-shm`` beside it) and ``lock``, held while a collector runs.
-Methods block and belong to one thread, :mod:`collector.ledger.writer`'s; readers have their own connections
+A batch's identity, its counts and its entry in the feed (the ordered log that the alarm engine reads) are committed in
+one transaction.
+
+The folder holds ``ledger.db`` (with SQLite's ``-wal`` and ``-shm``) and ``lock``, which is held while a collector runs.
+Methods block and must be called on the thread of :mod:`collector.ledger.writer`; readers have their own connections
 (:mod:`collector.queries.ledger`). After any ``sqlite3.Error`` call :meth:`Ledger.recover`.
 """
 
@@ -46,7 +49,10 @@ from fivenines_core.wire.series import Reading, Series, Unobserved
 
 
 class Ledger:
-    """The write side. ``newest`` is the highest durable cursor, ``received_at`` the time of that entry."""
+    """The ledger's only writer.
+
+    ``newest`` is the highest durable feed cursor, ``received_at`` the time of that entry.
+    """
 
     def __init__(self, folder: Path) -> None:
         self._lock = lock(folder)
@@ -59,13 +65,13 @@ class Ledger:
             raise
 
     def close(self) -> None:
-        """Fold the WAL into the file as far as possible and let go of the folder."""
+        """Checkpoint the WAL into the file as far as possible, and unlock the folder."""
         with contextlib.suppress(sqlite3.Error):
             self._database.close()
         self._lock.close()
 
     def recover(self) -> None:
-        """After an error: forget what was not committed, and open the file anew. Raises ``sqlite3.Error`` when that fails too."""
+        """Discard uncommitted state after an error and reopen the file; raises ``sqlite3.Error`` if that fails too."""
         with contextlib.suppress(sqlite3.Error):
             self._database.rollback()
         with contextlib.suppress(sqlite3.Error):
@@ -74,7 +80,7 @@ class Ledger:
         self._load()
 
     def _load(self) -> None:
-        """What the writer keeps in memory, from what is durable."""
+        """Rebuild the in-memory state from the file."""
         query = self._database.execute
         newest = query("SELECT cursor, received_at FROM feed ORDER BY cursor DESC LIMIT 1").fetchone()
         used = query("SELECT seq FROM sqlite_sequence WHERE name = 'feed'").fetchone()
@@ -88,7 +94,7 @@ class Ledger:
         self._health: dict[str, Span] = {row[0]: _span(row[1:]) for row in rows}
 
     def probe(self) -> None:
-        """Write something of size, durably, and take it away again; raises ``sqlite3.Error`` when there is no room for it."""
+        """Commit a 64 KiB row and delete it again; raises ``sqlite3.Error`` if there is no space for it."""
         for statement in ("INSERT OR REPLACE INTO probe VALUES (1, zeroblob(65536))", "DELETE FROM probe"):
             with self.transaction() as database:
                 database.execute(statement)
@@ -96,13 +102,13 @@ class Ledger:
     # --- accepting --------------------------------------------------------------------------------------------------------
 
     def apply(self, group: Sequence[HandedIn], *, at: float) -> list[Answer]:
-        """Take all of ``group`` in one transaction, durable on return. ``at``: the collector's UTC clock."""
+        """Ingest all of ``group`` in one transaction, durable on return. ``at`` is the collector's UTC time."""
         with self.transaction():
-            return [self._take(one, at) for one in group]
+            return [self._take(submission, at) for submission in group]
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[sqlite3.Connection]:
-        """A write transaction: all or nothing. After an error call :meth:`recover`: memory is ahead of the file then."""
+        """Open a write transaction. After an error call :meth:`recover`, because memory is then ahead of the file."""
         self._database.execute("BEGIN IMMEDIATE")
         try:
             yield self._database
@@ -114,18 +120,18 @@ class Ledger:
 
     def _take(self, one: HandedIn, at: float) -> Answer:
         if isinstance(one, Counted):
-            answer = self._take(one.batch, at)
-            if isinstance(answer, Stored):
+            result = self._take(one.batch, at)
+            if isinstance(result, Stored):
                 self._keep_points(one.streams)
-            return answer
+            return result
         if isinstance(one, Scraped):
             self._keep_unobserved(COLLECTOR, one.zone, one.unobserved)
             return Stored(self._append(one, at, recused=False))
         sender = (one.host, one.boot)
         try:
             decision = decide(one, self._seen(sender))
-        except RefusedError as refused:
-            return refused
+        except RefusedError as rejection:
+            return rejection
         if isinstance(decision, Duplicate):
             return decision
         return self._accept(one, decision, at)
@@ -148,41 +154,43 @@ class Ledger:
         return self._senders[sender]
 
     def _append(self, one: Submission, at: float, *, recused: bool) -> int:
-        """One feed entry and its counts; the cursor."""
+        """Append the feed entry and add the submission's counts; return the entry's cursor."""
         excluded = () if recused else self.sealing.excluded(one.readings)
         self._tell(one, at, excluded)
         rows = [
-            (key.start, self.names.number(key.series), int(recused), *tally)
-            for key, tally in collect(one.readings, recused=recused).items()
+            (key.start, self.names.number(key.series), int(recused), *counts)
+            for key, counts in collect(one.readings, recused=recused).items()
         ]
         self._database.executemany(schema.ADD_RUNNING, rows)
         return self.newest
 
     def _tell(self, one: Submission, at: float, excluded: Sequence[Reading]) -> None:
-        """The next entry of the feed."""
         self.newest += 1
         self.received_at = feed_time(self.received_at, at)
         entry = entry_of(one, cursor=self.newest, received_at=self.received_at, excluded=tuple(excluded))
         body = zlib.compress(codec.encode(entry), 1)
         self._database.execute("INSERT INTO feed VALUES (?, ?, ?)", (entry.cursor, entry.received_at, body))
 
-    def _tell_excluded(self, moved: Sequence[Reading], at: float) -> None:
-        """What an exclusion or its undoing has changed in the figures."""
-        for first in range(0, len(moved), MAX_READINGS_PER_BATCH):
-            self._tell(Scraped(zone=""), at, moved[first : first + MAX_READINGS_PER_BATCH])
+    def _tell_excluded(self, changes: Sequence[Reading], at: float) -> None:
+        """Append feed entries with the count changes caused by an exclusion or its undoing."""
+        for first in range(0, len(changes), MAX_READINGS_PER_BATCH):
+            self._tell(Scraped(zone=""), at, changes[first : first + MAX_READINGS_PER_BATCH])
 
     def _hear(self, batch: Batch, at: float) -> bool:
-        """Keep the host's word about itself; whether its readings count as recused (its last word holds for a minute)."""
+        """Store the host's health report, if there is one, and return whether its readings are untrusted.
+
+        Without a report, the host's previous one holds for a minute.
+        """
         newest = self._health.get(batch.host)
-        said = batch.health
-        if said is None:
+        health = batch.health
+        if health is None:
             return newest is not None and newest.recused and at <= newest.until + GAP_SECONDS
-        span = fold(newest, said)
+        span = fold(newest, health)
         if span is not None:
             span = self._write_span(span, batch)
             if newest is None or span.until >= newest.until:
                 self._health[batch.host] = span
-        return said.recused
+        return health.recused
 
     def _write_span(self, span: Span, batch: Batch) -> Span:
         if span.id is not None:
@@ -209,36 +217,40 @@ class Ledger:
         self._database.executemany("INSERT INTO failures VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)", rows)
 
     def keep_fates(self, rows: Sequence[tuple[float, str, Fate, str]]) -> None:
-        """What routers said of failures: (intended start, canary host, word, detail); durable on return."""
+        """Durably store routers' reports on failures, as rows of (intended start, canary host, outcome, detail)."""
         with self.transaction() as database:
             database.executemany("INSERT INTO fates VALUES (NULL, ?, ?, ?, ?)", rows)
 
     def keep_points(self, points: Sequence[LastPoint]) -> None:
-        """Last points of streams from which nothing was counted yet; durable on return."""
+        """Durably store the last points of metric streams from which nothing has been counted yet."""
         with self.transaction():
             self._keep_points(points)
 
     def _keep_points(self, points: Sequence[LastPoint]) -> None:
-        rows = [(one.stream, one.at_ns, one.start_ns, json.dumps(one.values)) for one in points]
+        rows = [(point.stream, point.at_ns, point.start_ns, json.dumps(point.values)) for point in points]
         self._database.executemany(schema.KEEP_POINT, rows)
 
     def last_points(self, most: int) -> list[LastPoint]:
-        """The newest ``most`` last points of metric streams, oldest first."""
+        """Return the last points of the ``limit`` most recent metric streams, oldest first."""
         query = "SELECT stream, at_ns, start_ns, counts FROM streams ORDER BY at_ns DESC LIMIT ?"
         rows = self._database.execute(query, (most,)).fetchall()
         return [LastPoint(stream, at, start, tuple(json.loads(counts))) for stream, at, start, counts in reversed(rows)]
 
     def heard(self, outlet: str) -> Heard:
-        """When this ledger was written last, and when each customer last came in by an outlet (:class:`collector.customers.outlet.Outlet`)."""
+        """Return the time of the ledger's last write, and of each customer's last batch through ``outlet``.
+
+        ``outlet`` is the name of a :class:`collector.customers.outlet.Outlet`.
+        """
         query = "SELECT host, max(last_at) FROM senders WHERE boot GLOB ? GROUP BY host"
         return Heard(self.received_at, dict(self._database.execute(query, (f"{outlet}-*",)).fetchall()))
 
     # --- sealing ----------------------------------------------------------------------------------------------------------
 
     def seal(self, *, at: float, after_seconds: float, reopened: bool, most: int = 1) -> list[tuple[int, int]]:
-        """Seal what has been over for ``after_seconds``: version 1, or the next version of a ``reopened`` interval.
+        """Seal intervals that ended ``after_seconds`` ago or earlier: version 1 or, with ``reopened``, a further one.
 
-        Returns ``(start, version)`` of each; one transaction an interval, at most ``most``: batches must not wait long.
+        Returns ``(start, version)`` of each. Seals at most ``limit`` intervals, each in its own transaction, so that
+        batches do not wait long.
         """
         due = self.sealing.due(at - after_seconds - INTERVAL_SECONDS, reopened=reopened)[:most]
         for start, version, cause in due:
@@ -247,30 +259,33 @@ class Ledger:
         return [(start, version) for start, version, _ in due]
 
     def fill_gaps(self, *, since: int, at: float, most: int = 500) -> int:
-        """Seal as empty what lies between other intervals from ``since`` on and was never heard of; how many."""
+        """Seal as empty the intervals from ``since`` on that lie between others and got no data; return how many."""
         with self.transaction():
             return self.sealing.fill_gaps(since, at, most)
 
     def exclude(self, statement: Exclusion) -> int:
-        """Write down an exclusion or its undoing and reopen what it touches; its number. Raises ValueError for an undoing of nothing."""
+        """Store an exclusion or its undoing, reopen the intervals that it touches, and return its id.
+
+        Raises ValueError if it undoes an exclusion that is not in force.
+        """
         with self.transaction():
-            number, moved = self.sealing.exclude(statement)
-            self._tell_excluded(moved, statement.made_at)
-            return number
+            exclusion_id, changes = self.sealing.exclude(statement)
+            self._tell_excluded(changes, statement.made_at)
+            return exclusion_id
 
     def absent(self) -> list[tuple[int, int]]:
-        """``(start, version)`` that only the history has and that a next version needs."""
+        """Return each ``(start, version)`` that exists only in the history and is needed to build a new version."""
         return self.sealing.absent()
 
     def restore(self, start: int, version: int, names: Sequence[Series], table: Table, *, at: float) -> None:
-        """Take a version back from the history. ``table``'s first column is an index into ``names``."""
+        """Copy a version back from the Parquet history. ``table``'s first column is an index into ``names``."""
         with self.transaction():
             numbers = np.array(self.names.numbers(names), dtype=np.int64)
             self.sealing.put(start, version, at, RESTORED, columns.total([renumbered(table, numbers)]))
 
 
 def renumbered(table: Table, numbers: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:
-    """``table`` with ``numbers`` (by index) in its first column."""
+    """Return ``table`` with each index in its first column replaced by that element of ``numbers``."""
     return np.concatenate([[numbers[table[0]]], table[1:]])
 
 

@@ -1,4 +1,7 @@
-"""Counts added up over the dimensions that nobody asked for (pure)."""
+"""Aggregate ledger counts over the dimensions that a query does not group by (pure).
+
+A series is one combination of dimensions; blanking some of them merges several series into one group.
+"""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
@@ -22,31 +25,31 @@ OPTIONAL: tuple[str, ...] = (
 )
 REQUIRED: tuple[str, ...] = ("host", "zone", "table")
 DIMENSIONS: tuple[str, ...] = (*REQUIRED, *OPTIONAL)
-"""What may be asked for; vantage, operation and level are always kept: their counts must never be added up."""
+"""The dimensions that a query may group by. Vantage, operation and level are always kept: never sum across them."""
 
 SUMMARY: tuple[str, ...] = ("zone", "table", "endpoint", "connection", "partition")
-"""What a sealed interval's summary keeps of a client's series; a server's series are few and kept whole."""
+"""The dimensions of a client's series that a sealed interval's summary keeps. Server series are few and keep all."""
 
 
 def in_summary(series: Series) -> Series:
-    """The series under which ``series`` is summarised when an interval is sealed."""
+    """Return the series under which ``series`` is summarised when an interval is sealed."""
     return series if series.vantage is Vantage.SERVER else reduce_series(series, SUMMARY)
 
 
 def summary_suffices(vantage: Vantage | None, by: Collection[str] | None) -> bool:
-    """Whether a question can be answered from the summaries: a month is then read in seconds."""
+    """Return whether the summaries can serve a query; a month is then read in seconds."""
     return vantage is Vantage.SERVER or (by is not None and set(by) <= set(SUMMARY))
 
 
 def reduce_series(series: Series, by: Collection[str]) -> Series:
-    """``series`` with the other dimensions blank: None, or "" where the contract wants a text."""
+    """Return ``series`` with all dimensions outside ``by`` blank: None, or "" where a string is required."""
     blank: dict[str, Any] = {name: None for name in OPTIONAL if name not in by}
     blank |= {name: "" for name in REQUIRED if name not in by}
     return replace(series, **blank)
 
 
 class Grouping:
-    """Which series fall together under ``by``. Grows with the ledger's series; ids count from 1 without holes."""
+    """Map from series ids to their groups under ``by``. It grows with the ledger; ids count from 1 without gaps."""
 
     def __init__(self, by: Collection[str]) -> None:
         self._by = by
@@ -54,10 +57,10 @@ class Grouping:
         self._group_of: list[int] = [0]  # index: series id
         self._as_array = np.zeros(1, dtype=np.int64)
         self.names: list[Series] = []
-        """Index: number of the group."""
+        """The series that represents each group, indexed by group number."""
 
     def learn(self, names: Mapping[int, Series]) -> None:
-        """Take in the series that are new in ``names``."""
+        """Assign groups to the series in ``names`` that are new."""
         for number in range(len(self._group_of), len(names) + 1):
             group = reduce_series(names[number], self._by)
             if group not in self._numbers:
@@ -66,7 +69,7 @@ class Grouping:
             self._group_of.append(self._numbers[group])
 
     def roll_up(self, table: Table) -> dict[RowKey, Tally]:
-        """A table added up by ``(group, flags)``."""
+        """Return the table's rows summed by ``(group, flags)``."""
         return rows_of(regroup(table, self._array()))
 
     def _array(self) -> "np.ndarray[tuple[int], np.dtype[np.int64]]":
@@ -76,7 +79,10 @@ class Grouping:
 
 
 def roll_up(names: Sequence[Series], table: Table, by: Collection[str]) -> tuple[dict[RowKey, Tally], list[Series]]:
-    """A table (first column: index into ``names``) added up under ``by``: rows by ``(group, flags)``, and the groups' names."""
+    """Sum a table under ``by``; return the rows by ``(group, flags)`` and the series that represents each group.
+
+    The table's first column is an index into ``names``.
+    """
     numbers: dict[Series, int] = {}
     groups = [numbers.setdefault(reduce_series(series, by), len(numbers)) for series in names]
     return rows_of(regroup(table, np.array(groups, dtype=np.int64))), list(numbers)

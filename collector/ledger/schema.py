@@ -1,8 +1,9 @@
-"""The ledger's tables and their version (pure).
+"""The SQL schema of the ledger's SQLite file, and its upgrades from older versions (pure).
 
-One SQLite file in the collector's folder. ``running`` is what is not sealed yet, ``sealed`` has one compressed row for
-each version of an interval (:mod:`collector.ledger.columns`), and its short form (:mod:`collector.ledger.rollup`); series are interned, so that a count costs a few bytes.
-``exports`` says which sealed versions are in the Parquet history as well (:mod:`collector.history`), under which of ``manifests``.
+``running`` holds the counts that are not sealed yet. ``sealed`` has one compressed row for each version of an interval
+(:mod:`collector.ledger.columns`), with a summary (:mod:`collector.ledger.rollup`). Series (combinations of dimensions)
+are interned, so that a count costs a few bytes. ``exports`` lists the sealed versions that are also in the Parquet
+history (:mod:`collector.history`), each with its entry in ``manifests``.
 """
 
 import dataclasses
@@ -16,13 +17,14 @@ VERSION = 5
 SERIES_COLUMNS: tuple[str, ...] = tuple(
     field.name for field in dataclasses.fields(Series) if field.name != "software_version"
 )
-"""All dimensions but the software version, which passes: :func:`fivenines_core.wire.counts.collect` leaves it out."""
+"""All dimensions except the short-lived software version, which :func:`fivenines_core.wire.counts.collect` drops."""
 TALLY_COLUMNS: tuple[str, ...] = tuple(f"n{i}" for i in range(WIDTH))
-"""The places of :data:`fivenines_core.wire.counts.Tally`: outcomes, then latency buckets."""
+"""One column for each element of :data:`fivenines_core.wire.counts.Tally`: outcomes, then latency buckets."""
 
 PRAGMAS: tuple[str, ...] = (
     "PRAGMA journal_mode = WAL",
-    # FULL: the WAL is fsynced at each commit, before anyone is answered; NORMAL would lose the last commits with the power.
+    # FULL: the WAL is fsynced at each commit, before any acknowledgement; NORMAL would lose the last commits in a power
+    # failure.
     "PRAGMA synchronous = FULL",
     "PRAGMA busy_timeout = 5000",
     "PRAGMA cache_size = -16000",
@@ -31,13 +33,13 @@ PRAGMAS: tuple[str, ...] = (
 )
 
 SINCE_3: tuple[str, ...] = (
-    # Who this ledger is among several that share a history.
+    # The name that distinguishes this ledger from others that share a history.
     "CREATE TABLE identity (id INTEGER PRIMARY KEY CHECK (id = 1), name TEXT NOT NULL)",
     "INSERT INTO identity VALUES (1, lower(hex(randomblob(6))))",
     # Packed columns that wait to be sealed together with ``running``.
     "CREATE TABLE parts (id INTEGER PRIMARY KEY, start INTEGER NOT NULL, body BLOB NOT NULL)",
     "CREATE INDEX parts_start ON parts (start)",
-    # Statements, never changed: who took what out of the figures and why; an undoing is a statement of its own.
+    # Append-only: who excluded what from the statistics, and why. An undoing is a row of its own.
     (
         "CREATE TABLE exclusions (id INTEGER PRIMARY KEY, start REAL NOT NULL, until REAL NOT NULL, place TEXT NOT NULL,"
         " reason TEXT NOT NULL, who TEXT NOT NULL, made_at REAL NOT NULL, undoes INTEGER)"
@@ -49,13 +51,13 @@ SINCE_3: tuple[str, ...] = (
 )
 
 SINCE_4: tuple[str, ...] = (
-    # What a router said of a failure's request (collector.join), beside ``failures`` by host and intended start.
+    # A router's report on a failed request; joined to ``failures`` by host and intended start.
     "CREATE TABLE fates (id INTEGER PRIMARY KEY, at REAL NOT NULL, host TEXT NOT NULL, fate TEXT NOT NULL, detail TEXT NOT NULL)",
     "CREATE INDEX fates_at ON fates (at, host)",
 )
 
 SINCE_5: tuple[str, ...] = (
-    # A seam of 3 into which nothing ever wrote.
+    # Added in schema 3 and never written to.
     "DROP TABLE parts",
     # The last point of each metric stream that was counted (collector.customers.streams), written together with its counts.
     "CREATE TABLE streams (stream BLOB PRIMARY KEY, at_ns INTEGER NOT NULL, start_ns INTEGER NOT NULL, counts TEXT NOT NULL) WITHOUT ROWID",
@@ -100,7 +102,7 @@ UPGRADES: dict[int, tuple[str, ...]] = {
     3: SINCE_4,
     4: SINCE_5,
 }
-"""What makes a file of an older schema one of the next: by the version it has."""
+"""The statements that upgrade a file to the next schema version, keyed by its current version."""
 
 ADD_RUNNING = (
     f"INSERT INTO running VALUES ({', '.join('?' * (WIDTH + 3))})"  # noqa: S608 (names are constants of this module)

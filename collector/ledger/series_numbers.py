@@ -1,4 +1,7 @@
-"""The ledger's series by number, in the memory of the one who writes (shell)."""
+"""Assign integer ids to series and cache them for the ledger's writer (shell).
+
+A series is one combination of dimensions (host, zone, table, operation, …); the ledger stores counts under its id.
+"""
 
 import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
@@ -12,7 +15,10 @@ from fivenines_core.wire.series import Series
 
 
 class Names:
-    """Numbers count from 1 without holes. Meant for one thread; make a new one after an error: memory may be ahead of the file."""
+    """Two-way map between series and their ids, which count from 1 without gaps.
+
+    Use it from one thread. Create a new one after an error, because its memory may be ahead of the file.
+    """
 
     def __init__(self, database: sqlite3.Connection) -> None:
         self._database = database
@@ -21,34 +27,34 @@ class Names:
         self._summarised = np.zeros(1, dtype=np.int64)
 
     def number(self, series: Series) -> int:
-        """The series' number; a new series is written down, so call it within a transaction."""
-        known = self._numbers.get(series)
-        if known is None:
+        """Return the id of a series. A new series is inserted, so call this within a transaction."""
+        series_id = self._numbers.get(series)
+        if series_id is None:
             self._names.append(series)
-            known = self._numbers[series] = len(self._names)
-            row = (known, *[getattr(series, column) for column in schema.SERIES_COLUMNS])
+            series_id = self._numbers[series] = len(self._names)
+            row = (series_id, *[getattr(series, column) for column in schema.SERIES_COLUMNS])
             self._database.execute(schema.ADD_SERIES, row)
-        return known
+        return series_id
 
-    def numbers(self, many: Iterable[Series]) -> list[int]:
-        """The numbers of many, in their order; within a transaction."""
-        return [self.number(series) for series in many]
+    def numbers(self, series_list: Iterable[Series]) -> list[int]:
+        """Return the ids of several series, in order; call this within a transaction."""
+        return [self.number(series) for series in series_list]
 
     def all(self) -> Iterator[tuple[int, Series]]:
-        """Every series with its number."""
+        """Return every series with its id."""
         return enumerate(self._names, start=1)
 
     def name(self, number: int) -> Series:
-        """The series of a number."""
+        """Return the series with this id."""
         return self._names[number - 1]
 
     def some(self, numbers: Sequence[int]) -> Iterator[tuple[int, Series]]:
-        """These series with their numbers."""
+        """Return ``(id, series)`` for each of the given ids."""
         return ((number, self.name(number)) for number in numbers)
 
     def summarised(self) -> "np.ndarray[tuple[int], np.dtype[np.int64]]":
-        """Index: number of a series; value: that of the series it is summarised under. Within a transaction."""
+        """Return an array that maps each series id to the id of its summary series; call this within a transaction."""
         while len(self._summarised) <= len(self._names):
-            more = [self.number(in_summary(series)) for series in self._names[len(self._summarised) - 1 :]]
-            self._summarised = np.concatenate([self._summarised, np.array(more, dtype=np.int64)])
+            new_ids = [self.number(in_summary(series)) for series in self._names[len(self._summarised) - 1 :]]
+            self._summarised = np.concatenate([self._summarised, np.array(new_ids, dtype=np.int64)])
         return self._summarised

@@ -1,7 +1,7 @@
-"""One thread that writes in groups: jobs that wait at the same time share one fsync (shell).
+"""A writer thread with group commit: jobs that are waiting at the same time share one fsync (shell).
 
-What is written, and what is done when that fails, is its owner's matter: :mod:`collector.ledger.writer` for batches, :mod:`collector.bulk.writer`
-for counters.
+The owner does the actual writing and handles failures: :mod:`collector.ledger.writer` for batches,
+:mod:`collector.bulk.writer` for counters.
 """
 
 import asyncio
@@ -16,13 +16,13 @@ logger = logging.getLogger("collector")
 
 
 class Job(Protocol):
-    """``future`` is resolved on the loop; ``size``: bytes."""
+    """A unit of work for the writer thread; ``future`` is resolved on the event loop."""
 
     future: asyncio.Future[Any]
 
     @property
     def size(self) -> int:
-        """See above."""
+        """The job's size in bytes."""
         ...
 
 
@@ -31,7 +31,7 @@ J = TypeVar("J", bound=Job)
 
 @dataclass(slots=True)
 class WriteFigures:
-    """What a writer tells about itself; ``healthy`` is False from a failed write to the next that succeeds."""
+    """A writer's status and commit callback; ``healthy`` is False from a failed write until the next successful one."""
 
     healthy: bool = True
     problem: str = ""
@@ -42,18 +42,25 @@ class WriteFigures:
 
 
 class WriteThread(Generic[J]):
-    """Make it on the loop. ``carry_out`` is called on the thread with each group, and tells the loop what came of it.
+    """A queue of jobs and the thread that writes them in groups. Create it on the event loop.
 
-    ``what``: the subject of its sentences in the log, ``ledger`` or ``counters``.
+    ``write_group`` is called on the thread with each group, and reports the results back to the loop. ``name``
+    identifies the writer in log messages: ``ledger`` or ``counters``.
     """
 
     def __init__(
-        self, what: str, figures: WriteFigures, carry_out: Callable[[list[J]], None], *, group_max: int, bytes_max: int
+        self,
+        what: str,
+        figures: WriteFigures,
+        write_group: Callable[[list[J]], None],
+        *,
+        group_max: int,
+        bytes_max: int,
     ) -> None:
         self.loop = asyncio.get_running_loop()
         self._what = what
         self._figures = figures
-        self._carry_out = carry_out
+        self._carry_out = write_group
         self._group_max, self._bytes_max = group_max, bytes_max
         self._jobs: deque[J] = deque()
         self._writing: asyncio.Future[None] | None = None
@@ -61,7 +68,7 @@ class WriteThread(Generic[J]):
         self._thread = ThreadPoolExecutor(1, thread_name_prefix=f"{what}-writer")
 
     async def put(self, job: J) -> Any:
-        """What came of the job."""
+        """Queue a job and return its result."""
         self._jobs.append(job)
         if self._writing is None:
             self._next_group()
@@ -73,13 +80,13 @@ class WriteThread(Generic[J]):
             await self._grown.wait()
 
     async def close(self) -> None:
-        """Carry out what waits, then stop."""
+        """Finish the queued jobs, then stop the thread."""
         while self._writing is not None:
             await asyncio.wait([self._writing])
         await asyncio.to_thread(self._thread.shutdown)
 
     def _next_group(self, _written: object = None) -> None:
-        """Hand the thread all that has come while it was writing, up to the limits."""
+        """Pass the thread all jobs that were queued while it was writing, up to the limits."""
         group: list[J] = []
         size = 0
         while self._jobs and len(group) < self._group_max and size < self._bytes_max:
@@ -89,20 +96,20 @@ class WriteThread(Generic[J]):
         if self._writing is not None:
             self._writing.add_done_callback(self._next_group)
 
-    # --- what came of it --------------------------------------------------------------------------------------------------
+    # --- reporting results --------------------------------------------------------------------------------------------
 
-    def resolve(self, jobs: Sequence[J], results: Sequence[Any], raised: Callable[[Exception], bool]) -> None:
-        """Tell whoever still waits; ``raised``: which exceptions are raised, others are answers."""
+    def resolve(self, jobs: Sequence[J], results: Sequence[Any], should_raise: Callable[[Exception], bool]) -> None:
+        """Resolve the futures that are still pending; an exception is raised if ``should_raise``, else returned."""
         for job, result in zip(jobs, results, strict=True):
             if job.future.done():
                 continue
-            if isinstance(result, Exception) and raised(result):
+            if isinstance(result, Exception) and should_raise(result):
                 job.future.set_exception(result)
             else:
                 job.future.set_result(result)
 
     def note(self, problem: str) -> None:
-        """Whether the last write succeeded (""); each change is said once."""
+        """Record the last write's ``problem`` (empty on success), and log each change of health once."""
         if problem and self._figures.healthy:
             logger.error("%s not writable, what comes is answered 503 until it is: %s", self._what, problem)
         if not problem and not self._figures.healthy:
@@ -110,7 +117,7 @@ class WriteThread(Generic[J]):
         self._figures.healthy, self._figures.problem = not problem, problem
 
     def wake(self, newest: int) -> None:
-        """The feed has grown."""
+        """Record the feed's newest cursor and wake the readers that are waiting for new entries."""
         if newest > self._figures.newest:
             self._figures.newest = newest
             self._grown.set()

@@ -1,4 +1,4 @@
-"""One thread that writes: batches that wait at the same time share one transaction, and one fsync (shell)."""
+"""Async interface to the ledger's writer thread; concurrent batches share one transaction and one fsync (shell)."""
 
 import asyncio
 import logging
@@ -24,16 +24,16 @@ T = TypeVar("T")
 
 
 class BusyError(Exception):
-    """Too much is waiting to be written already."""
+    """The queue of pending writes is full."""
 
 
 class StorageUnavailableError(Exception):
-    """The ledger could not be written (disk full, not writable, …): nothing of the group was kept."""
+    """The ledger could not be written (disk full, not writable, …); nothing of the group was stored."""
 
 
 @dataclass(slots=True)
 class _Job:
-    """A submission, or (``work``) something else to do on the writer's thread."""
+    """A submission to store, or a function (``work``) to run on the writer's thread."""
 
     future: asyncio.Future[Any]
     submission: HandedIn | None = None
@@ -43,7 +43,7 @@ class _Job:
 
 @dataclass(slots=True)
 class WriterFigures(WriteFigures):
-    """And what is known of the ledger: ``received_at`` is the time of the feed's newest entry."""
+    """The status of the ledger's writer; ``received_at`` is the time of the feed's newest entry."""
 
     received_at: float = 0.0
     on_stored: Callable[[Submission, float], None] = field(default=lambda _submission, _received_at: None)
@@ -51,7 +51,7 @@ class WriterFigures(WriteFigures):
 
 
 class Writer:
-    """Owns the ledger's write side. Make it on the loop; :meth:`close` waits for what was submitted."""
+    """Owner of the ledger's write side. Create it on the event loop; :meth:`close` waits for pending submissions."""
 
     def __init__(self, ledger: Ledger, *, clock: Callable[[], float] = time.time) -> None:
         self._ledger = ledger
@@ -65,7 +65,10 @@ class Writer:
         )
 
     async def submit(self, submission: HandedIn, *, size: int = 0) -> Answer:
-        """Durable on return. Raises :class:`BusyError` or :class:`StorageUnavailableError`; ``size``: its bytes, for the limit."""
+        """Store a submission, durable on return; ``size`` is its bytes, which count towards the queue limit.
+
+        Raises :class:`BusyError` or :class:`StorageUnavailableError`.
+        """
         if self._waiting >= WAITING_MAX or self._waiting_bytes + size > WAITING_BYTES_MAX:
             raise BusyError
         job = _Job(self._thread.loop.create_future(), submission=submission, size=size)
@@ -76,7 +79,7 @@ class Writer:
         return cast("T", await self._put(_Job(self._thread.loop.create_future(), work=work)))
 
     async def mend(self) -> None:
-        """Try whether the ledger can be written again; raises :class:`StorageUnavailableError` when not."""
+        """Test if the ledger is writable again and mark it healthy; raises :class:`StorageUnavailableError` if not."""
         await self.work(Ledger.probe)
         self._thread.note("")
 
@@ -85,7 +88,7 @@ class Writer:
         await self._thread.grown(after)
 
     async def close(self) -> None:
-        """Write what waits, then stop the thread."""
+        """Finish the pending writes, then stop the thread."""
         await self._thread.close()
 
     async def _put(self, job: _Job) -> Any:
@@ -109,11 +112,14 @@ class Writer:
                 self._do(job, job.work)
 
     def _write(self, jobs: list[_Job]) -> None:
-        """One transaction for all; when something other than storage is wrong, one for each, so that only its cause suffers."""
+        """Write all jobs in one transaction.
+
+        After a non-storage error retry each alone, so only the faulty one fails.
+        """
         begin = time.perf_counter()
         try:
             self._mend()
-            answers = self._ledger.apply([cast("HandedIn", job.submission) for job in jobs], at=self._clock())
+            results = self._ledger.apply([cast("HandedIn", job.submission) for job in jobs], at=self._clock())
         except Exception as error:
             self._broken = True
             if _is_storage(error):
@@ -125,13 +131,13 @@ class Writer:
                 for job in jobs:
                     self._write([job])
         else:
-            self._tell(jobs, answers, seconds=time.perf_counter() - begin)
+            self._tell(jobs, results, seconds=time.perf_counter() - begin)
 
     def _do(self, job: _Job, work: Callable[[Ledger], Any]) -> None:
         try:
             self._mend()
             result = work(self._ledger)
-        except Exception as error:  # noqa: BLE001 (handed to whoever asked for the work)
+        except Exception as error:  # noqa: BLE001 -- (passed on to the caller)
             self._broken = True
             if _is_storage(error):
                 self._failed([job], error)
@@ -141,7 +147,7 @@ class Writer:
             self._tell([job], [result])
 
     def _mend(self) -> None:
-        """Reopen after a failure: what was in memory may be ahead of what is durable."""
+        """Reopen the ledger after a failure, because its in-memory state may be ahead of the file."""
         if self._broken:
             self._ledger.recover()
             self._broken = False
@@ -151,7 +157,7 @@ class Writer:
         self._thread.loop.call_soon_threadsafe(self._resolve, jobs, [unavailable] * len(jobs), None, str(error))
 
     def _tell(self, jobs: list[_Job], results: list[Any], *, seconds: float | None = None) -> None:
-        newest, received_at = self._ledger.newest, self._ledger.received_at  # read here: the thread goes on
+        newest, received_at = self._ledger.newest, self._ledger.received_at  # read now: the thread moves on
         self._thread.loop.call_soon_threadsafe(self._resolve, jobs, results, seconds, "")
         self._thread.loop.call_soon_threadsafe(self._wake, newest, received_at)
 
@@ -162,8 +168,8 @@ class Writer:
             self._thread.note(problem)  # housekeeping that succeeds may have written nothing: no proof of health
         for job, result in zip(jobs, results, strict=True):
             if isinstance(result, Stored) and job.submission is not None:
-                one = job.submission.batch if isinstance(job.submission, Counted) else job.submission
-                self.figures.on_stored(one, self._ledger.received_at)
+                submission = job.submission.batch if isinstance(job.submission, Counted) else job.submission
+                self.figures.on_stored(submission, self._ledger.received_at)
         self._thread.resolve(jobs, results, lambda error: not isinstance(error, RefusedError))
         if seconds is not None:
             self.figures.on_commit(seconds, len(jobs))
@@ -177,5 +183,5 @@ _OURS = (sqlite3.IntegrityError, sqlite3.ProgrammingError, sqlite3.DataError, sq
 
 
 def _is_storage(error: Exception) -> bool:
-    """Whether the disk or the file is to blame, so that the same batch may succeed later."""
+    """Return whether the disk or the file caused the error, so that the same batch may succeed later."""
     return isinstance(error, (sqlite3.Error, LedgerError, OSError)) and not isinstance(error, _OURS)

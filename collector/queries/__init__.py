@@ -1,1 +1,1 @@
-"""Questions to ledger, history and counters, on connections beside the writer's."""
+"""Read-only queries of the ledger, its Parquet history and the bulk counters, run separately from the writers."""

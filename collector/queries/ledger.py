@@ -1,4 +1,8 @@
-"""Questions to the ledger, on connections and threads of their own, so that no reader delays the writer (shell)."""
+"""Read-only queries of the ledger, on their own connections and threads so that they never delay the writer (shell).
+
+The ledger stores request counts by series (a combination of dimensions) and five-minute interval. Recent intervals come
+from its SQLite file, older ones from the Parquet history.
+"""
 
 import asyncio
 import sqlite3
@@ -36,18 +40,18 @@ if TYPE_CHECKING:
 
 GROUPINGS_MAX = 16
 HISTORY_QUESTIONS = 3
-"""Questions to the history at a time."""
+"""The number of concurrent history queries."""
 SUMS_MAX = 600
-"""Sealed intervals whose sums are remembered: two days by table, or one day by table and by cell."""
+"""The number of sealed intervals whose sums are cached: two days by table, or one day by table and by cell."""
 FEED_BYTES_MAX = 4 * 1024 * 1024
 ONLY_MAX = 5_000
-"""Series that are looked up one by one in an open interval; if more are meant, all are read."""
+"""The most series that are looked up individually in an open interval; for more, the whole interval is read."""
 
 T = TypeVar("T")
 
 
 class Reader:
-    """Read-only views. The feed has a thread of its own: a long report must not hold up the judgement."""
+    """Runs the ledger's queries. The feed has its own thread, so that a long report does not delay the alarm engine."""
 
     def __init__(self, folder: Path, history: "History | None" = None) -> None:
         self._path = database_of(folder)
@@ -58,7 +62,7 @@ class Reader:
         self._connections: list[sqlite3.Connection] = []
         self._feed_thread = ThreadPoolExecutor(1, thread_name_prefix="ledger-feed")
         self._query_thread = ThreadPoolExecutor(1, thread_name_prefix="ledger-query")
-        # A report reads files for half a minute: a question about one table is not to wait for it.
+        # A report reads files for half a minute; a query about one table must not wait for it.
         self._history_threads = ThreadPoolExecutor(HISTORY_QUESTIONS, thread_name_prefix="ledger-history")
         self._series: dict[int, Series] = {}
         self._groupings: dict[tuple[str, ...], Grouping] = {}
@@ -73,27 +77,30 @@ class Reader:
             self._history.close()
 
     async def feed(self, after: int, limit: int) -> tuple[int | None, list[bytes]]:
-        """The oldest cursor kept (None: the feed is empty) and the entries after ``after``, encoded, bounded by count and bytes."""
+        """Return the oldest retained cursor (None if the feed is empty) and the encoded entries after ``after``.
+
+        The entries are limited by count and by bytes.
+        """
         return await self._on(self._feed_thread, lambda db: _feed(db, after, limit))
 
     async def intervals(
         self, start: float, end: float, *, vantage: Vantage | None, by: tuple[str, ...] | None, version: int | None
     ) -> AsyncIterator[list[IntervalRow]]:
-        """The rows of each interval of ``[start, end)`` that has any, interval by interval."""
+        """Yield the rows of each interval in ``[start, end)`` that has any, one interval at a time."""
         first = interval_of(start)
         for at in await self._on(self._query_thread, lambda db: self._starts(db, first, end)):
-            one = partial(self._interval, start=at, vantage=vantage, by=by, asked=version)
-            yield await self._on(self._query_thread, one)
+            read_interval = partial(self._interval, start=at, vantage=vantage, by=by, asked=version)
+            yield await self._on(self._query_thread, read_interval)
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
-        """Unobserved probes of the intervals that begin in ``[start, end)`` (``start`` rounded down)."""
+        """Return the unobserved probes of the intervals that begin in ``[start, end)`` (``start`` rounded down)."""
         names = ("start", "host", "zone", "endpoint", "connection", "operation", "reason", "count")
         query = f"SELECT {', '.join(names)} FROM unobserved WHERE start >= ? AND start < ? ORDER BY 1, 2, 3, 4, 5, 6, 7"  # noqa: S608
         rows = await self._fetch(query, (interval_of(start), end))
         return [msgspec.convert(dict(zip(names, row, strict=True)), UnobservedRow) for row in rows]
 
     async def health_spans(self, start: float, end: float) -> list[HealthSpan]:
-        """What hosts said of themselves, as far as it touches ``[start, end)``."""
+        """Return the canary hosts' self-reported health spans that overlap ``[start, end)``."""
         query = "SELECT host, zone, since, until, recused, reasons FROM health_spans WHERE until >= ? AND since < ? ORDER BY since, host"
         return [
             HealthSpan(
@@ -108,7 +115,7 @@ class Reader:
         ]
 
     async def failures(self, start: float, end: float, limit: int) -> list[FailureRow]:
-        """Failed attempts whose intended start is in ``[start, end)``, oldest first, at most ``limit``."""
+        """Return up to ``limit`` failed attempts whose intended start is in ``[start, end)``, oldest first."""
         query = (
             "SELECT f.host, f.zone, f.vantage, f.received_at, f.recused, f.observation, max(j.fate), max(j.detail)"
             " FROM failures f LEFT JOIN fates j ON j.at = f.at AND j.host = f.host"
@@ -172,25 +179,27 @@ class Reader:
                 series=names[number],
                 start=start,
                 version=version,
-                counts=counts_of(tally),
-                latency=latency_of(tally),
+                counts=counts_of(row_counts),
+                latency=latency_of(row_counts),
                 recused=bool(flags & columns.RECUSED),
                 excluded=bool(flags & columns.EXCLUDED),
             )
-            for (number, flags), tally in rows.items()
+            for (number, flags), row_counts in rows.items()
             if vantage is None or names[number].vantage is vantage
         ]
 
     def _only_in_history(
         self, database: sqlite3.Connection, start: int, asked: int | None, version: int
     ) -> tuple[int, tuple[list[Series], Table]] | None:
-        """A version that is wanted rather than ``version``, the newest in the file: it is in the history only."""
+        """Return the history's version of an interval and its data, if it is newer than the file's ``version``."""
         history = self._history_of(database, start, start + 1)
         if history is None:
             return None
         ledger = identity(database)
-        held = history.known.newest(ledger, start, asked)
-        return (held, history.interval(ledger, start, held)) if held > version else None
+        history_version = history.known.newest(ledger, start, asked)
+        return (
+            (history_version, history.interval(ledger, start, history_version)) if history_version > version else None
+        )
 
     def _starts(self, database: sqlite3.Connection, first: int, end: float) -> list[int]:
         starts = set(_starts(database, first, end))
@@ -204,40 +213,50 @@ class Reader:
     async def totals(
         self, kind: str, start: float, end: float, *, version: int | None = None, where: Mapping[str, str] | None = None
     ) -> Totals:
-        """Sums by table, or by zone and endpoint, of the intervals that begin in ``[start, end)``; ``where``: dimensions of the kind."""
-        asked, where = version, where or {}
+        """Return sums by table, or by zone and endpoint, of the intervals that begin in ``[start, end)``.
+
+        ``where`` filters by dimensions of that ``kind``.
+        """
+        max_version, where = version, where or {}
         first = interval_of(start)
-        work = partial(self._totals, kind=kind, first=first, end=end, asked=asked, where=where)
-        ledger, leave, here = await self._on(self._query_thread, work)
+        work = partial(self._totals, kind=kind, first=first, end=end, asked=max_version, where=where)
+        ledger, local_starts, local = await self._on(self._query_thread, work)
         if self._history is None:
-            return here
+            return local
         read = partial(
-            self._history.totals, kind, first, end, ledgers=[ledger], version=asked, where=where, leave=leave
+            self._history.totals,
+            kind,
+            first,
+            end,
+            ledgers=[ledger],
+            version=max_version,
+            where=where,
+            leave=local_starts,
         )
         loop = asyncio.get_running_loop()
-        there = await loop.run_in_executor(self._history_threads, read)
-        return await asyncio.to_thread(merged, [here, there]) if here.key.size else there
+        from_history = await loop.run_in_executor(self._history_threads, read)
+        return await asyncio.to_thread(merged, [local, from_history]) if local.key.size else from_history
 
     async def availability(
         self, start: float, end: float, *, version: int | None = None, where: Mapping[str, str]
     ) -> list[Availability]:
-        """Of a table, a zone, an endpoint, or (without ``where``) of everything."""
+        """Return the availability of a table, a zone, an endpoint or, with an empty ``where``, everything."""
         kind, first = kind_of(where), interval_of(start)
         work = partial(self._totals, kind=kind, first=first, end=end, asked=version, where=where)
-        ledger, leave, here = await self._on(self._query_thread, work)
-        found = shares(here).get(0, [])
+        ledger, local_starts, local = await self._on(self._query_thread, work)
+        partial_counts = shares(local).get(0, [])
         if self._history is not None:
-            read = partial(self._history.shares, ledger, first, end, version=version, where=where, leave=leave)
-            found += await asyncio.get_running_loop().run_in_executor(self._history_threads, read)
-        return of_shares(found, start, end)
+            read = partial(self._history.shares, ledger, first, end, version=version, where=where, leave=local_starts)
+            partial_counts += await asyncio.get_running_loop().run_in_executor(self._history_threads, read)
+        return of_shares(partial_counts, start, end)
 
     async def revisions(self, starts: range) -> dict[int, int | None]:
-        """For each step that has intervals, a number that grows with their every new version; None while one is open."""
+        """Return a revision for each step that has intervals: it grows with each new version; None while one is open."""
         rows = await self._fetch(_REVISIONS, (starts.start, starts.stop, starts.step))
         return {starts[step]: None if is_open else versions for step, is_open, versions in rows}
 
     async def exclusions(self) -> list[Exclusion]:
-        """What was taken out of the figures, by whom and why, oldest first; undoings are statements of their own."""
+        """Return all exclusions, oldest first; undoings are records of their own."""
         return await self._on(self._query_thread, read_exclusions)
 
     def _totals(
@@ -250,19 +269,26 @@ class Reader:
         asked: int | None,
         where: Mapping[str, str],
     ) -> tuple[str, frozenset[int], Totals]:
-        """This ledger's name, the intervals that the file answers for, and what it says of them; the history has the others."""
-        here = dict(database.execute(_NEWEST, (first, end, 2**31 if asked is None else asked)).fetchall())
+        """Return the ledger's name, the intervals that the file serves, and their totals.
+
+        The history serves the rest.
+        """
+        local_versions = dict(database.execute(_NEWEST, (first, end, 2**31 if asked is None else asked)).fetchall())
         ledger = identity(database)
         history = self._history_of(database, first, end)
         known = None if history is None else history.known
-        mine = [s for s, version in here.items() if known is None or known.newest(ledger, s, asked) < version]
-        mine += [
-            s for s in _starts(database, first, end) if s not in here and (known is None or not known.newest(ledger, s))
+        local_starts = [
+            s for s, version in local_versions.items() if known is None or known.newest(ledger, s, asked) < version
         ]
-        return ledger, frozenset(mine), self._totals_here(database, kind, mine, asked, where)
+        local_starts += [
+            s
+            for s in _starts(database, first, end)
+            if s not in local_versions and (known is None or not known.newest(ledger, s))
+        ]
+        return ledger, frozenset(local_starts), self._totals_here(database, kind, local_starts, asked, where)
 
     def _history_of(self, database: sqlite3.Connection, first: float, end: float) -> "History | None":
-        """The history, its manifests read. Raises :class:`HistoryUnavailable` when it is needed for the span and cannot be read."""
+        """Return the history with its manifests loaded; raises :class:`HistoryUnavailable` if needed but unreadable."""
         if self._history is not None:
             try:
                 self._history.know()
@@ -274,22 +300,22 @@ class Reader:
     def _totals_here(
         self, database: sqlite3.Connection, kind: str, starts: list[int], asked: int | None, where: Mapping[str, str]
     ) -> Totals:
-        """Of intervals in the file; what is sealed is added up once and then remembered."""
+        """Return the totals of intervals in the file; sealed intervals are summed once and then cached."""
         grouping = self._total_groupings[kind]
         if starts:
             self._series.update(read_series(database, after=len(self._series)))
             grouping.learn(self._series)
-        only = grouping.members(where) if where and starts else None
-        found = []
+        series_ids = grouping.members(where) if where and starts else None
+        summed = []
         for start in sorted(starts):
-            version, table = self._summed(database, kind, start, asked, only)
-            found.append((start, version, table))
-        return grouping.totals(found, where)
+            version, table = self._summed(database, kind, start, asked, series_ids)
+            summed.append((start, version, table))
+        return grouping.totals(summed, where)
 
     def _summed(
         self, database: sqlite3.Connection, kind: str, start: int, asked: int | None, only: Sequence[int] | None
     ) -> tuple[int, Table]:
-        """By the kind's groups. ``only``: of an interval that is not sealed yet, these series are enough."""
+        """Sum one interval by the groups of ``kind``. If it is not sealed yet, ``only`` limits the series read."""
         newest = database.execute(_NEWEST, (start, start + 1, 2**31 if asked is None else asked)).fetchone()
         key = (kind, start, newest[1] if newest else 0)
         if key in self._sums:
@@ -312,7 +338,7 @@ class Reader:
         short: bool,
         only: Sequence[int] | None = None,
     ) -> tuple[int, Table]:
-        """The version told and its columns; exclusions hold before an interval is sealed, too."""
+        """Return an interval's version and columns, applying exclusions if it is not sealed yet."""
         version, table = _columns(database, start, asked, short=short, only=only)
         self._series.update(read_series(database, after=len(self._series)))
         if not version:
@@ -333,7 +359,7 @@ _ELSEWHERE = (
     "SELECT 1 FROM exports WHERE start >= ? AND start < ? AND NOT EXISTS (SELECT 1 FROM sealed"
     " WHERE sealed.start = exports.start AND sealed.version = exports.version) LIMIT 1"
 )
-"""Whether a version is in the history and no longer in the file."""
+"""Query for a version in the span that is in the history and no longer in the file."""
 _REVISIONS = (
     "SELECT (start - ?1) / ?3, min(version) = 0, sum(version) FROM ("
     "SELECT start, version FROM sealed WHERE start >= ?1 AND start < ?2"
@@ -344,7 +370,7 @@ _NEWEST = "SELECT start, max(version) FROM sealed WHERE start >= ? AND start < ?
 
 
 def _starts(database: sqlite3.Connection, first: int, end: float) -> list[int]:
-    """The intervals there are; of the open ones only their first rows are looked at."""
+    """Return the starts of the file's intervals in the span, reading only the first row of each open one."""
     query = (
         "WITH RECURSIVE open (start) AS (SELECT min(start) FROM running WHERE start >= ?1"
         " UNION ALL SELECT (SELECT min(start) FROM running WHERE start > open.start) FROM open WHERE open.start IS NOT NULL)"
@@ -356,7 +382,7 @@ def _starts(database: sqlite3.Connection, first: int, end: float) -> list[int]:
 def _columns(
     database: sqlite3.Connection, start: int, asked: int | None, *, short: bool, only: Sequence[int] | None = None
 ) -> tuple[int, Table]:
-    """The version told and its columns: the newest sealed one up to ``asked``, else the running one as version 0."""
+    """Return the newest sealed version up to ``max_version`` and its columns, else the running counts as version 0."""
     database.execute("BEGIN")  # one snapshot: an interval that is sealed meanwhile is seen before or after, not between
     try:
         sealed = database.execute(
@@ -374,7 +400,7 @@ def _columns(
 
 
 def open_table(database: sqlite3.Connection, start: int, only: Sequence[int] | None = None) -> Table:
-    """What is known of an interval that is not sealed yet; ``only``: of these series."""
+    """Return the running counts of an interval that is not sealed yet; ``only`` limits the series that are needed."""
     if only is None or len(only) > ONLY_MAX:
         rows = database.execute("SELECT * FROM running WHERE start = ?", (start,)).fetchall()
     else:
@@ -397,5 +423,5 @@ def _feed(database: sqlite3.Connection, after: int, limit: int) -> tuple[int | N
 
 
 def encode_rows(rows: list[Any]) -> bytes:
-    """Rows as the inside of a JSON list, so that lists can be sent piece by piece."""
+    """Encode rows as a JSON list without its brackets, so that a long list can be sent in chunks."""
     return codec.encode(rows)[1:-1]
