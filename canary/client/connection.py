@@ -91,13 +91,13 @@ class HttpConnection(asyncio.Protocol):
         """Send one request and return the complete response. Raises OSError or MalformedHttp."""
         future: asyncio.Future[Response] = self._loop.create_future()
 
-        def on_result(answer: Response | Exception) -> None:
+        def on_result(result: Response | Exception) -> None:
             if future.done():
                 return
-            if isinstance(answer, Response):
-                future.set_result(answer)
+            if isinstance(result, Response):
+                future.set_result(result)
             else:
-                future.set_exception(answer)
+                future.set_exception(result)
 
         self.send(request, on_result)
         try:

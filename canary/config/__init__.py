@@ -28,27 +28,35 @@ class EndpointConfig(Frozen):
 
     name: str = Field(description="short name: standard, fips, dualstack, account")
     host: HostName = Field(description="DNS name, also sent as SNI and Host")
-    port: int = Field(443, ge=0, le=65535, description="TCP port; 0: ask DNS for the SRV record _https._tcp.HOST")
+    port: int = Field(443, ge=0, le=65535, description="TCP port; 0: look up the SRV record _https._tcp.HOST")
     tls: bool = True
     service: str | None = Field(
-        None, min_length=1, max_length=64, pattern="^[^/]+$", description="what it is part of; counted as SERVICE/TABLE"
+        None,
+        min_length=1,
+        max_length=64,
+        pattern="^[^/]+$",
+        description="service it belongs to; counted as SERVICE/TABLE",
     )
-    table: str | None = Field(None, min_length=1, description="none: canary.table")
-    access_key_id: str | None = Field(None, description="none: canary.access_key_id")
-    secret_access_key_file: Path | None = Field(None, description="none: canary.secret_access_key_file")
+    table: str | None = Field(None, min_length=1, description="table to probe; none: canary.table")
+    access_key_id: str | None = Field(None, description="access key id; none: canary.access_key_id")
+    secret_access_key_file: Path | None = Field(
+        None, description="file with the secret key; none: canary.secret_access_key_file"
+    )
     profile: str | None = Field(
         None,
-        description="the key is found as AWS SDKs do, by this profile; of AWS endpoints without secret_access_key_file also without one",
+        description="AWS profile for finding the key as SDKs do; AWS endpoints without secret_access_key_file use that lookup even without a profile",
     )
     signing_region: str | None = Field(
-        None, description="none: canary.signing_region, or the one in the name of an AWS endpoint"
+        None, description="region to sign for; none: canary.signing_region, or the region in an AWS host name"
     )
     addresses: tuple[Address, ...] = Field(
-        (), description="IP addresses that are asked in turn; none: those that the name has"
+        (), description="IP addresses to probe in rotation; none: resolve the host name"
     )
-    operations: tuple[OperationName, ...] | None = Field(None, description="only these of canary.operations; none: all")
+    operations: tuple[OperationName, ...] | None = Field(
+        None, description="subset of canary.operations to probe; none: all"
+    )
     replicas: tuple[RegionName, ...] = Field(
-        (), description="of a global table: the regions that have canaries; their freshness is measured"
+        (), description="regions of a global table that run canaries; their replication lag is measured"
     )
 
 
@@ -64,10 +72,12 @@ class SdkConfig(Frozen):
     """One stream of calls per zone that retries with backoff, as an SDK does by default."""
 
     cadence_seconds: float = Field(
-        5.0, ge=0, description="a call this often, endpoints and operations in turn; 0: none"
+        5.0, ge=0, description="time between calls, which rotate through endpoints and operations; 0: off"
     )
     retry_mode: Literal["standard", "legacy"] = "standard"
-    max_attempts: int | None = Field(None, ge=1, le=20, description="none: the mode's default, 4 or 10 for DynamoDB")
+    max_attempts: int | None = Field(
+        None, ge=1, le=20, description="attempts per call; none: 4 in standard mode, 10 in legacy mode"
+    )
 
 
 class CanaryConfig(Frozen):
@@ -77,52 +87,52 @@ class CanaryConfig(Frozen):
     zones: tuple[str, ...] = ("az1", "az2", "az3")
     hosts_per_zone: int = Field(2, ge=1)
     endpoints: tuple[EndpointConfig, ...] = ()
-    resolver: NameServer | None = Field(
-        None, description="IP or IP:port of the DNS server to ask; none: the machine's own"
-    )
+    resolver: NameServer | None = Field(None, description="IP or IP:port of the DNS server; none: the system resolver")
     domain_resolvers: dict[HostName, NameServer] = Field(
         {},
-        description="domain → IP or IP:port of the DNS server that is asked for it and for all names below it instead",
+        description="domain → IP or IP:port of the DNS server to use for that domain and its subdomains",
     )
-    ca_file: Path | None = Field(None, description="certificate authority of the endpoints; none: the machine's own")
+    ca_file: Path | None = Field(None, description="CA file that verifies the endpoints; none: the system's CAs")
     table: str = "canary"
     partitions: int = Field(9, ge=1, description="how many partitions to look for when choosing keys")
     path_hops: tuple[PathHop, ...] = ()
     operations: tuple[OperationName, ...] = ("write", "strong_read", "eventual_read", "query", "batch", "control")
     connections: tuple[Literal["fresh", "pooled"], ...] = ("fresh", "pooled")
     cadence_seconds: float = Field(
-        2.0, gt=0, description="each cell (endpoint × operation × connection) of a host is asked this often"
+        2.0, gt=0, description="time between a host's probes of each cell (endpoint × operation × connection)"
     )
     operation_cadence_seconds: dict[OperationName, Seconds] = Field(
         {"query": 20.0, "transaction": 20.0, "batch": 20.0, "control": 30.0},
-        description="operations with a cadence of their own",
+        description="operation → time between its probes, overriding cadence_seconds",
     )
     fresh_cadence_seconds: Seconds | None = Field(
         None,
         le=30,  # the alarm engine reports a frequent operation's cell as missing after a minute without a response
-        description="cells on fresh connections are asked no more often than this; up sets 6 for its store",
+        description="minimum time between a cell's probes on fresh connections; fivenines up sets 6 for its store",
     )
-    deadline_seconds: float = Field(2.0, gt=0, description="an attempt without an answer by then is a timeout")
+    deadline_seconds: float = Field(2.0, gt=0, description="an attempt without a response by then is a timeout")
     eventual_age_seconds: float = Field(
         60.0, gt=0, description="an eventually consistent read that is further behind is a stale_read"
     )
     freshness_seconds: float = Field(
-        60.0, gt=0, description="a ticket when another region's heartbeat in a global table is so much overdue"
+        60.0, gt=0, description="open a ticket when another region's heartbeat in a global table is this overdue"
     )
     extra_probes_per_second: float = Field(
-        1.0, ge=0, description="budget of a host for asking again what has just failed; 0: none"
+        1.0, ge=0, description="each host's budget for repeating probes that have just failed; 0: off"
     )
     confirm_probes_per_minute: int = Field(
-        60, ge=0, description="budget of a host for looking at once at what has just failed for another zone; 0: none"
+        60, ge=0, description="each host's budget for immediately confirming failures seen in other zones; 0: off"
     )
     close_probes_per_second: float = Field(
         4.0,
         ge=0,
         le=9,
-        description="budget of a host for looking again and again at what has failed for anybody lately; 0: none",
+        description="each host's budget for frequently rechecking targets that recently failed in any zone; 0: off",
     )
     sdk: SdkConfig = SdkConfig()
-    checks: tuple[AnyCheck, ...] = Field((), description="probes of anything else: docs/reference/canary.md")
+    checks: tuple[AnyCheck, ...] = Field(
+        (), description="HTTP, TCP, TLS, DNS and Python checks: docs/reference/canary.md"
+    )
     access_key_id: str = "fivenines"
     secret_access_key_file: Path | None = None
     signing_region: str = "local"
@@ -130,17 +140,18 @@ class CanaryConfig(Frozen):
     collector_token_file: Path | None = None
     collector_tls: CollectorTlsConfig = CollectorTlsConfig()
     jetstream: JetStreamConfig | None = Field(
-        None, description="a NATS stream in place of collectors: docs/reference/collectors.md"
+        None,
+        description="send results to a NATS stream instead of directly to collectors: docs/reference/collectors.md",
     )
     spool: SpoolConfig = SpoolConfig()
     admin_host: str = "127.0.0.1"
     admin_ports: dict[str, int] = Field(
         {"az1": 8091, "az2": 8092, "az3": 8093},
-        description="zone → port of /ready, /metrics, /echo and /faults; of a zone that is not named: the next from 8091 on that no other has",
+        description="zone → port of /ready, /metrics, /echo and /faults; an unlisted zone gets the next unassigned port from 8091",
     )
     peers: dict[str, Place] = Field(
         {},
-        description="zone → HOST or HOST:PORT where the other zones reach its canary; of a zone that is not named: admin_host",
+        description="zone → HOST or HOST:PORT where the other zones reach its canary; an unlisted zone uses admin_host",
     )
     admin_token_file: Path | None = None
     read_token_file: Path | None = Field(None, description="token for /metrics; none: everyone may read")

@@ -64,10 +64,14 @@ class Check(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    name: str = Field(min_length=1, max_length=64, pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]*$", description="unique")
-    service: str | None = Field(None, max_length=64, description="the service that it is part of; none: its name")
-    cadence_seconds: float | None = Field(None, gt=0, description="none: canary.cadence_seconds")
-    deadline_seconds: float | None = Field(None, gt=0, description="none: canary.deadline_seconds")
+    name: str = Field(
+        min_length=1, max_length=64, pattern=r"^[A-Za-z0-9][A-Za-z0-9._-]*$", description="unique name of the check"
+    )
+    service: str | None = Field(None, max_length=64, description="service it belongs to; none: the check's name")
+    cadence_seconds: float | None = Field(None, gt=0, description="time between probes; none: canary.cadence_seconds")
+    deadline_seconds: float | None = Field(
+        None, gt=0, description="timeout of an attempt; none: canary.deadline_seconds"
+    )
 
     @property
     def connection(self) -> Literal["fresh", "pooled"]:
@@ -89,7 +93,7 @@ class AddressedCheck(Check):
     """A check of a target that may have several addresses."""
 
     addresses: tuple[Address, ...] = Field(
-        (), description="IP addresses that are asked in turn; none: those that the name has"
+        (), description="IP addresses to probe in rotation; none: resolve the host name"
     )
 
     @property
@@ -133,15 +137,15 @@ class HttpCheck(AddressedCheck):
     username: Line | None = Field(None, description="for basic authentication, with password_file")
     password_file: Path | None = None
     body: str | None = Field(None, max_length=65536)
-    pooled: bool = Field(False, description="keep the connection for the next time")
-    ca_file: Path | None = Field(None, description="certificate authority; none: the machine's own")
-    expect_status: tuple[int, ...] = Field((200,), min_length=1, description="any of these")
-    expect_headers: dict[Line, Pattern] = Field({}, description="header → regular expression that its value must hold")
+    pooled: bool = Field(False, description="reuse the connection between probes")
+    ca_file: Path | None = Field(None, description="CA file that verifies the server; none: the system's CAs")
+    expect_status: tuple[int, ...] = Field((200,), min_length=1, description="accepted status codes")
+    expect_headers: dict[Line, Pattern] = Field({}, description="header → regular expression that its value must match")
     expect_json: dict[JsonPath, JsonValue] = Field(
         {}, description="dotted path → value, e.g. {'db.nodes[0].state': ok}"
     )
-    expect_body: tuple[str, ...] = Field((), description="texts that the body must hold")
-    expect_body_pattern: Pattern | None = Field(None, description="regular expression that the body must hold")
+    expect_body: tuple[str, ...] = Field((), description="strings that the body must contain")
+    expect_body_pattern: Pattern | None = Field(None, description="regular expression that the body must match")
     version_header: HeaderName | None = Field(None, description="the response header that names the version")
     max_body_bytes: int = Field(MAX_BODY_BYTES, ge=0, le=MAX_BODY_BYTES)
 
@@ -184,9 +188,9 @@ class TcpCheck(AddressedCheck):
     kind: Literal["tcp"]
     host: HostName
     port: int = Field(ge=1, le=65535)
-    send: str | None = Field(None, max_length=4096, description="sent once connected")
+    send: str | None = Field(None, max_length=4096, description="text to send after connecting")
     expect: Pattern | None = Field(
-        None, description="regular expression that what comes back must hold; none: connecting is enough"
+        None, description="regular expression that the reply must match; none: connecting is enough"
     )
 
     @property
@@ -202,11 +206,11 @@ class TlsCheck(AddressedCheck):
     host: HostName
     port: int = Field(443, ge=1, le=65535)
     server_name: HostName | None = Field(None, description="SNI and verified name; none: host")
-    ca_file: Path | None = Field(None, description="certificate authority; none: the machine's own")
+    ca_file: Path | None = Field(None, description="CA file that verifies the server; none: the system's CAs")
     min_days: float | None = Field(
         None,
         ge=0,
-        description="a ticket when the certificate has fewer days left; none: 14, or a sixth of its life if that is less",
+        description="open a ticket when the certificate has fewer days left; none: 14, or a sixth of its validity if less",
     )
 
     @property
@@ -219,17 +223,20 @@ class DnsCheck(Check):
     """A check that sends one query to one name server, over UDP, or TCP if the response is truncated."""
 
     kind: Literal["dns"]
-    query: HostName = Field(description="the name")
+    query: HostName = Field(description="name to look up")
     type: Literal["A", "AAAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT", "CAA", "HTTPS", "SVCB"] = "A"
     server: NameServer | None = Field(
-        None, description="IP or IP:port; none: the canaries' for this name, or the machine's first name server"
+        None,
+        description="name server as IP or IP:port; none: the canaries' resolver for this name, else the system's first",
     )
     expect_rcode: Literal["NOERROR", "NXDOMAIN", "SERVFAIL", "REFUSED"] = "NOERROR"
     expect_answers: tuple[str, ...] = Field(
         (), description="records, as in a zone file, that must be among the answers"
     )
-    only: bool = Field(False, description="no other answers than expect_answers")
-    min_answers: int | None = Field(None, ge=0, description="none: 1, or 0 when expect_rcode is no NOERROR")
+    only: bool = Field(False, description="allow no answers other than expect_answers")
+    min_answers: int | None = Field(
+        None, ge=0, description="minimum number of answers; none: 1, or 0 if expect_rcode is not NOERROR"
+    )
 
     @property
     def asked(self) -> str:
@@ -241,8 +248,8 @@ class PythonCheck(Check):
     """A check that calls an async function, registered by a package in the entry point group ``fivenines.probes``."""
 
     kind: Literal["python"]
-    probe: str = Field(min_length=1, max_length=100, description="entry point's name")
-    options: dict[str, JsonValue] = Field({}, description="handed to the function")
+    probe: str = Field(min_length=1, max_length=100, description="name of the entry point")
+    options: dict[str, JsonValue] = Field({}, description="options passed to the function")
 
 
 AnyCheck = Annotated[HttpCheck | TcpCheck | TlsCheck | DnsCheck | PythonCheck, Field(discriminator="kind")]

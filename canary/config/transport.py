@@ -14,16 +14,18 @@ class SpoolConfig(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     dir: Path | None = Field(
-        Path(".fivenines/canary"), description="one folder a host is made in it; null: in memory only"
+        Path(".fivenines/canary"), description="spool folder, with one subfolder per host; null: in memory only"
     )
     max_bytes: int = Field(
-        64 * 1024 * 1024, ge=65536, description="of each host, on disk; the oldest is dropped first, and counted"
+        64 * 1024 * 1024,
+        ge=65536,
+        description="disk limit per host; the oldest results are dropped first and counted as unobserved",
     )
-    fsync: bool = Field(False, description="survive a power cut, too, not only a kill; costs an fsync a batch")
+    fsync: bool = Field(False, description="survive a power failure as well as a kill, at one fsync per batch")
     doubt_seconds: float = Field(
         900.0,
         gt=0,
-        description="after this a batch whose collector does not come back is told as unobserved by another",
+        description="time after which a batch that its collector never acknowledged is reported to another as unobserved",
     )
 
 
@@ -32,9 +34,9 @@ class CollectorTlsConfig(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    ca_file: Path | None = Field(None, description="certificate authority of the collectors; none: the machine's own")
+    ca_file: Path | None = Field(None, description="CA file that verifies the collectors; none: the system's CAs")
     certificate_file: Path | None = Field(
-        None, description="the canary's own certificate, where collectors ask for one"
+        None, description="the canary's client certificate, if collectors require one"
     )
     key_file: Path | None = Field(None, description="the certificate's key")
 
@@ -49,4 +51,6 @@ class JetStreamConfig(NatsAccess):
     """NATS JetStream between canaries and collectors (needs the extra ``nats``); ``canary.collectors`` is then not used."""
 
     stream: str = Field("FIVENINES", pattern=r"^[A-Za-z0-9_-]{1,64}$")
-    shards: int = Field(1, ge=1, le=1024, description="subjects fivenines.batches.0 …; the same number everywhere")
+    shards: int = Field(
+        1, ge=1, le=1024, description="number of subjects (fivenines.batches.0 …); must be the same everywhere"
+    )

@@ -1,1 +1,1 @@
-"""Keeps the documented import path ``canary.probes.python``; the code is in :mod:`canary.kinds`."""
+"""The package of the documented import path ``canary.probes.python``. The code is in :mod:`canary.kinds`."""

@@ -21,15 +21,13 @@ class NatsAccess(BaseModel):
     model_config = ConfigDict(frozen=True, extra="forbid")
 
     servers: tuple[str, ...] = Field(
-        min_length=1, description="nats://host:4222 or tls://host:4222, one or more of a cluster"
+        min_length=1, description="one or more servers of a cluster, as nats://host:4222 or tls://host:4222"
     )
     token_file: Path | None = Field(None, description="file with the server's authorization token")
     credentials_file: Path | None = Field(None, description="the .creds file of a user, as nsc writes it (needs nkeys)")
     nkey_file: Path | None = Field(None, description="file with the seed of a user's NKey (needs nkeys)")
-    ca_file: Path | None = Field(
-        None, description="certificates that the server's certificate must come from; none: the system's"
-    )
-    certificate_file: Path | None = Field(None, description="our certificate, for a server that asks for one")
+    ca_file: Path | None = Field(None, description="CA file that verifies the server; none: the system's CAs")
+    certificate_file: Path | None = Field(None, description="client certificate, if the server requires one")
     key_file: Path | None = Field(None, description="the certificate's key")
 
     @model_validator(mode="after")
