@@ -1,1 +1,1 @@
-"""An incident's life: states, silences, acknowledgements, and who is told."""
+"""The incident model: its lifecycle, silences, operator actions and the decision whether to notify."""

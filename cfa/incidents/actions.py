@@ -1,7 +1,8 @@
-"""What operators may do: acknowledge, note, resolve by hand, mute, and end a mute; and why something is refused (pure).
+"""Define and validate operator actions: acknowledge, note, resolve, mute and end a mute (pure).
 
-An action takes effect after an entry of the feed. It is written down with that place (:class:`Recorded`) in the same
-transaction as what followed from it, so a replay after kill -9 takes it at the same place and gives the same events.
+A mute is a silence or a maintenance window. An action takes effect after a specific entry of the collector's feed. It
+is stored with that position (:class:`Recorded`) in the same transaction as its effects, so a replay after kill -9
+applies it at the same point and produces the same events.
 """
 
 from collections.abc import Mapping
@@ -20,15 +21,15 @@ Reason = Literal[
 BY_CHARACTERS_MOST = 100
 TEXT_CHARACTERS_MOST = 2_000
 MUTES_MOST = 1_000
-"""Silences and windows in force or to come; what is more is refused, not forgotten."""
+"""The limit on active and future mutes; further ones are rejected rather than old ones dropped."""
 RESOLVED = "resolved_by_hand"
 NOTES_MOST = 200
-"""Notes of one incident."""
+"""The limit on notes per incident."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Action:
-    """``by`` does ``kind`` to ``subject``: an incident's id, or a mute's. ``mute`` comes with ``mute`` alone."""
+    """An action by the operator ``by`` on ``subject``, an incident or mute id. Only the kind ``mute`` sets ``mute``."""
 
     kind: ActionKind
     by: str
@@ -39,7 +40,7 @@ class Action:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recorded:
-    """An action in its place: the ``number``-th, done at ``at`` (collector's clock), after the entry ``after``."""
+    """A journaled action: its sequence ``number``, the feed entry it came ``after``, and its time (collector's clock)."""
 
     number: int
     after: int
@@ -49,22 +50,22 @@ class Recorded:
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """Why an action is not done: ``reason`` is a word for programs, ``detail`` says what to do."""
+    """The rejection of an action; ``reason`` is a code for programs, and ``detail`` tells the operator what to do."""
 
     reason: Reason
     detail: str
 
 
 def malformed(action: Action, at: float) -> Refusal | None:
-    """What is wrong with an action whatever is known of incidents."""
+    """Return a rejection if the action is invalid in itself, regardless of any incident; otherwise None."""
     if not action.by.strip():
         return Refusal("bad_value", "say who does it: by")
     if len(action.by) > BY_CHARACTERS_MOST or len(action.text) > TEXT_CHARACTERS_MOST:
         return Refusal("bad_value", f"by has at most {BY_CHARACTERS_MOST} characters, a text {TEXT_CHARACTERS_MOST}")
-    words = [action.by, action.subject]
+    names = [action.by, action.subject]
     if action.mute is not None:
-        words += [action.mute.author, *action.mute.scope.values()]
-    if not all(word.replace("\n", " ").isprintable() for word in words):
+        names += [action.mute.author, *action.mute.scope.values()]
+    if not all(name.replace("\n", " ").isprintable() for name in names):
         return Refusal("bad_value", "a name has no tabs or other control characters")
     if action.kind == "note" and not action.text.strip():
         return Refusal("bad_value", "a note has a text")
@@ -75,15 +76,15 @@ def malformed(action: Action, at: float) -> Refusal | None:
 
 
 def refusal(action: Action, at: float, incidents: Mapping[str, Incident], mutes: Mapping[str, Mute]) -> Refusal | None:
-    """Why ``action`` cannot be done now, or None; ``incidents`` are those that the judgement knows."""
-    wrong = malformed(action, at)
-    if wrong is not None:
-        return wrong
+    """Return a rejection if ``action`` cannot be applied now, or None; ``incidents`` are those the evaluator holds."""
+    rejection = malformed(action, at)
+    if rejection is not None:
+        return rejection
     if action.kind == "mute":
         if action.subject in mutes:
             return Refusal("exists", f"{action.subject} exists already")
-        waiting = sum(at < mute.over_at for mute in mutes.values())
-        return Refusal("too_many", f"{waiting} are in force; end some first") if waiting >= MUTES_MOST else None
+        active = sum(at < mute.over_at for mute in mutes.values())
+        return Refusal("too_many", f"{active} are in force; end some first") if active >= MUTES_MOST else None
     if action.kind == "expire":
         known = mutes.get(action.subject)
         if known is None:
@@ -93,7 +94,7 @@ def refusal(action: Action, at: float, incidents: Mapping[str, Incident], mutes:
 
 
 def about_incident(action: Action, incident: Incident | None) -> Refusal | None:
-    """Why an incident, as it is now, cannot be acknowledged, noted on or resolved; or None."""
+    """Return a rejection if the incident cannot be acknowledged, annotated or resolved in its current state, or None."""
     if incident is None:
         return Refusal("unknown_incident", f"no incident {action.subject} is known; see: fivenines incidents")
     if action.kind == "note":
@@ -105,13 +106,13 @@ def about_incident(action: Action, incident: Incident | None) -> Refusal | None:
 
 
 def on_record(incident: Incident, recorded: Recorded) -> IncidentEvent:
-    """What is done to an incident that only the store remembers: one of the past, or of the monitoring itself.
+    """Apply an action to an incident that exists only in the database: a past one, or one about the monitoring.
 
-    Never before its newest line: the clocks of those who write them may differ.
+    The event is never dated before the latest timeline entry, because the writers' clocks may differ.
     """
     action = recorded.action
     at = max([recorded.at, *(entry.at for entry in incident.timeline)])
     names: dict[str, tuple[EventName, str]] = {"note": ("noted", "note"), "resolve": ("closed", RESOLVED)}
     event, reason = names.get(action.kind, ("acknowledged", "acknowledged"))
-    told: Notify | None = "resolve" if event == "closed" else None
-    return noted(incident, event, at, reason, told, by=action.by, note=action.text or None)
+    notify: Notify | None = "resolve" if event == "closed" else None
+    return noted(incident, event, at, reason, notify, by=action.by, note=action.text or None)

@@ -1,7 +1,7 @@
-"""What is hurt, since when, how much, how sure, and who saw it: the incident, as people and programs read it (pure).
+"""Define the incident record and its change events, as shown to people and served by the API (pure).
 
-An :class:`Incident` is immutable; each change makes a new one and one more entry of its timeline. The JSON form is
-the ``INCIDENT`` of ``docs/reference/api.md``.
+An :class:`Incident` is immutable: each change creates a new one with one more timeline entry. Its JSON form is the
+``INCIDENT`` of ``docs/reference/api.md``.
 """
 
 from collections.abc import Mapping
@@ -31,34 +31,36 @@ Finding = Literal[
     "durability",
     "slow",
 ]
-"""What canaries, customers and servers say together (``docs/reference/scope.md``); ``unknown``: the servers have not been heard yet."""
+"""The kind of failure, from canary, customer and server data together (``docs/reference/scope.md``).
+
+``unknown`` means that the servers have not reported yet.
+"""
 
 LOG_YEARS_MOST = 27.6
-"""ln of the longest "once in … years" that is told (a million million)."""
+"""The natural logarithm of the largest "once in … years" that is reported (10^12)."""
 
 OWN_SCOPES = frozenset({"destination", "task", "fire_drill"})
-"""Parts of a scope that no store has: only what watches over the judgement's own machinery names them."""
+"""Scope keys used only by incidents about the alarm engine itself."""
 
 TESTS = "t-"
-"""How the ids of fire drills begin. They are in no list, figure or report of what was real
-(``NOT LIKE 't-%'`` where the store is asked)."""
+"""The id prefix of fire drills, which are left out of all lists, statistics and reports (``NOT LIKE 't-%'`` in SQL)."""
 
 SEVERITY_ORDER: tuple[Severity, ...] = ("watch", "ticket", "page")
-"""From the least to the most severe; an incident keeps the highest it has reached."""
+"""Severities in ascending order; an incident keeps the highest that it has reached."""
 
 
 def both_spellings(scope: Mapping[str, str]) -> dict[str, str]:
-    """A scope that also says ``table`` where it says ``service``: silences, routes and alerts that call services so still fit."""
+    """Return the scope with its ``service`` also under ``table``, so silences, routes and alerts match either key."""
     return {**({"table": scope["service"]} if "service" in scope else {}), **scope}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Evidence:
-    """How much was seen and how improbable it is if the objective were met.
+    """The observed failures, and how improbable they would be if the objective were met.
 
-    ``share_low`` and ``share_high`` are the 95 % Jeffreys interval of ``share``; ``budget_burned`` is the part of the
-    30-day error budget spent since the change point; ``would_happen_once_in_years`` is for a fleet that just meets
-    its objective.
+    ``share`` is the failure ratio, and ``share_low`` to ``share_high`` its 95 % Jeffreys interval. ``budget_burned`` is
+    the fraction of the 30-day error budget spent since the change point. ``would_happen_once_in_years`` assumes a
+    system that just meets its objective.
     """
 
     failures: int = 0
@@ -75,7 +77,7 @@ class Evidence:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Witnesses:
-    """Canary hosts that saw failures within the scope, that asked there and saw none, and that are not believed."""
+    """The canary hosts that saw failures in scope (``bad``), saw only successes (``good``) or are untrusted."""
 
     bad: tuple[str, ...] = ()
     good: tuple[str, ...] = ()
@@ -84,7 +86,7 @@ class Witnesses:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Servers:
-    """What the servers within the scope say of themselves: ``ok``, ``bad``, ``silent`` or ``unknown``."""
+    """The status of the servers in scope by their own metrics: ``ok``, ``bad``, ``silent`` or ``unknown``."""
 
     verdict: Literal["ok", "bad", "silent", "unknown"] = "unknown"
     detail: str = ""
@@ -92,7 +94,10 @@ class Servers:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Example:
-    """One failed attempt, enough of it to find it in a log; ``asked``, ``status`` and ``detail``: of a check, and what came back."""
+    """One failed attempt, with enough detail to find it in a log.
+
+    For a check, ``asked`` is the request, and ``status`` and ``detail`` describe the response.
+    """
 
     at: float
     host: str
@@ -108,7 +113,7 @@ class Example:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BlastRadius:
-    """How far the failure reaches; ``partitions`` is a count, ``share_of_region`` the part of all attempts inside."""
+    """The extent of a failure; ``partitions`` is a count, ``share_of_region`` the fraction of all attempts in scope."""
 
     endpoints: tuple[str, ...] = ()
     operations: tuple[str, ...] = ()
@@ -119,10 +124,10 @@ class BlastRadius:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recovery:
-    """Why it is believed to be over: what was asked within the scope since the last failure, all of it answered.
+    """The evidence that an incident is over: the successful attempts in its scope since the last failure.
 
-    ``share_at_most``: the upper end of the one-sided 95 % interval of the failure ratio after so many successes
-    (``1 - 0.05 ** (1 / n)``; Hanley & Lippman-Hand, JAMA 1983); 1.0 when nobody asked.
+    ``share_at_most`` is the one-sided 95 % upper bound on the failure ratio after that many successes (``1 - 0.05 ** (1
+    / n)``; Hanley & Lippman-Hand, JAMA 1983), or 1.0 if there were no attempts.
     """
 
     last_failure_at: float
@@ -134,7 +139,7 @@ class Recovery:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Episode:
-    """An earlier life of an incident that was opened again: the same scope failed again shortly after it was over."""
+    """An earlier open period of an incident that was reopened because its scope failed again soon after closing."""
 
     opened_at: float
     first_failure_at: float
@@ -145,7 +150,7 @@ class Episode:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TimelineEntry:
-    """One change of the incident; ``by`` and ``note`` when somebody made it."""
+    """One change to an incident; ``by`` and ``note`` are set if a person made it."""
 
     at: float
     event: EventName
@@ -157,13 +162,16 @@ class TimelineEntry:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Incident:
-    """One explanation of what customers suffer, from its opening to its close.
+    """One problem with one scope, from its opening to its close.
 
-    Times are UTC epoch seconds on the collector's clock, except ``first_failure_at`` (the witness's intended start).
-    ``category``: ``latency`` when answers come too late, ``durability`` when nobody is hurt yet, but what is stored is in danger; ``fire_drill`` when it is a test.
-    ``connection`` is set when only ``fresh`` or only ``pooled`` attempts fail. When it was opened again, times and
-    figures are of the present episode and ``earlier`` has the others, oldest first. ``children`` were folded into this
-    one, ``folded_into`` names the one that took this one over. ``muted_by``: silences, maintenance windows, and incidents that explain it.
+    Times are UTC epoch seconds on the collector's clock, except ``first_failure_at``, which is the observer's intended
+    start time. ``category`` is ``latency`` for slow responses, ``durability`` when stored data is at risk but nobody is
+    affected yet, and ``fire_drill`` for a test. ``connection`` is set if only ``fresh`` or only ``pooled`` attempts
+    fail. ``fates`` counts what the routers reported about failed requests.
+
+    In a reopened incident, times and statistics describe the current episode and ``earlier`` holds the others, oldest
+    first. ``children`` were folded into this incident, and ``folded_into`` names the one that absorbed it. ``muted_by``
+    lists the silences, maintenance windows and other incidents that account for it.
     """
 
     id: str
@@ -200,41 +208,41 @@ class Incident:
 
     @property
     def is_of_services(self) -> bool:
-        """Whether all that fails is the user's own services: its summary begins with what came back from where."""
+        """True if only the user's own services fail, in which case the summary starts with the service headline."""
         return "service" in self.scope or self.blast_radius.operations == ("check",)
 
     @property
     def is_of_delivery(self) -> bool:
-        """Whether it is about a destination that takes no pages (:mod:`cfa.detectors.rules.failing_destinations`)."""
+        """True if it is about a destination that accepts no pages (:mod:`cfa.detectors.rules.failing_destinations`)."""
         return self.category == "monitoring" and "destination" in self.scope
 
     @property
     def is_our_own(self) -> bool:
-        """Whether it is about the judgement's own machinery, and nothing that was judged (:mod:`cfa.delivery.commit`)."""
+        """True if it is about the alarm engine itself rather than something monitored (:mod:`cfa.delivery.commit`)."""
         return self.is_test or (self.category == "monitoring" and not OWN_SCOPES.isdisjoint(self.scope))
 
     @property
     def is_test(self) -> bool:
-        """Whether it is a fire drill (:mod:`cfa.fire_drill`): told like a real page, and true of nothing."""
+        """True for a fire drill (:mod:`cfa.delivery.fire_drill`), a test that is delivered like a real page."""
         return self.category == "fire_drill"
 
     def to_json(self) -> dict[str, Any]:
-        """The INCIDENT of ``docs/reference/api.md``, of JSON types only."""
+        """Return the INCIDENT of ``docs/reference/api.md``, using only JSON types."""
         value: dict[str, Any] = msgspec.to_builtins(self)
         return value
 
     @classmethod
     def from_json(cls, value: dict[str, Any]) -> Self:
-        """The opposite of :meth:`to_json`; raises ``msgspec.ValidationError`` when a field is missing or wrong."""
+        """Parse the result of :meth:`to_json`; raise ``msgspec.ValidationError`` for a missing or invalid field."""
         return msgspec.convert(value, cls)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IncidentEvent:
-    """A change of an incident, and what people must be told of it.
+    """A change to an incident, and the notification that it calls for.
 
-    ``notify`` is ``trigger`` (page now), ``update`` (whoever was paged should know), ``resolve`` (it is over; only for
-    incidents that triggered) or None (for the record alone: a ticket, a watch, a small change).
+    ``notify`` is ``trigger`` (page now), ``update`` (inform those already paged), ``resolve`` (it is over; only for
+    incidents that triggered) or None (only recorded: a ticket, a watch or a minor change).
     """
 
     incident: Incident
@@ -245,5 +253,5 @@ class IncidentEvent:
 
 
 def once_in_years(log_years: float) -> float:
-    """``Evidence.would_happen_once_in_years`` from its logarithm; nothing rarer is told than :data:`LOG_YEARS_MOST`."""
+    """Return ``would_happen_once_in_years`` from its logarithm, which is capped at :data:`LOG_YEARS_MOST`."""
     return exp(min(LOG_YEARS_MOST, log_years))

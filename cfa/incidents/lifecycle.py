@@ -1,7 +1,7 @@
-"""An incident's one life: its id, states, times and timeline are given here alone, by one table (pure).
+"""Run the incident state machine, the only place that assigns an incident's id, state, times and timeline (pure).
 
-Whoever finds something says what is so (:class:`Detection`). Who is told of it is decided elsewhere
-(:mod:`cfa.incidents.triage`).
+Detectors report what they see as a :class:`Detection`, and a transition table turns that into events.
+:mod:`cfa.incidents.triage` then decides which events notify people.
 """
 
 import datetime as dt
@@ -36,7 +36,7 @@ from cfa.incidents.incident import (
 
 
 class State(StrEnum):
-    """INSUFFICIENT_DATA: an alarm that nobody can see any more; it neither closes nor pages."""
+    """The state of an alarm. INSUFFICIENT_DATA is an open alarm without data; it neither closes by itself nor pages."""
 
     OK = "OK"
     ALARM = "ALARM"
@@ -44,9 +44,11 @@ class State(StrEnum):
 
 
 class Signal(StrEnum):
-    """What an evaluation says: page- or ticket-worthy, the same soon after its end, more is known, over, no data, data again.
+    """A detector's input to the state machine.
 
-    FOLD: a broader explanation has taken it over.
+    PAGE and TICKET report a problem of that severity, and the _AGAIN forms report its return soon after closing. FOLD
+    means that a broader incident has absorbed it, NEWS that its details changed, and CLEAR that it is over. BLIND means
+    that data stopped arriving, and SIGHTED that it resumed.
     """
 
     PAGE = "page"
@@ -62,7 +64,7 @@ class Signal(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Transition:
-    """The next state and the events to tell, in order. ``resolve`` and ``update`` go out only if a page went before."""
+    """The next state and the events to emit, in order. ``resolve`` and ``update`` are sent only after a page."""
 
     state: State
     events: tuple[tuple[EventName, Notify | None], ...] = ()
@@ -90,27 +92,27 @@ TABLE: MappingProxyType[tuple[State, Signal], Transition] = MappingProxyType(
         (State.INSUFFICIENT_DATA, Signal.CLEAR): Transition(State.OK, (_CLOSE,)),
     }
 )
-"""Pairs that are not here change nothing and tell nobody."""
+"""The transition table; pairs that are not listed change nothing and emit no event."""
 
 SEVERITIES: MappingProxyType[Signal, Severity] = MappingProxyType(
     {Signal.PAGE: "page", Signal.PAGE_AGAIN: "page", Signal.TICKET: "ticket", Signal.TICKET_AGAIN: "ticket"}
 )
-"""What a signal makes of an incident, which keeps the highest severity that it has reached."""
+"""The severity that each signal raises an incident to; severity never decreases."""
 
 
 def transition(state: State, signal: Signal, *, paged: bool) -> Transition:
-    """The table's answer; ``paged`` says that people were told and not yet released: they are not paged again."""
-    found = TABLE.get((state, signal), Transition(state))
+    """Look up a transition. An incident that has already ``paged`` does not page again; others send no updates."""
+    result = TABLE.get((state, signal), Transition(state))
     if paged and signal is Signal.PAGE and state is State.ALARM:
         return Transition(state)
     if paged:
-        return found
-    silent = tuple((event, notify if notify == "trigger" else None) for event, notify in found.events)
-    return Transition(found.state, silent)
+        return result
+    silent = tuple((event, notify if notify == "trigger" else None) for event, notify in result.events)
+    return Transition(result.state, silent)
 
 
 class Details(TypedDict):
-    """What is known of an incident, by whoever found it: the fields of :class:`Incident` that say what is so."""
+    """The descriptive fields of an :class:`Incident`, as supplied by its detector."""
 
     scope: dict[str, str]
     operations: tuple[str, ...]
@@ -132,27 +134,29 @@ class Details(TypedDict):
 
 
 SCOPE_MOST = 160
-"""Characters of an id that tell the scope: PagerDuty takes 255 in all, and a table's name alone may have as many."""
+"""The length limit for the scope in an id; PagerDuty accepts 255 characters, and a table name alone can be as long."""
 
 
 def incident_id(opened_at: float, scope: Mapping[str, str], key: str = "") -> str:
-    """``i-20261123-090000-zone-az1``: from the opening's UTC second, the scope and the detection's ``key``, so that a replay gives the same.
+    """Return an id such as ``i-20261123-090000-zone-az1``, from the opening time (UTC), the scope and ``key``.
 
-    Other names may read the same (``shop.orders``, ``shop-orders``): after those comes a digest of what they really are.
+    The id is deterministic, so a replay produces the same one. A digest is appended if the scope is truncated or could
+    be confused with another (``shop.orders``, ``shop-orders``).
     """
     stamp = dt.datetime.fromtimestamp(opened_at, tz=dt.UTC).strftime("%Y%m%d-%H%M%S")
     parts = [*(part for item in scope.items() for part in item), *([key] if key else [])]
-    words = re.sub(r"[^A-Za-z0-9_-]+", "-", "-".join(parts))
-    if len(words) > SCOPE_MOST or not all(re.fullmatch(r"[A-Za-z0-9_]+", part) for part in parts):
-        words = f"{words[:SCOPE_MOST]}-{hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]}"
-    return f"i-{stamp}-{words}"
+    slug = re.sub(r"[^A-Za-z0-9_-]+", "-", "-".join(parts))
+    if len(slug) > SCOPE_MOST or not all(re.fullmatch(r"[A-Za-z0-9_]+", part) for part in parts):
+        slug = f"{slug[:SCOPE_MOST]}-{hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]}"
+    return f"i-{stamp}-{slug}"
 
 
 @dataclass(frozen=True, slots=True)
 class Detection:
-    """What is so: a signal, why, since when, and what is known (None: what was known before).
+    """A detector's report: a signal, its reason, its time and the incident's details (None keeps the old ones).
 
-    ``key`` says whose detection it is, and ends a new incident's id: several may find something in one scope at one time.
+    ``key`` identifies the detector and ends a new incident's id, because several detectors may report the same scope at
+    the same time.
     """
 
     signal: Signal
@@ -163,7 +167,7 @@ class Detection:
 
 
 def described(old: Incident, details: Details, severity: Severity = "watch") -> Incident:
-    """The incident with what is known now; it keeps the highest severity that it has reached."""
+    """Return the incident with updated details, raised to ``severity`` if that is higher than its own."""
     return replace(old, severity=max(old.severity, severity, key=SEVERITY_ORDER.index), **details)
 
 
@@ -185,7 +189,7 @@ def noted(
     by: str | None = None,
     note: str | None = None,
 ) -> IncidentEvent:
-    """One more line of the timeline, and all that it changes."""
+    """Add a timeline entry, update the fields that it implies, and return the event with the changed incident."""
     entry = TimelineEntry(at=at, event=event, severity=incident.severity, reason=reason, by=by, note=note)
     changes: dict[str, Any] = {}
     if event == "paged":
@@ -201,7 +205,7 @@ def noted(
 def advanced(
     old: Incident | None, state: State, found: Detection, *, by: str | None = None
 ) -> tuple[State, list[IncidentEvent]]:
-    """What the table makes of a detection: the next state, and the events; the last has the incident as it is then."""
+    """Return the next state and the events for a detection; the last event holds the resulting incident."""
     after = transition(state, found.signal, paged=old is not None and old.paged_at is not None)
     if not after.events:
         return after.state, []
@@ -220,24 +224,24 @@ def advanced(
 
 
 def begun(found: Detection, *, by: str | None = None) -> list[IncidentEvent]:
-    """The events of a new incident."""
+    """Open a new incident and return its events."""
     return advanced(None, State.OK, found, by=by)[1]
 
 
 def machinery(scope: dict[str, str], since: float, summary: str) -> Details:
-    """Something of the judgement's own machinery is not as it should be."""
+    """Return the details for an incident about a problem in the alarm engine itself."""
     return Details(
         scope=scope, category="monitoring", operations=(), side="server", first_failure_at=since, summary=summary
     )
 
 
 def ended(incident: Incident, at: float, reason: str) -> IncidentEvent:
-    """The incident is over, and its timeline says so; whoever was paged is told."""
+    """Close an incident and return the event, which notifies anyone who was paged."""
     return advanced(incident, State.ALARM, Detection(Signal.CLEAR, reason, at))[1][0]
 
 
 def opened_again(old: Incident, at: float, first_failure_at: float) -> Incident:
-    """The incident that was over, before its new episode is told: its name and history, the times of now."""
+    """Return a closed incident reset for a new episode, keeping its id and history; the caller emits the events."""
     episode = Episode(
         opened_at=old.opened_at,
         first_failure_at=old.first_failure_at,

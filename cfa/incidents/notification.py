@@ -1,4 +1,4 @@
-"""A notification: one message about an incident to one destination, and what became of it there (pure)."""
+"""Define a notification (one message about an incident to one destination) and its delivery states (pure)."""
 
 from dataclasses import dataclass
 from typing import Literal
@@ -8,21 +8,21 @@ from cfa.incidents.incident import Incident
 Kind = Literal["trigger", "update", "resolve", "ticket"]
 
 LOG = "log"
-"""The destination that always exists."""
+"""The name of the log destination, which always exists."""
 
 UNANSWERED_SECONDS = 5.0
-"""A notification without an answer for so long counts as not taken, but is not sent again: the receiver may have it."""
+"""The time after which an unanswered notification counts as undelivered. It is not resent: it may have arrived."""
 ABANDON_AFTER_SECONDS = 24 * 3600.0
-"""A notification that nobody took for a day is history: it is marked, counted, and never sent late."""
+"""The age at which an undelivered notification is abandoned: it is marked and counted, and never sent late."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Notification:
-    """One message to one destination. ``n`` counts the notifications of this kind for this incident, from 1.
+    """One message to one destination. ``n`` numbers the incident's notifications of this kind, from 1.
 
-    ``labels`` are the incident's identity as it was first told: they stay equal from trigger to resolve, because
-    receivers such as Alertmanager recognise an alert by its labels; so does ``title``, for mail programs. ``incident`` is as it was at ``at``. ``only``: those at
-    the destination whom it has not reached yet; none: everybody.
+    ``labels`` identify the incident as it was first reported. They stay the same from trigger to resolve, because
+    receivers such as Alertmanager recognise an alert by its labels; ``title`` stays the same for mail clients.
+    ``incident`` is its state at time ``at``. ``only`` lists the recipients not reached yet, and is empty for all.
     """
 
     incident: Incident
@@ -37,18 +37,18 @@ class Notification:
 
     @property
     def is_end(self) -> bool:
-        """Whether it says that the incident is over."""
+        """True if it announces that the incident is over."""
         return self.notify == "resolve" or (self.notify == "ticket" and self.incident.state == "closed")
 
     @property
     def key(self) -> str:
-        """The notification's name for logs and idempotency, the same on every delivery attempt."""
+        """The identifier for logs and idempotency, which is the same on every delivery attempt."""
         return f"{self.incident.id}/{self.notify}/{self.n}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Pending:
-    """A notification that its destination has not taken yet."""
+    """A notification that its destination has not accepted yet."""
 
     number: int
     created_at: float
@@ -59,9 +59,9 @@ class Pending:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Standing:
-    """A destination that has refused a page and has not taken it since.
+    """The state of a destination that rejected a page and has not accepted it since.
 
-    ``waits_since``: when the oldest such page came into the outbox; ``error``: what was said of it last.
+    ``waits_since`` is when the oldest such page entered the outbox, and ``error`` is its latest error.
     """
 
     waits_since: float
@@ -70,7 +70,7 @@ class Standing:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Told:
-    """What became of the test page at one destination: when it took it (None: it has not), and what it said last."""
+    """The result of a test page at one destination: its delivery time (None if undelivered) and the latest error."""
 
     destination: str
     delivered_at: float | None

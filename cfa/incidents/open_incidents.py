@@ -1,4 +1,4 @@
-"""What is open of one ordered input, and what ended lately: detections in, incident events out (pure)."""
+"""Keep the open and recently closed incidents of the simple rule detectors, turning detections into events (pure)."""
 
 from typing import Any
 
@@ -11,14 +11,14 @@ CLOSED_KEPT = 40
 
 
 class OpenIncidents:
-    """At most one open incident of each detector, by the key of its detections."""
+    """At most one open incident per detection key (one key per detector), plus the most recently closed ones."""
 
     def __init__(self) -> None:
         self.open: dict[str, Incident] = {}
         self.closed: list[Incident] = []
 
     def take(self, found: Detection) -> list[IncidentEvent]:
-        """What follows from a detection; nothing when it says what is known."""
+        """Apply a detection and return the resulting events; there are none if it changes nothing."""
         old = self.open.get(found.key)
         _, events = advanced(old, State.OK if old is None else State.ALARM, found)
         for event in events:
@@ -28,13 +28,13 @@ class OpenIncidents:
         return events
 
     def state(self) -> dict[str, Any]:
-        """For the snapshot."""
+        """Return the state to store in a snapshot."""
         return {
-            "open": {key: one.to_json() for key, one in self.open.items()},
-            "closed": [one.to_json() for one in self.closed],
+            "open": {key: incident.to_json() for key, incident in self.open.items()},
+            "closed": [incident.to_json() for incident in self.closed],
         }
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
+        """Restore the state returned by :meth:`state`."""
         self.open = msgspec.convert(state["open"], dict[str, Incident])
         self.closed = msgspec.convert(state["closed"], list[Incident])

@@ -1,7 +1,7 @@
-"""Windows that repeat at a local time of day (pure).
+"""Compute the start times of maintenance windows that repeat at a local time of day (pure).
 
-As in iCalendar (RFC 5545 §3.3.5): a time that the clocks skip is read with the offset before the change, and of a time that occurs
-twice the first counts. Every window lasts the same number of seconds.
+Daylight saving time is handled as in iCalendar (RFC 5545 §3.3.5): a skipped time uses the offset from before the
+change, and a time that occurs twice means its first occurrence. Every window lasts the same number of seconds.
 """
 
 from datetime import datetime, timedelta
@@ -16,7 +16,7 @@ DAYS_APART: dict[Repeat, int] = {"daily": 1, "weekdays": 1, "weekly": 7}
 
 
 def start_after(first: float, repeat: Repeat, zone: str, at: float) -> float:
-    """When the earliest window begins that begins later than ``at``."""
+    """Return the start of the first window that begins after ``at``."""
     days = count(max(0, int((at - first) // 86_400) - 1))
     return next(start for day in days if (start := _start(first, repeat, zone, day)) is not None and start > at)
 
@@ -30,7 +30,7 @@ def _start(first: float, repeat: Repeat, zone: str, days: int) -> float | None:
 
 
 def zone_named(name: str) -> str:
-    """The time zone's own spelling; raises ``ValueError`` with the nearest name."""
+    """Return a time zone's canonical spelling; raise ``ValueError`` with the closest name if it is unknown."""
     known, typed = _zones(), name.strip().replace(" ", "_").casefold()
     if typed not in known:
         (near,) = get_close_matches(typed, known, n=1) or ["europe/berlin"]

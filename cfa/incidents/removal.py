@@ -1,4 +1,4 @@
-"""When an incident ends because what it is about has left the configuration (pure)."""
+"""Detect incidents that should close because their service or endpoint was removed from the configuration (pure)."""
 
 from collections.abc import Mapping
 
@@ -6,16 +6,20 @@ from cfa.incidents.incident import Incident
 
 NO_LONGER_WATCHED = "no_longer_watched"
 UNDER_WAY_SECONDS = 3.0
-"""The last results arrive within this time. A failure that begins later shows that something still watches."""
+"""The time for in-flight results to arrive after a removal. A later failure shows that it is still being probed."""
 
 
 def is_removed(incident: Incident, place: Mapping[str, str], removed: Mapping[str, float], at: float) -> bool:
-    """``place``: its scope with all that it lies in. One of a zone or region ends with the last endpoint that failed."""
+    """Return whether the incident's subject has been removed; ``removed`` maps ``key=name`` to the removal time.
 
-    def gone(name: str) -> bool:
+    ``full_scope`` is the incident's scope plus the scopes that contain it. A zone or region incident counts as removed
+    once all of its failed endpoints are.
+    """
+
+    def was_removed(name: str) -> bool:
         return name in removed and incident.first_failure_at < removed[name] + UNDER_WAY_SECONDS <= at
 
     if names := [f"{key}={place[key]}" for key in ("service", "endpoint") if key in place]:
-        return any(map(gone, names))
+        return any(map(was_removed, names))
     endpoints = incident.blast_radius.endpoints if incident.blast_radius else ()
-    return bool(endpoints) and all(gone(f"endpoint={name}") for name in endpoints)
+    return bool(endpoints) and all(was_removed(f"endpoint={name}") for name in endpoints)

@@ -1,4 +1,4 @@
-"""Whether an incident is what somebody searches for (pure)."""
+"""Match incidents against a free-text search (pure)."""
 
 import unicodedata
 
@@ -6,22 +6,22 @@ from cfa.incidents.incident import Incident
 
 
 def mentions(incident: Incident, text: str) -> bool:
-    """Whether every word of ``text`` is in its id, summary, scope, failures or notes, in any case."""
+    """Return whether every word of ``text`` occurs in the id, summary, scope, failures or notes, ignoring case."""
     words = _plain(text).split()
     if not words:
         return True
-    parts = [
+    fields = [
         *(incident.id, incident.summary, incident.finding, *incident.scope.values(), *incident.reasons),
         *(*incident.blast_radius.tables, *incident.blast_radius.endpoints),
         *(
             part
-            for one in incident.examples
-            for part in (one.address, one.asked, one.status, one.detail, one.request_id)
+            for example in incident.examples
+            for part in (example.address, example.asked, example.status, example.detail, example.request_id)
         ),
-        *(part for line in incident.timeline for part in (line.by, line.note)),
+        *(part for entry in incident.timeline for part in (entry.by, entry.note)),
     ]
-    known = _plain(" ".join(str(part) for part in parts if part))
-    return all(word in known for word in words)
+    haystack = _plain(" ".join(str(part) for part in fields if part))
+    return all(word in haystack for word in words)
 
 
 def _plain(text: str) -> str:

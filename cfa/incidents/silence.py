@@ -1,8 +1,8 @@
-"""Silences and maintenance windows: they mute what they explain, and nothing else (pure).
+"""Define silences and maintenance windows (together "mutes"), and decide which incidents they cover (pure).
 
-A mute explains an incident when the incident's *whole* scope lies inside the muted one: ``zone=az1`` explains zone az1,
-endpoint fips in az1 and a router of az1; never the region, never endpoint fips everywhere. It mutes notifications only:
-measuring, evidence and the record go on, and what grows beyond it is told at once.
+A mute covers an incident only if the incident's *entire* scope lies inside the muted one. ``zone=az1`` covers zone az1,
+endpoint fips in az1 and a router in az1, but not the region or endpoint fips in all zones. A mute suppresses only
+notifications: measuring, evidence and recording continue, and an incident that outgrows it notifies at once.
 """
 
 from collections.abc import Mapping
@@ -34,28 +34,28 @@ SCOPE_KEYS: tuple[str, ...] = (
     "observer",
     "observer_zone",
 )
-"""The keys of an incident's scope (``docs/reference/api.md``); a mute with another would mute nothing, and is refused."""
+"""The keys of an incident's scope (``docs/reference/api.md``). Any other key could never match, and is rejected."""
 
 REDUNDANT_KEYS: tuple[str, ...] = ("zone", "router", "node")
-"""What others stand in for while it is under maintenance: the redundancy that is then spent."""
+"""The scope keys of redundant components, whose maintenance reduces redundancy for the rest."""
 
 MAINTAINED_KEYS: tuple[str, ...] = ("service", *REDUNDANT_KEYS)
-"""What is taken out of service for maintenance."""
+"""The scope keys of things that can be taken out of service for maintenance."""
 
 LONGEST_SECONDS = 30 * 86_400.0
 AHEAD_SECONDS = 90 * 86_400.0
 KEPT_AFTER_SECONDS = 86_400.0
-"""How long an ended mute is still listed here; the journal of actions keeps it for good."""
+"""The time for which an ended mute is still listed; the action journal keeps it permanently."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Mute:
-    """A silence or a maintenance window, in force in ``[starts_at, ends_at)`` unless ended before.
+    """A silence or a maintenance window, active during ``[starts_at, ends_at)`` unless it is ended early.
 
-    ``scope``: patterns as a shell's (``*``, ``?``) by scope key; empty means everything. ``operations``: mutes only
-    incidents that hurt no others (``read``, ``write``). ``severity``: mutes only up to this one.
-    ``exclusion``: the number of the ledger's exclusion that was made together with a maintenance window.
-    ``repeat``: that span is the first window, and comes again at the same time in ``time_zone`` until the mute is ended.
+    ``scope`` maps scope keys to shell patterns (``*``, ``?``); an empty one matches everything. ``operations`` limits
+    it to incidents that affect only these (``read``, ``write``), and ``severity`` is the highest severity muted.
+    ``exclusion`` is the number of the ledger exclusion created with a maintenance window. With ``repeat``, the span is
+    the first window, which recurs at the same local time in ``time_zone`` until the mute is ended.
     """
 
     id: str
@@ -75,11 +75,11 @@ class Mute:
 
     @property
     def over_at(self) -> float:
-        """When it ends, or was ended."""
+        """The time at which it ends or was ended; infinite for a repeating window that has not been ended."""
         return min(inf if self.repeat else self.ends_at, inf if self.expired_at is None else self.expired_at)
 
     def window(self, at: float) -> Self:
-        """With the times of the window that holds ``at``, or else of the next one."""
+        """Return this mute with the times of the window that contains ``at``, or else of the next one."""
         if self.repeat is None:
             return self
         seconds = self.ends_at - self.starts_at
@@ -87,24 +87,24 @@ class Mute:
         return replace(self, starts_at=start, ends_at=start + seconds)
 
     def is_planned(self, at: float) -> bool:
-        """Whether it has a window ahead, which stays where it is when a clock is corrected."""
+        """Return whether it has a future window, which must not move when the clock is corrected."""
         return self.starts_at > at or self.over_at == inf
 
     def in_force(self, at: float) -> bool:
-        """Whether it mutes at ``at``."""
+        """Return whether the mute is active at ``at``."""
         return self.window(at).starts_at <= at < self.over_at
 
     @property
     def spends_redundancy(self) -> bool:
-        """Whether a failure elsewhere finds less to fall back on; one service does not stand in for another."""
+        """True for maintenance of a zone, router or node. Services do not count: none is a fallback for another."""
         return self.kind == "maintenance" and not set(self.scope).isdisjoint(REDUNDANT_KEYS)
 
     def covers(self, place: Mapping[str, str]) -> bool:
-        """Whether a scope, with all that it lies in (:func:`widened`), lies inside this one."""
+        """Return whether a scope, expanded by :func:`widened`, lies inside this mute's scope."""
         return all(key in place and fnmatchcase(place[key], pattern) for key, pattern in self.scope.items())
 
     def explains(self, incident: Incident, place: Mapping[str, str]) -> bool:
-        """Whether all of the incident is what this mute speaks of."""
+        """Return whether this mute covers the incident's severity, operations and entire scope."""
         if SEVERITY_ORDER.index(incident.severity) > SEVERITY_ORDER.index(self.severity):
             return False
         if self.operations and not set(incident.operations) <= set(self.operations):
@@ -115,24 +115,24 @@ class Mute:
 def widened(
     scope: Mapping[str, str], region: str, zones: Mapping[str, str], services: Mapping[str, str] = MappingProxyType({})
 ) -> dict[str, str]:
-    """A scope with all that it lies in: ``{"router": "az1-router-1"}`` lies in zone az1, a check or an address in its service.
+    """Return a scope with its enclosing scopes added, such as a router's zone or a check's service.
 
-    ``zones`` says where components are, ``services`` whose alone a check or an address is. What is seen only by canaries of a zone lies in
-    that zone too.
+    ``zones`` maps components to their zone, and ``services`` maps checks and addresses to the only service that uses
+    them. A failure seen only by one zone's canaries also lies in that zone.
     """
-    own = services.get(scope.get("endpoint", "")) or services.get(scope.get("router", ""))
-    service = own or service_of(scope.get("table", ""), "")
-    place = both_spellings({"region": region, **({"service": service} if service else {}), **scope})
+    owner = services.get(scope.get("endpoint", "")) or services.get(scope.get("router", ""))
+    service = owner or service_of(scope.get("table", ""), "")
+    full_scope = both_spellings({"region": region, **({"service": service} if service else {}), **scope})
     for key in ("router", "node", "observer"):
         if key in scope and scope[key] in zones:
-            place.setdefault("zone", zones[scope[key]])
+            full_scope.setdefault("zone", zones[scope[key]])
     if "observer_zone" in scope:
-        place.setdefault("zone", scope["observer_zone"])
-    return place
+        full_scope.setdefault("zone", scope["observer_zone"])
+    return full_scope
 
 
 def problem_of(mute: Mute, at: float) -> str | None:
-    """What is wrong with a new mute, or None."""
+    """Return an error message if a new mute is invalid, or None."""
     if unknown := sorted(set(mute.scope) - set(SCOPE_KEYS)):
         return f"{', '.join(unknown)}: no scope has this key; there are {', '.join(SCOPE_KEYS)}"
     if "partition" in mute.scope and "table" not in mute.scope:

@@ -1,8 +1,8 @@
-"""Who is told of an incident now, and what operators have added to it (pure).
+"""Decide which incident events notify people, applying mutes and operator actions (pure).
 
-The judgement says what is so; all of it passes through triage on its way to people. That holds silences and maintenance windows,
-and of every incident by whom it was acknowledged, notes, whether people were told, whether they are owed a page that a
-silence held back. Everything follows from the feed's entries and the journaled actions in their order.
+Every event from the detectors passes through triage before delivery. Triage holds the mutes (silences and maintenance
+windows). For each incident it tracks acknowledgements, notes, whether people were paged, and whether a mute is holding
+back a page. Its state depends only on the feed entries and journaled actions, in order.
 """
 
 from collections.abc import Callable, Iterable, Mapping
@@ -17,13 +17,13 @@ from cfa.incidents.incident import EventName, Incident, IncidentEvent, Notify, T
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
 
 Place = Callable[[Mapping[str, str]], Mapping[str, str]]
-"""A scope with all that it lies in (:func:`cfa.incidents.silence.widened`)."""
+"""A function that adds the enclosing scopes to a scope (:func:`cfa.incidents.silence.widened`)."""
 Explained = Callable[[Incident, float], Iterable[str]]
 
 
 @dataclass(slots=True, kw_only=True)
 class Signature:
-    """Who closed an incident by hand, when, and what they said."""
+    """The time, operator and note of a manual close."""
 
     at: float
     by: str
@@ -32,10 +32,11 @@ class Signature:
 
 @dataclass(slots=True, kw_only=True)
 class Triaged:
-    """One incident in triage; ``incident`` is as it was judged last, without what operators added.
+    """The triage state of one incident; ``incident`` is the detector's latest version, without operator additions.
 
-    ``wants``: it deserves a page. ``told``: people were paged and have not been released. ``hushed``: times of pages
-    that a mute held back.
+    ``wants`` means that it deserves a page, and ``told`` that people were paged and it is not resolved yet. ``hushed``
+    holds the times of pages that a mute held back, ``entries`` the timeline entries added by triage, and ``signatures``
+    the manual closes.
     """
 
     incident: Incident
@@ -50,7 +51,7 @@ class Triaged:
     signatures: list[Signature] = field(default_factory=list)
 
     def view(self, incident: Incident) -> Incident:
-        """The incident as people see it."""
+        """Return the incident with the acknowledgement, mutes and timeline entries from triage merged in."""
         timeline = [self._line(entry) for entry in incident.timeline]
         return replace(
             incident,
@@ -64,54 +65,55 @@ class Triaged:
     def _line(self, entry: TimelineEntry) -> TimelineEntry:
         if entry.event == "paged" and entry.at in self.hushed:
             return replace(entry, event="muted", note="a page was held back")
-        signed = next((s for s in self.signatures if s.at == entry.at and entry.event == "closed"), None)
-        return entry if signed is None else replace(entry, by=signed.by, note=signed.note)
+        manual_close = next((s for s in self.signatures if s.at == entry.at and entry.event == "closed"), None)
+        return entry if manual_close is None else replace(entry, by=manual_close.by, note=manual_close.note)
 
     def note(self, event: EventName, at: float, reason: str, by: str | None = None, note: str | None = None) -> None:
-        """One more line of the timeline."""
+        """Add a timeline entry."""
         severity = self.incident.severity
         self.entries.append(TimelineEntry(at=at, event=event, severity=severity, reason=reason, by=by, note=note))
 
 
 class Triage:
-    """Mutes, and the incidents that were judged; ``place`` tells what a scope lies in.
+    """The mutes and the triage state of every known incident.
 
-    ``explained``: ids of other incidents that people were paged for and that account for this one at that time: they mute it, too.
+    ``expand_scope`` adds the enclosing scopes to a scope. ``explained`` returns the ids of other incidents that have
+    paged and that account for a given incident at a given time; these mute it too.
     """
 
     def __init__(self, place: Place, explained: Explained = lambda _, __: ()) -> None:
         self._place, self._explained = place, explained
         self.applied = 0
-        """The number of the last action that was taken."""
+        """The sequence number of the last action applied."""
         self.mutes: dict[str, Mute] = {}
         self.incidents: dict[str, Triaged] = {}
 
-    # --- what is judged passes through triage ----------------------------------------------------------------------------
+    # --- Events from the detectors ---
 
     def tell(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:
-        """The events as people are told of them, and those that follow from mutes that began, ended or were outgrown."""
-        told = [self._pass(event) for event in events]
-        return [*told, *self.look(at)]
+        """Return the events with mutes applied, followed by those for mutes that began, ended or no longer cover."""
+        processed = [self._pass(event) for event in events]
+        return [*processed, *self.look(at)]
 
     def _pass(self, event: IncidentEvent) -> IncidentEvent:
         incident = event.incident
-        one = self.incidents.get(incident.id)
-        if one is None:
-            one = self.incidents[incident.id] = Triaged(incident=incident)
-            one.muted_by = self._muting(one, event.at)
-            if one.muted_by:
-                one.note("muted", event.at, self._kinds(one.muted_by), note=", ".join(one.muted_by))
-        one.incident = incident
+        triaged = self.incidents.get(incident.id)
+        if triaged is None:
+            triaged = self.incidents[incident.id] = Triaged(incident=incident)
+            triaged.muted_by = self._muting(triaged, event.at)
+            if triaged.muted_by:
+                triaged.note("muted", event.at, self._kinds(triaged.muted_by), note=", ".join(triaged.muted_by))
+        triaged.incident = incident
         if event.event == "reopened":
-            one.told_at = None
+            triaged.told_at = None
         if event.notify == "trigger":
-            # What outgrew its mute with this very event is told with it.
-            one.muted_by = self._muting(one, event.at)
-        name, notify = self._decide(one, event)
-        return replace(event, incident=one.view(incident), event=name, notify=notify)
+            # If this event widens the incident beyond its mute, it must page.
+            triaged.muted_by = self._muting(triaged, event.at)
+        name, notify = self._decide(triaged, event)
+        return replace(event, incident=triaged.view(incident), event=name, notify=notify)
 
     def _decide(self, one: Triaged, event: IncidentEvent) -> tuple[EventName, Notify | None]:
-        """What people are told: a page unless muted, an update if they were paged, the end always if they were."""
+        """Return the event name and notification: page unless muted, update if paged and unmuted, resolve if paged."""
         muted = bool(one.muted_by)
         if event.notify == "trigger":
             one.wants = True
@@ -121,31 +123,31 @@ class Triage:
             self._page(one, event.at)
             return event.event, "trigger"
         if event.event in ("closed", "folded"):
-            told, one.told, one.wants = one.told, False, False
-            return event.event, "resolve" if told else None
+            was_paged, one.told, one.wants = one.told, False, False
+            return event.event, "resolve" if was_paged else None
         return event.event, event.notify if one.told and not muted else None
 
     def _page(self, one: Triaged, at: float) -> None:
         one.told, one.told_at = True, at
-        one.acknowledged_at = one.acknowledged_by = None  # whoever took it took what was known then
+        one.acknowledged_at = one.acknowledged_by = None  # an acknowledgement covers only what was known at the time
 
-    # --- mutes ----------------------------------------------------------------------------------------------------------
+    # --- Mutes ---
 
     def in_force(self, at: float) -> list[Mute]:
-        """The mutes in force, each with the times of its present window."""
+        """Return the active mutes, each with the times of its current window."""
         return [mute.window(at) for mute in self.mutes.values() if mute.in_force(at)]
 
     def look(self, at: float) -> list[IncidentEvent]:
-        """Open incidents whose mutes have begun, ended, or do not explain them any more: an owed page goes out at once."""
+        """Return events for open incidents that became muted or unmuted; a page that was held back is sent at once."""
         if not (self.mutes or self.incidents):
             return []
         events = []
-        for one in self.incidents.values():
-            if one.incident.state != "open":
+        for triaged in self.incidents.values():
+            if triaged.incident.state != "open":
                 continue
-            muting = self._muting(one, at)
-            if muting != one.muted_by:
-                events += self._turn(one, muting, at)
+            muting = self._muting(triaged, at)
+            if muting != triaged.muted_by:
+                events += self._turn(triaged, muting, at)
         self._forget(at)
         return events
 
@@ -169,45 +171,45 @@ class Triage:
         return "maintenance" if all(mute.kind == "maintenance" for mute in mutes) else "silenced"
 
     def _why_ended(self, names: tuple[str, ...], at: float) -> str:
-        left = [self.mutes[name] for name in names if name in self.mutes]
-        if not left:
+        mutes = [self.mutes[name] for name in names if name in self.mutes]
+        if not mutes:
             return "not_explained"
-        if any(mute.in_force(at) for mute in left):
+        if any(mute.in_force(at) for mute in mutes):
             return "broader_than_silence"
-        return "maintenance_ended" if all(m.kind == "maintenance" for m in left) else "silence_ended"
+        return "maintenance_ended" if all(m.kind == "maintenance" for m in mutes) else "silence_ended"
 
     def _muting(self, one: Triaged, at: float) -> tuple[str, ...]:
-        """The mutes in force that explain all of an incident; also the incidents that do, unless people were told of this one before."""
+        """Return the ids of the active mutes that cover an incident and, unless it has paged, of incidents that do."""
         incident = one.incident
         others = () if one.told else self._explained(incident, at)
         mutes = self.in_force(at)
-        place = self._place(incident.scope) if mutes else {}
-        return tuple(sorted([*others, *(mute.id for mute in mutes if mute.explains(incident, place))]))
+        full_scope = self._place(incident.scope) if mutes else {}
+        return tuple(sorted([*others, *(mute.id for mute in mutes if mute.explains(incident, full_scope))]))
 
     def redundancy_spent(self, scope: Mapping[str, str], at: float) -> bool:
-        """Whether something else than ``scope`` is under maintenance: a failure here finds less to fall back on."""
+        """Return whether something outside ``scope`` is under maintenance, leaving less to fall back on."""
         windows = [m for m in self.mutes.values() if m.spends_redundancy and m.in_force(at)]
         if not windows:
             return False
-        place = self._place(scope)
-        return not any(window.covers(place) for window in windows)
+        full_scope = self._place(scope)
+        return not any(window.covers(full_scope) for window in windows)
 
     def _forget(self, at: float) -> None:
         ended = [name for name, mute in self.mutes.items() if at - mute.over_at > KEPT_AFTER_SECONDS]
         for name in ended:
             del self.mutes[name]
-        gone = [
+        expired = [
             name
-            for name, one in self.incidents.items()
-            if one.incident.closed_at is not None and at - one.incident.closed_at >= KEEP_CLOSED_SECONDS
+            for name, triaged in self.incidents.items()
+            if triaged.incident.closed_at is not None and at - triaged.incident.closed_at >= KEEP_CLOSED_SECONDS
         ]
-        for name in gone:
+        for name in expired:
             del self.incidents[name]
 
-    # --- what operators do ----------------------------------------------------------------------------------------------
+    # --- Operator actions ---
 
     def take(self, action: Action, at: float) -> list[IncidentEvent]:
-        """An action's effect in triage; what it closes, the judgement closes before."""
+        """Apply an operator action and return its events. The evaluator itself closes incidents for ``resolve``."""
         if action.kind == "mute" and action.mute is not None:
             self.mutes[action.subject] = action.mute
         elif action.kind == "expire" and action.subject in self.mutes:
@@ -226,11 +228,11 @@ class Triage:
             return []
         one.acknowledged_at, one.acknowledged_by = at, action.by
         one.note("acknowledged", at, "acknowledged", action.by, note)
-        told = one.told and not one.muted_by
-        return [self._event(one, "acknowledged", at, "acknowledged", "update" if told else None)]
+        should_notify = one.told and not one.muted_by
+        return [self._event(one, "acknowledged", at, "acknowledged", "update" if should_notify else None)]
 
     def sign(self, action: Action, at: float) -> None:
-        """Whoever resolves by hand stands in the line of the timeline that says so."""
+        """Record who resolved an incident by hand, to show in the timeline's closing entry."""
         if action.subject in self.incidents:
             signature = Signature(at=at, by=action.by, note=action.text or None)
             self.incidents[action.subject].signatures.append(signature)
@@ -241,15 +243,15 @@ class Triage:
         incident = one.view(one.incident)
         return IncidentEvent(incident=incident, event=event, at=at, reason=reason, notify=notify)
 
-    # --- what is seen and kept ------------------------------------------------------------------------------------------
+    # --- Views and snapshots ---
 
     def view(self, incident: Incident) -> Incident:
-        """An incident as people see it, with what operators added."""
-        one = self.incidents.get(incident.id)
-        return incident if one is None else one.view(incident)
+        """Return an incident with its acknowledgement, mutes and operator notes merged in."""
+        triaged = self.incidents.get(incident.id)
+        return incident if triaged is None else triaged.view(incident)
 
     def state(self) -> dict[str, Any]:
-        """For the snapshot."""
+        """Return the state to store in a snapshot."""
         return {
             "applied": self.applied,
             "mutes": list(self.mutes.values()),
@@ -257,8 +259,8 @@ class Triage:
         }
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
+        """Restore the state returned by :meth:`state`."""
         self.applied = state["applied"]
         self.mutes = {mute.id: mute for mute in msgspec.convert(state["mutes"], list[Mute])}
         incidents = msgspec.convert(state["dossiers"], list[Triaged])
-        self.incidents = {one.incident.id: one for one in incidents}
+        self.incidents = {triaged.incident.id: triaged for triaged in incidents}

@@ -1,1 +1,1 @@
-"""What was seen, counted: the cube, its windows, the last minute, the attempts, and how improbable they are."""
+"""Statistics over canary results: counts by scope, rolling windows, error budgets and the sequential failure test."""

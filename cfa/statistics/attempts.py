@@ -1,8 +1,10 @@
-"""The attempts of the last minutes, row by row: what the scan, the gates and the clearing rule look at (pure).
+"""Buffer the canary attempts of the last few minutes as rows of a NumPy array (pure).
 
-A row is some attempts of one place at one time. ``at`` is when the witness meant to ask, ``received`` when the
-collector heard of it. Rows of a host that is not believed stay here, marked, until its word is wanted again. ``confirm``: asked because another
-zone's attempt had failed; evidence, but in no availability, budget or window.
+The canary detector reads these rows to locate a failure, to choose its severity and to decide that it is over. A row
+counts the attempts made at one time on one path; ``place`` is that path's index in :mod:`cfa.statistics.cube`. ``at``
+is when the canary intended to send the request, and ``received`` is when the collector got the result. ``confirm``
+marks extra probes sent because another zone's probe had failed: they count as evidence, but not towards availability,
+budgets or windows. Rows from untrusted hosts are kept too; readers filter them out.
 """
 
 from bisect import bisect_left
@@ -30,12 +32,12 @@ ROW = np.dtype(
     ]
 )
 Rows = NDArray[np.void]
-"""Select with ``rows.compress(mask)``: ``rows[mask]`` copies field by field, and takes ten times as long."""
+"""An array of ``ROW``. Filter with ``rows.compress(mask)``; ``rows[mask]`` copies by field and is ten times slower."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Failure:
-    """What is worth telling of one failed attempt; ``sequence`` is its row's."""
+    """The details of one failed attempt, for use in incidents; ``sequence`` identifies its row."""
 
     sequence: int
     at: float
@@ -54,7 +56,7 @@ class Failure:
 
 
 class Attempts:
-    """A ring of rows, oldest first, and the whole failures among them."""
+    """A buffer of attempt rows, oldest first, plus the details of the failures that were reported individually."""
 
     def __init__(self) -> None:
         self._rows: Rows = np.zeros(4096, ROW)
@@ -74,7 +76,7 @@ class Attempts:
         wrong: int = 0,
         confirm: bool = False,
     ) -> int:
-        """Appends a row; its sequence number."""
+        """Append a row and return its sequence number."""
         if self._end == len(self._rows):
             self._make_room()
         self.sequence += 1
@@ -85,33 +87,33 @@ class Attempts:
         return self.sequence
 
     def _make_room(self) -> None:
-        kept = self._rows[self._start : self._end]
-        size = max(4096, 2 * len(kept))
+        live_rows = self._rows[self._start : self._end]
+        size = max(4096, 2 * len(live_rows))
         rows = np.zeros(size, ROW)
-        rows[: len(kept)] = kept
-        self._rows, self._start, self._end = rows, 0, len(kept)
+        rows[: len(live_rows)] = live_rows
+        self._rows, self._start, self._end = rows, 0, len(live_rows)
 
     def forget(self, at: float) -> None:
-        """Drops what was received longer than the retention before ``at``."""
+        """Drop rows and failures received more than ``RETENTION_SECONDS`` before ``at``."""
         received = self._rows["received"][self._start : self._end]
         self._start += bisect_left(received, at - RETENTION_SECONDS)  # np.searchsorted would copy the column
         oldest = self._rows["sequence"][self._start] if self._start < self._end else self.sequence + 1
-        gone = 0
-        while gone < len(self.failures) and self.failures[gone].sequence < oldest:
-            gone += 1
-        del self.failures[:gone]
+        expired = 0
+        while expired < len(self.failures) and self.failures[expired].sequence < oldest:
+            expired += 1
+        del self.failures[:expired]
 
     def rows(self) -> Rows:
-        """All rows, in order of arrival (a view: read only)."""
+        """Return all rows in order of arrival, as a view that callers must not modify."""
         return self._rows[self._start : self._end]
 
     def state(self) -> dict[str, Any]:
-        """For the snapshot."""
+        """Return the state to store in a snapshot."""
         columns = {name: pack(np.ascontiguousarray(self.rows()[name])) for name in ROW.names or ()}
         return {"rows": columns, "sequence": [self.sequence, self.failed_sequence], "failures": self.failures}
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
+        """Restore the state returned by :meth:`state`."""
         columns = {name: unpack(value) for name, value in state["rows"].items()}
         self._end, self._start = len(columns["at"]), 0
         self._rows = np.zeros(max(4096, self._end), ROW)

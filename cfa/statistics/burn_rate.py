@@ -1,7 +1,8 @@
-"""The classic multi-window burn-rate rules, beside the detector for those who want them (pure).
+"""Evaluate the classic multi-window burn-rate rules, an optional addition to the sequential detector (pure).
 
-A rule is met while the budget burns at least so many times faster than allowed over its long *and* its short window.
-Nothing observed in a window is unknown, and meets no rule. What they cost in false pages: ``docs/internals/alarms.md``.
+A rule is met while the error budget burns at least the rule's multiple of the allowed rate over both its long and its
+short window. A window without observations meets no rule. ``docs/internals/alarms.md`` describes their cost in false
+pages.
 """
 
 from collections.abc import Sequence
@@ -14,13 +15,13 @@ from cfa.statistics.windows import BAD, GOOD, Windows
 
 
 def severities(windows: Windows, allowed: NDArray[np.float64], rules: Sequence[Rule]) -> NDArray[np.int8]:
-    """Of every node × side: 2 where a page rule is met, 1 for a ticket rule, else 0."""
-    found = np.zeros((len(allowed), 2), np.int8)
+    """Return a ``[node, side]`` array with 2 where a page rule is met, 1 where only a ticket rule is, and 0 elsewhere."""
+    levels = np.zeros((len(allowed), 2), np.int8)
     for rule in rules:
         met = _burns(windows, allowed, rule.long_seconds, rule.burn_rate)
         met &= _burns(windows, allowed, rule.short_seconds, rule.burn_rate)
-        found[met] = np.maximum(found[met], 2 if rule.severity == "page" else 1)
-    return found
+        levels[met] = np.maximum(levels[met], 2 if rule.severity == "page" else 1)
+    return levels
 
 
 def _burns(windows: Windows, allowed: NDArray[np.float64], seconds: int, factor: float) -> NDArray[np.bool_]:

@@ -1,10 +1,12 @@
-"""The cube: every node that availability is kept for, and which of them an attempt belongs to (pure).
+"""Index every scope for which availability is tracked, and map each canary attempt to its scopes (pure).
 
-A node is a family and its values: ``("zone_endpoint", ("az1", "fips"))``. An attempt's *place* is the combination of
-all its dimensions, met again and again; what follows from it is computed once.
+This index is called the cube. A *node* is one scope, given as a family and its values, such as ``("zone_endpoint",
+("az1", "fips"))``. A *path* is the combination of all dimensions of an attempt (host, endpoint, router and so on).
+Paths recur, so each gets an integer index, called its *place*, and its nodes are computed once.
 
-Two views of a zone, never mixed: the *zone* node (and zone × endpoint) holds the attempts whose **path** touched the
-zone (router or storage node there); ``observer_zone`` holds what the canaries **in** the zone saw, as the matrix does.
+Zones appear in two separate ways. The ``zone`` node (and zone × endpoint) holds attempts that went through a router or
+storage node in that zone. The ``observer_zone`` node holds attempts made by canaries in that zone, as the status matrix
+does.
 """
 
 from collections.abc import Mapping
@@ -19,16 +21,16 @@ from fivenines_core.wire.series import Series, service_of
 from fivenines_core.wire.versions import GATE_ONLY
 
 SIDES = ("read", "write")
-"""Index 0 and 1 of every array's side axis."""
+"""The names of index 0 and 1 on every array's side axis."""
 
 WIDTH = 18
-"""Most nodes that one place belongs to: one of each family, and a second zone, zone × endpoint and zone × service."""
+"""The most nodes that a path belongs to: one per family, plus a second zone, zone × endpoint and zone × service."""
 
 VIA_WIDTH = 3
-"""So many more, if its endpoint is reached by way of another: that endpoint, and two of zone × endpoint."""
+"""The extra nodes of a path whose endpoint is reached via another: that endpoint and two zone × endpoint nodes."""
 
 SPANNING = frozenset({OperationClass.BATCH, OperationClass.TRANSACTION})
-"""Operations that ask several partitions at once: as ill as the worst of them."""
+"""Operations that touch several partitions at once, and so fail if any of them does."""
 
 NOWHERE = -1
 
@@ -36,7 +38,7 @@ Node = tuple[str, tuple[str, ...]]
 
 
 class Path(NamedTuple):
-    """All dimensions of an attempt; None where the witness could not know."""
+    """All dimensions of an attempt, with None for those that the canary could not determine."""
 
     host: str
     observer_zone: str
@@ -53,33 +55,33 @@ class Path(NamedTuple):
 
     @property
     def side(self) -> int:
-        """Index into :data:`SIDES`."""
+        """The operation's side (read or write), as an index into :data:`SIDES`."""
         return SIDES.index(OperationClass(self.operation).side)
 
 
 def path_of(series: Series, failure: Observation | None = None) -> Path:
-    """The path of a counted series, or of one whole failure in it (which may know better)."""
+    """Return the path of a series, or of one of its individually reported failures, which may have more detail."""
     s, f = series, failure
-    known = f if f is not None else s
-    version = known.software_version or s.software_version
+    source = f if f is not None else s
+    version = source.software_version or s.software_version
     return Path(
         s.host,
         s.zone,
-        known.endpoint,
-        str(known.connection or Connection.FRESH),
-        str(known.operation),
-        known.table,
-        known.partition or s.partition,
-        known.router or s.router,
-        known.router_zone or s.router_zone,
-        known.node or s.node,
-        known.node_zone or s.node_zone,
+        source.endpoint,
+        str(source.connection or Connection.FRESH),
+        str(source.operation),
+        source.table,
+        source.partition or s.partition,
+        source.router or s.router,
+        source.router_zone or s.router_zone,
+        source.node or s.node,
+        source.node_zone or s.node_zone,
         None if version and version.startswith(GATE_ONLY) else version,
     )
 
 
 def nodes_of(path: Path, region: str, via: Mapping[str, str]) -> list[Node]:
-    """The nodes that an attempt on ``path`` belongs to."""
+    """Return the nodes that an attempt on ``path`` belongs to."""
     zones = sorted({z for z in (path.router_zone, path.node_zone) if z})
     nodes: list[Node] = [("region", (region,)), ("operation", (path.operation,))]
     nodes += [("zone", (zone,)) for zone in zones]
@@ -102,7 +104,10 @@ def nodes_of(path: Path, region: str, via: Mapping[str, str]) -> list[Node]:
 
 
 def scope_of(node: Node) -> dict[str, str]:
-    """The scope dict of a node, with the keys of ``docs/reference/api.md`` (``operation`` only in the availability view)."""
+    """Return a node's scope as a dict with the keys of ``docs/reference/api.md``.
+
+    The ``operation`` key is used only in the availability view.
+    """
     family, values = node
     if family == "zone_endpoint":
         return {"zone": values[0], "endpoint": values[1]}
@@ -116,7 +121,10 @@ def scope_of(node: Node) -> dict[str, str]:
 
 
 class Cube:
-    """Nodes and places by index; indices are given in the order of appearance, so a replay gives the same."""
+    """The registry of nodes and paths. Indices are assigned in order of appearance, so a replay reproduces them.
+
+    ``membership``, ``side``, ``fresh`` (new connection) and the other arrays are indexed by place.
+    """
 
     def __init__(self, region: str, via: Mapping[str, str] | None = None) -> None:
         self.region, self._via = region, via or {}
@@ -127,20 +135,20 @@ class Cube:
         self._place_index: dict[Path, int] = {}
         self.membership: NDArray[np.int32] = np.full((256, self._width), NOWHERE, np.int32)
         self.witnesses: dict[tuple[str, str], int] = {}
-        """The number of each canary host, by its name and zone."""
+        """The index of each canary host, keyed by its name and zone."""
         self.witness: NDArray[np.int32] = np.zeros(256, np.int32)
         self.side: NDArray[np.int8] = np.zeros(256, np.int8)
         self.fresh: NDArray[np.bool_] = np.zeros(256, np.bool_)
         self.spans: NDArray[np.bool_] = np.zeros(256, np.bool_)
-        """Places of requests that ask several partitions, none of which is known to be at fault."""
+        """True for paths whose requests touch several partitions, with no single one known to be at fault."""
 
     def place(self, path: Path) -> int:
-        """The index of a path's place, new or known."""
+        """Return the index (place) of a path, registering it if it is new."""
         index = self._place_index.get(path)
         return self._enter(path) if index is None else index
 
     def node(self, node: Node) -> int:
-        """The index of a node, or :data:`NOWHERE`."""
+        """Return the index of a node, or :data:`NOWHERE` if it is unknown."""
         return self._node_index.get(node, NOWHERE)
 
     def _node(self, node: Node) -> int:
@@ -166,30 +174,30 @@ class Cube:
         return index
 
     def _grow(self) -> None:
-        more = len(self.side)
-        self.membership = np.concatenate([self.membership, np.full((more, self._width), NOWHERE, np.int32)])
-        self.witness = np.concatenate([self.witness, np.zeros(more, np.int32)])
-        self.side = np.concatenate([self.side, np.zeros(more, np.int8)])
-        self.fresh = np.concatenate([self.fresh, np.zeros(more, np.bool_)])
-        self.spans = np.concatenate([self.spans, np.zeros(more, np.bool_)])
+        extra = len(self.side)
+        self.membership = np.concatenate([self.membership, np.full((extra, self._width), NOWHERE, np.int32)])
+        self.witness = np.concatenate([self.witness, np.zeros(extra, np.int32)])
+        self.side = np.concatenate([self.side, np.zeros(extra, np.int8)])
+        self.fresh = np.concatenate([self.fresh, np.zeros(extra, np.bool_)])
+        self.spans = np.concatenate([self.spans, np.zeros(extra, np.bool_)])
 
     def covered(self, node: int, places: NDArray[np.int32]) -> NDArray[np.bool_]:
-        """Which of ``places`` belong to ``node``."""
-        repeated = len(places) > len(self.paths)  # then it is cheaper to look at every known place once
+        """Return a boolean mask of the ``places`` that belong to ``node``."""
+        repeated = len(places) > len(self.paths)  # then it is cheaper to check each known path once
         members = self.membership[: len(self.paths)] if repeated else self.membership.take(places, axis=0)
         mask = np.zeros(len(members), np.bool_)
         mask[np.flatnonzero(members == node) // self._width] = True  # any(axis=1) is slow on short rows
         return mask.take(places) if repeated else mask
 
     def state(self) -> dict[str, object]:
-        """For the snapshot: nodes and places in order."""
+        """Return the nodes and paths in index order, to store in a snapshot."""
         return {
             "nodes": [[family, list(values)] for family, values in self.nodes],
             "paths": [list(p) for p in self.paths],
         }
 
     def load(self, nodes: list[tuple[str, list[str]]], paths: list[list[str | None]]) -> None:
-        """Takes a :meth:`state` back; what is known already stays."""
+        """Register the nodes and paths returned by :meth:`state`, keeping those already known."""
         for family, values in nodes:
             self._node((family, tuple(values)))
         for path in paths:

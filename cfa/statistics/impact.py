@@ -1,9 +1,10 @@
-"""How much it matters, now and by the time that someone can act, and the two gates of a page (pure).
+"""Decide whether a failure deserves a page, a ticket or only a watch, from its evidence and its impact (pure).
 
-A page needs evidence *and* materiality, and is for what cannot wait. A failure cannot wait when, by the time that a woken person
-acts, it will have burned what the SRE workbook pages for: 2 % of the 30-day budget. So it is judged on what has burned since it
-began *and* on what will burn during the response, at the share that fails; 1 % at an objective of 99.99 % reaches that in under
-five minutes, 10 % at once. The worst ten seconds are forgiven: a fail-over heals itself and is no trend.
+A page must pass two gates: evidence (the failures are not chance) and materiality (they cannot wait). A failure cannot
+wait if, by the time the on-call engineer acts, it will have burned 2 % of the 30-day error budget, the SRE workbook's
+paging level. The estimate adds the budget burned so far to what will burn during the response at the current failure
+ratio. At an objective of 99.99 %, 1 % failing gets there in under five minutes and 10 % at once. The worst ten seconds
+are ignored, because a fail-over heals itself and is not a trend.
 """
 
 from dataclasses import dataclass
@@ -25,15 +26,19 @@ from cfa.incidents.incident import SEVERITY_ORDER, Severity
 from cfa.statistics.objective import jeffreys
 
 ANSWERED_SECONDS = 3.5
-"""An attempt's deadline, a batch and some: seconds older than this will hardly bring another failure."""
+"""An attempt's deadline plus one batch plus a margin: older seconds are unlikely to get another failure."""
 
 FAIL_OVER_SECONDS = 5.0
-"""A failure so long after the one before it is a new one: a leader's fail-over takes 3-5 s [lease]."""
+"""The gap after which a failure counts as a new one; a leader fail-over takes 3-5 s [lease]."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Run:
-    """Failures without a recovery between them. ``failures`` of ``attempts`` are of its settled seconds only."""
+    """A stretch of failures with no recovery in between.
+
+    ``failures`` and ``attempts`` cover only its settled seconds, those old enough for the successes to have arrived
+    too.
+    """
 
     first_at: float
     last_at: float
@@ -47,7 +52,7 @@ class Run:
         return self.last_at - self.first_at
 
     def fails_at_least(self, share: float) -> bool:
-        """At least this share of the attempts fails: the share itself with enough attempts, else its lower bound."""
+        """Return whether at least ``ratio`` of the attempts fail; with few attempts, use the lower confidence bound."""
         if not self.attempts:
             return False
         if self.attempts >= SHARE_ENOUGH_ATTEMPTS:
@@ -56,15 +61,16 @@ class Run:
 
 
 def time_failing(at: NDArray[np.float64]) -> float:
-    """For how many seconds something kept failing that failed ``at`` these moments.
+    """Return the seconds spent failing, given the failure times ``at``.
 
-    A zone that goes and comes back brings a fail-over each time: what lies between is no trouble that went on.
+    Each gap counts for at most one fail-over. A zone causes one fail-over when it goes down and another when it
+    returns, and the time between them is not continued failure.
     """
     return float(np.minimum(np.diff(np.sort(at)), FAIL_OVER_SECONDS).sum())
 
 
 def failing_run(at: NDArray[np.float64], good: NDArray[np.int32], bad: NDArray[np.int32], now: float) -> Run | None:
-    """The latest run of failures among attempts asked at ``at``; None without a failure."""
+    """Return the latest run of failures among the attempts made at the times ``at``, or None if none failed."""
     failing = bad > 0
     if not failing.any():
         return None
@@ -76,22 +82,22 @@ def failing_run(at: NDArray[np.float64], good: NDArray[np.int32], bad: NDArray[n
     first = _first_second(goods, bads, last)
     in_run = at[failing & (second >= first)]
     until = min(last, int(now - SETTLED_SECONDS) - base)
-    # The first second may also hold successes from before the failure: then it counts only while there is no other.
+    # The first second may include successes from before the failure, so it counts only while it is the only one.
     start = first + 1 if until > first and goods[first] else first
     until = _full_until(goods, bads, until, last) if until >= start else until
-    answered = goods[last + 1 : max(last + 1, int(now - ANSWERED_SECONDS) - base)]
+    successes_after = goods[last + 1 : max(last + 1, int(now - ANSWERED_SECONDS) - base)]
     failures = sum(bads[start : until + 1])
     return Run(
         first_at=float(in_run.min()),
         last_at=float(in_run.max()),
         failures=failures,
         attempts=failures + sum(goods[start : until + 1]),
-        ended=sum(answered) >= RUN_BREAKS_AFTER,
+        ended=sum(successes_after) >= RUN_BREAKS_AFTER,
     )
 
 
 def _full_until(goods: list[int], bads: list[int], until: int, last: int) -> int:
-    """Later seconds that already have as many failures as the last settled one had attempts need not be waited for."""
+    """Extend ``until`` over later seconds that already have as many failures as the last settled one had attempts."""
     full = goods[until] + bads[until]
     while full and until < last and bads[until + 1] >= full:
         until += 1
@@ -111,14 +117,14 @@ def _first_second(goods: list[int], bads: list[int], last: int) -> int:
 
 
 def budget_burned(failures: int, attempts: int, allowed: float, region_rate: float) -> float:
-    """The part of the region's 30-day budget that these failures cost, at the present rate of attempts a second."""
+    """Return the fraction of the region's 30-day budget that these failures cost, at ``region_rate`` attempts a second."""
     budget = allowed * max(region_rate, 1e-9) * BUDGET_PERIOD_SECONDS
     return max(0.0, failures - allowed * attempts) / budget
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Decision:
-    """What an explanation deserves, and why; ``severity`` None is nothing at all."""
+    """The severity chosen for a failing scope and the reason for it; a ``severity`` of None means no action."""
 
     severity: Severity | None
     reason: str
@@ -126,7 +132,12 @@ class Decision:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Weight:
-    """All that the gates look at; ``foreseen`` is :func:`cfa.statistics.impact.budget_foreseen`; ``gates`` are those of the second one."""
+    """The measurements of a failing scope from which its severity is decided.
+
+    ``gates`` holds the materiality thresholds, ``span`` the seconds from the first to the last failure, and ``wrong``
+    the number of wrong answers. ``burned`` comes from :func:`budget_burned` and ``foreseen`` from
+    :func:`budget_foreseen`.
+    """
 
     kind: str
     gates: Gates = CALM
@@ -137,67 +148,76 @@ class Weight:
     burned: float
     foreseen: float = 0.0
     allowed: float = 0.0
-    """p0 of the strictest objective that is hurt: the looser, the longer a page can wait."""
+    """The allowed failure ratio (p0) of the strictest affected objective; a looser one lets a page wait longer."""
     burn_rule: Severity | None = None
     wrong: int = 0
     wrong_hosts: int = 0
     by_nodes: bool = False
-    """Every failure was told by a router, with the name of the storage node that failed it: a fail-over may heal that."""
+    """True if a router attributed every failure to a storage node, in which case a fail-over may fix it."""
 
 
-def decide(weight: Weight) -> Decision:
-    """What the gates say, or the burn-rate rules where they are wanted and ask for more."""
-    found = _by_evidence(weight)
-    rule = weight.burn_rule if KINDS[weight.kind].pages else None
+def decide(inputs: Weight) -> Decision:
+    """Return the severity from evidence and materiality, or from a burn-rate rule if that is higher."""
+    decision = _by_evidence(inputs)
+    rule = inputs.burn_rule if KINDS[inputs.kind].pages else None
     order = SEVERITY_ORDER.index
-    if rule is not None and (found.severity is None or order(rule) > order(found.severity)):
+    if rule is not None and (decision.severity is None or order(rule) > order(decision.severity)):
         return Decision(severity=rule, reason="burn_rate")
-    return found
+    return decision
 
 
-def _by_evidence(weight: Weight) -> Decision:
-    """Both gates → page; evidence alone → ticket; materiality alone → watch. Wrong answers go by count alone."""
-    kind = KINDS[weight.kind]
-    if weight.wrong >= WRONG_ANSWERS_PAGE or weight.wrong_hosts > 1:
+def _by_evidence(inputs: Weight) -> Decision:
+    """Return page for evidence and materiality, ticket for evidence alone, and watch for materiality alone.
+
+    Wrong answers are decided by their count alone.
+    """
+    kind = KINDS[inputs.kind]
+    if inputs.wrong >= WRONG_ANSWERS_PAGE or inputs.wrong_hosts > 1:
         return Decision(severity="page" if kind.pages else "ticket", reason="wrong_answers")
-    run = weight.run
-    # Two nodes of a zone that crash look like the zone, and their groups elect other leaders all the same.
-    gates, lasting = weight.gates, KINDS["node"] if weight.kind == "zone" and weight.by_nodes else kind
-    sustained = gates.sustained(lasting, weight.allowed)
-    half = run is not None and not run.ended and run.fails_at_least(gates.share) and run.span >= sustained
-    burned = weight.burned >= gates.budget_share and weight.span >= sustained
-    if weight.log_evidence < weight.log_threshold:
-        material = kind.pages and (half or burned)
+    run = inputs.run
+    # Two crashed nodes in one zone look like a zone failure, but their groups still elect new leaders.
+    gates, duration_kind = inputs.gates, KINDS["node"] if inputs.kind == "zone" and inputs.by_nodes else kind
+    sustained = gates.sustained(duration_kind, inputs.allowed)
+    sustained_failure = run is not None and not run.ended and run.fails_at_least(gates.share) and run.span >= sustained
+    burned = inputs.burned >= gates.budget_share and inputs.span >= sustained
+    if inputs.log_evidence < inputs.log_threshold:
+        material = kind.pages and (sustained_failure or burned)
         return Decision(severity="watch" if material else None, reason="not_enough_evidence")
-    if kind.pages and half:
+    if kind.pages and sustained_failure:
         return Decision(severity="page", reason="evidence_and_sustained_failure")
     if kind.pages and burned:
         return Decision(severity="page", reason="evidence_and_budget_burned")
-    if kind.pages and weight.foreseen >= gates.budget_share:
+    if kind.pages and inputs.foreseen >= gates.budget_share:
         return Decision(severity="page", reason="evidence_and_budget_at_risk")
     return Decision(severity="ticket", reason="evidence_without_materiality" if kind.pages else "witnesses_in_trouble")
 
 
 RESPONSE_SECONDS = 300.0
-"""From the page until someone acts: "5 minutes for user-facing or otherwise highly time-critical services" (Google, Site
-Reliability Engineering, chapter 11)."""
+"""The time from a page until someone acts.
+
+"5 minutes for user-facing or otherwise highly time-critical services" (Google, Site Reliability Engineering, chapter
+11).
+"""
 
 FORGIVEN_SECONDS = 10.0
-"""The stretch with the most failures that does not count: a leader's fail-over takes 3–5 s, twice that with a retry."""
+"""The length of the worst stretch, which is ignored: a leader fail-over takes 3–5 s, or twice that with a retry."""
 
 OVER_PROBABILITY = 0.05
-"""With so many successes since the last failure that chance would bring them with less than this, it may be over."""
+"""A failure may be over once the successes since the last failed attempt are less likely than this by chance."""
 
 OWN_BUDGET = frozenset({"service", "region", "zone_service", "zone", "endpoint", "zone_endpoint", "table"})
-"""Scopes that a customer knows by name: judged by their own budget. The others (a router, a node, a partition, a version)
-by the part of the region's budget that they cost."""
+"""Scope kinds that customers know by name, which are measured against their own error budget.
+
+The others (router, node, partition, version) are measured by their cost to the region's budget.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Course:
-    """A failure so far: counts since the first failure, ``tail`` successes after the last.
+    """The counts of an ongoing failure since its first failed attempt, used to project the budget burn.
 
-    ``worst`` failures fell into the worst :data:`FORGIVEN_SECONDS`; the scope has ``part`` of the attempts whose budget it is.
+    ``tail`` is the successes since the last failure, and ``worst`` the failures in the worst :data:`FORGIVEN_SECONDS`.
+    ``part`` is the scope's fraction of all attempts that the budget covers.
     """
 
     failures: float
@@ -209,9 +229,10 @@ class Course:
 
     @property
     def share(self) -> float:
-        """The failing share outside the worst stretch; 0 while there is nothing outside.
+        """The failure ratio outside the worst stretch, or 0 while the failure is no longer than that stretch.
 
-        Of at least as much time as is forgiven: else the last stray failure of a fail-over, alone in half a second, would be a trend.
+        It is averaged over at least the length of that stretch. Otherwise a fail-over's last stray failure, alone in
+        half a second, would look like a trend.
         """
         if self.seconds <= FORGIVEN_SECONDS or not self.attempts:
             return 0.0
@@ -220,23 +241,23 @@ class Course:
 
     @property
     def goes_on(self) -> bool:
-        """Whether the successes since the last failure are no sign yet that it is over."""
-        share = min(self.share, 1.0)
-        return share > 0 and float((1 - share) ** self.tail) >= OVER_PROBABILITY
+        """True while there are too few successes since the last failure to suggest that it is over."""
+        ratio = min(self.share, 1.0)
+        return ratio > 0 and float((1 - ratio) ** self.tail) >= OVER_PROBABILITY
 
 
-def budget_foreseen(course: Course, allowed: float) -> float:
-    """The part of the 30-day budget that will be gone when someone acts; 0 when it may be over."""
-    if not course.goes_on:
+def budget_foreseen(trend: Course, allowed: float) -> float:
+    """Return the fraction of the 30-day budget that will be gone when someone acts, or 0 if the failure may be over."""
+    if not trend.goes_on:
         return 0.0
-    excess = min(course.share, 1.0) - allowed
-    return max(0.0, course.part * excess * (course.seconds + RESPONSE_SECONDS) / (allowed * BUDGET_PERIOD_SECONDS))
+    excess = min(trend.share, 1.0) - allowed
+    return max(0.0, trend.part * excess * (trend.seconds + RESPONSE_SECONDS) / (allowed * BUDGET_PERIOD_SECONDS))
 
 
 def worst_stretch(at: NDArray[np.float64], bad: NDArray[np.int32]) -> int:
-    """The most failures within any :data:`FORGIVEN_SECONDS`, of ``bad`` failures asked at ``at``."""
+    """Return the most failures in any :data:`FORGIVEN_SECONDS`, given failure counts ``bad`` at the times ``at``."""
     failed = bad > 0
     order = np.argsort(at[failed], kind="stable")
-    when, counts = at[failed][order], np.concatenate([[0], np.cumsum(bad[failed][order])])
-    until = np.searchsorted(when, when + FORGIVEN_SECONDS, side="right")
+    times, counts = at[failed][order], np.concatenate([[0], np.cumsum(bad[failed][order])])
+    until = np.searchsorted(times, times + FORGIVEN_SECONDS, side="right")
     return int((counts[until] - counts[:-1]).max(initial=0))

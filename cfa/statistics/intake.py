@@ -1,4 +1,9 @@
-"""What an entry's readings mean for windows, matrix, evidence and attempts: one pass, integers only (pure)."""
+"""Feed canary results into the rolling windows, status matrix, sequential test and recent attempts (pure).
+
+The evaluator passes in each canary entry of the collector's feed. An entry holds readings (the counts of one series in
+one second), which are processed in one pass as integers. A node is a scope such as a zone or an endpoint, and a place
+is the index of an attempt's path; see :mod:`cfa.statistics.cube`.
+"""
 
 from collections.abc import Iterable
 
@@ -22,7 +27,7 @@ Counts = NDArray[np.int64]
 
 
 class Part(msgspec.Struct, frozen=True):
-    """Some attempts of one place within a reading."""
+    """The attempts of one reading that share a path; ``place`` is the path's index in the cube."""
 
     place: int
     at: float
@@ -35,7 +40,7 @@ class Part(msgspec.Struct, frozen=True):
 
 
 class Intake:
-    """Holds the counting structures and feeds them; a recused host's words go to the attempts only."""
+    """All statistics kept about canary results. Results from untrusted hosts go only into the recent attempts."""
 
     def __init__(self, config: CfaConfig) -> None:
         self.objective = Objective(config.objectives.default, config.objectives.tables)
@@ -46,76 +51,83 @@ class Intake:
         self.attempts = Attempts()
         self.allowed_by_node: list[float] = []
         self._reserved = 0
-        """So many of the cube's places have been looked at for it."""
+        """The number of the cube's paths that :meth:`reserve` has already processed."""
         self.last_bad_at: float | None = None
 
     def allowed(self, node: int) -> float:
-        """p0 of a node."""
+        """Return the failure ratio that a node's objective allows (p0)."""
         return self.allowed_by_node[node]
 
     def advance(self, at: float) -> None:
-        """Moves every clock on."""
+        """Advance the windows and the matrix to ``at``, and drop expired attempts."""
         self.windows.advance(at)
         self.matrix.advance(at)
         self.attempts.forget(at)
 
     def take(self, entry: FeedEntry, *, believed: bool) -> None:
-        """Takes the readings of a canary's entry in: single attempts; what calls came to, retries and all, is never added to them.
+        """Add the readings of a canary's feed entry. Only single attempts count, never whole calls with their retries.
 
-        Attempts made because another zone's had failed are evidence and nothing else: windows and matrix are samples of what customers get.
+        Confirmation probes, sent because another zone's probe had failed, count only as evidence: the windows and the
+        matrix must remain a fair sample of what customers get.
         """
         now = entry.received_at
         readings = [reading for reading in entry.readings if reading.series.level is Level.ATTEMPT]
         confirming = [reading for reading in entry.readings if reading.series.level is Level.CONFIRM]
-        parts = [part for reading in readings for part in self._parts(reading)]
-        more = [replace(part, confirm=True) for reading in confirming for part in self._parts(reading)]
+        groups = [group for reading in readings for group in self._parts(reading)]
+        confirmations = [replace(group, confirm=True) for reading in confirming for group in self._parts(reading)]
         self.reserve()
-        fresh = [p for p in (*parts, *more) if p.at >= now - BACKFILL_SECONDS]
-        for part in fresh:
-            self._remember(part, entry, now)
+        fresh = [group for group in (*groups, *confirmations) if group.at >= now - BACKFILL_SECONDS]
+        for group in fresh:
+            self._remember(group, entry, now)
         if not believed:
             return
-        for second in sorted({int(p.at) for p in parts}):
-            self.windows.add(second, self._counts([p for p in parts if int(p.at) == second]))
+        for second in sorted({int(p.at) for p in groups}):
+            self.windows.add(second, self._counts([p for p in groups if int(p.at) == second]))
         self._to_matrix(entry, readings)
         self._to_evidence(fresh, entry.host, now)
 
     def exclude(self, readings: Iterable[Reading]) -> None:
-        """Takes out of the windows what was excluded from the ledger's figures; counts below zero bring it back."""
-        parts = [part for reading in readings for part in self._parts(reading)]
+        """Mark counts that were excluded in the ledger as excluded in the windows too; negative counts undo that."""
+        groups = [group for reading in readings for group in self._parts(reading)]
         self.reserve()
-        for start in sorted({int(p.at) for p in parts}):
-            self.windows.exclude(start, self._counts([p for p in parts if int(p.at) == start]))
+        for start in sorted({int(p.at) for p in groups}):
+            self.windows.exclude(start, self._counts([p for p in groups if int(p.at) == start]))
 
     def _parts(self, reading: Reading) -> list[Part]:
-        """A reading's whole failures one by one, on their own paths, and the rest as counts."""
+        """Split a reading into one group per individually reported failure, on its own path, and one for the rest."""
         counts = dict(reading.counts)
         at = float(reading.at)
-        parts = []
-        for f in reading.failures:
-            if counts.get(f.outcome, 0) > 0:
-                counts[f.outcome] -= 1
-                place = self.cube.place(path_of(reading.series, f))
-                bad, excluded = int(f.outcome.is_bad), int(f.outcome.is_excluded)
-                wrong = int(f.outcome is Outcome.WRONG_ANSWER)
-                parts.append(Part(place, f.at, int(f.outcome is Outcome.SUCCESS), bad, excluded, wrong, f))
+        groups = []
+        for failure in reading.failures:
+            if counts.get(failure.outcome, 0) > 0:
+                counts[failure.outcome] -= 1
+                place = self.cube.place(path_of(reading.series, failure))
+                bad, excluded = int(failure.outcome.is_bad), int(failure.outcome.is_excluded)
+                wrong = int(failure.outcome is Outcome.WRONG_ANSWER)
+                groups.append(
+                    Part(place, failure.at, int(failure.outcome is Outcome.SUCCESS), bad, excluded, wrong, failure)
+                )
         good, bad, excluded = by_kind(counts)
         if good or bad or excluded:
             wrong = counts.get(Outcome.WRONG_ANSWER, 0)
-            parts.append(Part(self.cube.place(path_of(reading.series)), at, good, bad, excluded, wrong))
-        return parts
+            groups.append(Part(self.cube.place(path_of(reading.series)), at, good, bad, excluded, wrong))
+        return groups
 
     def reserve(self) -> None:
-        """Room for nodes that are new. A node's p0 is the loosest of what lies in it: what keeps its own promise breaks no other."""
+        """Allocate space for new cube nodes and update each node's allowed failure ratio (p0).
+
+        A node gets the loosest objective of anything in it, so that a service that meets its own objective cannot make
+        a wider scope breach.
+        """
         if self._reserved == len(self.cube.paths):
             return
         allowed = self.allowed_by_node
         allowed += [self.objective.strictest] * (len(self.cube.nodes) - len(allowed))
         for place in range(self._reserved, len(self.cube.paths)):
-            own = self.objective.allowed(self.cube.paths[place].table)
+            path_allowed = self.objective.allowed(self.cube.paths[place].table)
             for node in self.cube.membership[place].tolist():
                 if node != NOWHERE:
-                    allowed[node] = max(allowed[node], own)
+                    allowed[node] = max(allowed[node], path_allowed)
         self._reserved = len(self.cube.paths)
         self.windows.reserve(len(self.cube.nodes))
         self.evidence.revise(allowed)
@@ -132,29 +144,29 @@ class Intake:
             wrong=part.wrong,
             confirm=part.confirm,
         )
-        f = part.failure
-        if f is not None and part.bad:
+        failure = part.failure
+        if failure is not None and part.bad:
             self.attempts.failures.append(
                 Failure(
                     sequence=sequence,
-                    at=f.at,
+                    at=failure.at,
                     received=now,
                     place=part.place,
                     host=entry.host,
-                    reason=f.reason,
-                    phase=None if f.phase is None else str(f.phase),
-                    endpoint=f.endpoint,
-                    operation=str(f.operation),
-                    request_id=f.request_id,
-                    address=f.address,
-                    status=f.status,
-                    detail=f.detail,
-                    asked=f.asked,
+                    reason=failure.reason,
+                    phase=None if failure.phase is None else str(failure.phase),
+                    endpoint=failure.endpoint,
+                    operation=str(failure.operation),
+                    request_id=failure.request_id,
+                    address=failure.address,
+                    status=failure.status,
+                    detail=failure.detail,
+                    asked=failure.asked,
                 )
             )
 
     def _counts(self, parts: list[Part]) -> Counts:
-        """Counts per node, side and kind."""
+        """Sum the groups into a ``[node, side, kind]`` array."""
         counts = np.zeros((len(self.cube.nodes) + 1, 2, KINDS), np.int64)
         places, *kinds = zip(*[(p.place, p.good, p.bad, p.excluded) for p in parts], strict=True)
         members = self.cube.membership.take(places, axis=0)
@@ -166,26 +178,26 @@ class Intake:
 
     def _to_matrix(self, entry: FeedEntry, readings: list[Reading]) -> None:
         for reading in readings:
-            s = reading.series
-            cell = self._cell(s.zone, s.endpoint, str(s.operation), s.connection)
+            series = reading.series
+            cell = self._cell(series.zone, series.endpoint, str(series.operation), series.connection)
             self.matrix.add(cell, reading.at, (*by_kind(reading.counts), 0), reading.latency)
-        for u in entry.unobserved:
-            cell = self._cell(entry.zone, u.endpoint, str(u.operation), u.connection)
-            self.matrix.add(cell, u.at, (0, 0, 0, u.count))
+        for unobserved in entry.unobserved:
+            cell = self._cell(entry.zone, unobserved.endpoint, str(unobserved.operation), unobserved.connection)
+            self.matrix.add(cell, unobserved.at, (0, 0, 0, unobserved.count))
 
     def _cell(self, zone: str, endpoint: str | None, operation: str, connection: Connection | None) -> int:
         return self.matrix.cell((zone, endpoint or "", operation, str(connection or Connection.FRESH)))
 
     def _to_evidence(self, parts: list[Part], host: str, at: float) -> None:
-        who, updates = self.evidence.host(host), 0
-        for part in (p for p in parts if p.bad):
-            self._count_failure(part, who, at)
-            self.last_bad_at = part.at if self.last_bad_at is None else max(self.last_bad_at, part.at)
-        updates = self._count_successes([p for p in parts if p.good], who, at, dated=True)
+        host_index, updates = self.evidence.host(host), 0
+        for group in (p for p in parts if p.bad):
+            self._count_failure(group, host_index, at)
+            self.last_bad_at = group.at if self.last_bad_at is None else max(self.last_bad_at, group.at)
+        updates = self._count_successes([p for p in parts if p.good], host_index, at, dated=True)
         self.evidence.rate(updates, at)
 
     def _cell_of(self, place: int) -> tuple[str, ...]:
-        """The series: who asks, and what of whom; bursts are of one such."""
+        """Return the series (host and probe) of a path; bursts of failures are tracked per series."""
         path = self.cube.paths[place]
         return (path.host, path.endpoint or "", path.connection, path.operation, path.table)
 
@@ -196,43 +208,46 @@ class Intake:
         self.evidence.failures(nodes, int(self.cube.side[part.place]), who, part.bad, min(at, part.at), again=again)
 
     def _count_successes(self, parts: list[Part], who: int, at: float, *, dated: bool = False) -> int:
-        """Counts them in every node that they belong to; how many updates that was. ``dated``: their ``at`` is when asked."""
+        """Add successes to the evidence of every node they belong to, and return the number of updates.
+
+        ``dated`` means that each group's ``at`` is the time of the request rather than of its arrival.
+        """
         if not parts:
             return 0
-        for part in parts if self.evidence.failing else ():
-            self.evidence.answered(self._cell_of(part.place), part.at)
+        for group in parts if self.evidence.failing else ():
+            self.evidence.answered(self._cell_of(group.place), group.at)
         counts = self._counts(parts)[:, :, GOOD]
         self.evidence.successes(counts, who, at, asked=max(int(p.at) for p in parts) if dated else None)
         return int(counts.sum())
 
     def retract(self, rows: Rows) -> None:
-        """Takes rows back from windows and matrix: their witness is not believed any more."""
-        rows = rows.compress(~rows["confirm"])  # were never in them
+        """Subtract rows from the windows and the matrix because their host is no longer trusted."""
+        rows = rows.compress(~rows["confirm"])  # confirmation probes were never added
         for second in sorted({int(at) for at in rows["at"]}):
             of_second = rows.compress(rows["at"].astype(np.int64) == second)
             counts = [
                 Part(int(r["place"]), second, int(r["good"]), int(r["bad"]), int(r["excluded"])) for r in of_second
             ]
             self.windows.add(second, -self._counts(counts))
-            for part in counts:
-                path = self.cube.paths[part.place]
+            for group in counts:
+                path = self.cube.paths[group.place]
                 cell = self._cell(path.observer_zone, path.endpoint, path.operation, Connection(path.connection))
-                self.matrix.add(cell, second, (-part.good, -part.bad, -part.excluded, 0))
+                self.matrix.add(cell, second, (-group.good, -group.bad, -group.excluded, 0))
 
     def weigh_anew(self, rows: Rows) -> None:
-        """Builds the evidence anew from the believed rows of the last minute: another word is believed now."""
+        """Rebuild the evidence from the last minute's trusted rows after the set of trusted hosts has changed."""
         self.evidence.reset(np.zeros(self.evidence.size, np.bool_))
         hosts = [self.cube.paths[place].host for place in rows["place"].tolist()]
         groups = sorted({(int(r), h) for r, h in zip(rows["received"].tolist(), hosts, strict=True)})
-        named = np.array(hosts)
+        row_hosts = np.array(hosts)
         for second, host in groups:
-            self._weigh(rows.compress((rows["received"].astype(np.int64) == second) & (named == host)), host)
+            self._weigh(rows.compress((rows["received"].astype(np.int64) == second) & (row_hosts == host)), host)
 
     def _weigh(self, rows: Rows, host: str) -> None:
-        who = self.evidence.host(host)
-        parts = [Part(int(r["place"]), float(r["received"]), int(r["good"]), int(r["bad"]), 0) for r in rows]
-        for part in (p for p in parts if p.bad):
-            self._count_failure(part, who, part.at)
-        good = [p for p in parts if p.good]
+        host_index = self.evidence.host(host)
+        groups = [Part(int(r["place"]), float(r["received"]), int(r["good"]), int(r["bad"]), 0) for r in rows]
+        for group in (p for p in groups if p.bad):
+            self._count_failure(group, host_index, group.at)
+        good = [p for p in groups if p.good]
         if good:
-            self._count_successes(good, who, good[-1].at)
+            self._count_successes(good, host_index, good[-1].at)

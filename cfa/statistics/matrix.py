@@ -1,4 +1,7 @@
-"""The last minute, cell by cell: (observer's zone, endpoint, operation, connection) (pure)."""
+"""Keep the last minute's probe counts and latency for the status page's matrix (pure).
+
+A cell of the matrix is one combination of canary zone, endpoint, operation and connection type.
+"""
 
 from collections.abc import Iterable, Mapping
 from typing import Any
@@ -16,23 +19,24 @@ BUCKETS = len(LATENCY_BOUNDS_MS) + 1
 GOOD, BAD, EXCLUDED, UNOBSERVED, LATENCY = range(5)
 
 RETURN_SECONDS = 15.0
-"""A zone that was silent for so long has come back with its next answer."""
+"""The length of silence after which a zone counts as absent; its next result marks its return."""
 TURN_SECONDS = 10.0
-"""Patience beyond two cadences: the start of a canary, and a batch."""
+"""The grace period beyond two probe intervals, to allow for canary start-up and one batch."""
 
 Cell = tuple[str, str, str, str]
 
 
 class Matrix:
-    """Counts and latency of each cell in one-second slots.
+    """Counts and latency histograms for each cell, in one-second slots.
 
-    ``seldom``: operations that are asked seldom, and every how many seconds. Their cells are not missed before their turn.
+    ``rare_operations`` maps rarely probed operations to their interval in seconds. Their cells are not reported as
+    missing before a probe is due.
     """
 
     def __init__(self, seldom: Mapping[str, float] | None = None) -> None:
         self._seldom = dict(seldom or {})
         self._heard: dict[str, tuple[float, float]] = {}
-        """Zone → when it was heard last, and since when it has been heard without a gap."""
+        """For each zone, the time of its latest result and the time since which it has reported without a gap."""
         self.cells: list[Cell] = []
         self.last_at: list[float | None] = []
         self._index: dict[Cell, int] = {}
@@ -40,7 +44,7 @@ class Matrix:
         self._slots: NDArray[np.int32] = np.zeros((SLOTS, 16, LATENCY + BUCKETS), np.int32)
 
     def advance(self, at: float) -> None:
-        """Lets seconds that left the minute go; time never goes back."""
+        """Advance to ``at`` and clear the slots that get reused; an earlier time is ignored."""
         second = int(at)
         if self._second is None:
             self._second = second
@@ -49,7 +53,7 @@ class Matrix:
         self._second = max(self._second, second)
 
     def set_back(self, seconds: int) -> None:
-        """The clock was set back: the same counts, so much earlier."""
+        """Shift all counts and times ``seconds`` earlier after the clock was set back."""
         if self._second is not None:
             self._second -= seconds
         self._slots = np.roll(self._slots, -seconds, axis=0)
@@ -57,7 +61,7 @@ class Matrix:
         self._heard = {zone: (last - seconds, since - seconds) for zone, (last, since) in self._heard.items()}
 
     def cell(self, cell: Cell) -> int:
-        """The index of a cell, new or known."""
+        """Return the index of a cell, registering it if it is new."""
         index = self._index.get(cell)
         if index is None:
             index = self._index[cell] = len(self.cells)
@@ -68,7 +72,7 @@ class Matrix:
         return index
 
     def add(self, cell: int, at: float, counts: tuple[int, int, int, int], latency: tuple[int, ...] = ()) -> None:
-        """Adds (good, bad, excluded, unobserved) of the second ``at``; what is older than the minute is not its matter."""
+        """Add (good, bad, excluded, unobserved) counts for the second ``at``, unless it is more than a minute old."""
         if self._second is None or int(at) <= self._second - SECONDS:
             return
         row = self._slots[min(int(at), self._second) % SLOTS, cell]
@@ -83,7 +87,7 @@ class Matrix:
         self._heard[zone] = (max(last, at), at if at - last > RETURN_SECONDS else since)
 
     def _due_in(self, index: int, at: float) -> float:
-        """Seconds that a cell without an answer may still take for its turn, in a zone that is heard; 0: it is missed."""
+        """Return the seconds left for a rarely probed cell to report, or 0 if it is overdue or its zone is silent."""
         zone, _, operation, _ = self.cells[index]
         cadence, (last, since) = self._seldom.get(operation), self._heard.get(zone, (0.0, 0.0))
         if cadence is None or at - last > RETURN_SECONDS:
@@ -92,11 +96,11 @@ class Matrix:
 
     @property
     def answered(self) -> int:
-        """Cells that have answered at least once."""
+        """The number of cells that have had at least one result."""
         return sum(at is not None for at in self.last_at)
 
     def view(self, at: float, allowed: float, only: Iterable[int] | None = None) -> list[dict[str, object]]:
-        """The ``matrix`` of the status, or ``only`` some cells of it, in the order of names."""
+        """Return the status API's ``matrix`` rows sorted by cell, optionally ``only`` for the given cell indices."""
         if self._second is None:
             return []
         first, last = int(at) - SECONDS + 1, min(self._second, int(at))
@@ -122,7 +126,7 @@ class Matrix:
         }
 
     def state(self) -> dict[str, Any]:
-        """For the snapshot."""
+        """Return the state to store in a snapshot."""
         return {
             "cells": list(self.cells),
             "last_at": list(self.last_at),
@@ -132,7 +136,7 @@ class Matrix:
         }
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
+        """Restore the state returned by :meth:`state`."""
         self.cells = [(z, e, o, c) for z, e, o, c in state["cells"]]
         self._index = {cell: i for i, cell in enumerate(self.cells)}
         self._heard = {zone: (last, since) for zone, (last, since) in state.get("heard", {}).items()}
@@ -140,7 +144,10 @@ class Matrix:
 
 
 def quantile(buckets: NDArray[Any], q: float) -> float | None:
-    """A quantile of a latency histogram in ms, linear within its bucket; None when empty, the last bound when slower."""
+    """Return a quantile of a latency histogram in ms, interpolated linearly within its bucket.
+
+    An empty histogram gives None, and a quantile beyond the last bound gives that bound.
+    """
     total = int(buckets.sum())
     if not total:
         return None

@@ -1,4 +1,7 @@
-"""Objective, error budget, burn rate and verdict: ratios computed from integer counts at the end (pure)."""
+"""Compute availability, burn rate, remaining error budget and verdicts from counts of good and bad attempts (pure).
+
+Throughout, ``allowed`` (also written p0) is the failure ratio that the objective permits: 1 − objective.
+"""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -12,7 +15,7 @@ from cfa.statistics.beta import quantile
 
 
 class Verdict(StrEnum):
-    """What the counts say of the objective. Unknown is a value."""
+    """The result of comparing counts with the objective, including two explicit "unknown" results."""
 
     OK = "ok"
     BREACH = "breach"
@@ -22,61 +25,68 @@ class Verdict(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Objective:
-    """An availability objective as a ratio; ``allowed`` (p0 = 1 − objective) is the failure ratio that it grants."""
+    """The default availability objective and its overrides by table or service, as ratios such as 0.9999."""
 
     default: float
     tables: Mapping[str, float]
 
     @property
     def strictest(self) -> float:
-        """The smallest p0 of all."""
+        """The smallest allowed failure ratio of any objective."""
         return 1.0 - max([self.default, *self.tables.values()])
 
     def allowed(self, table: str | None = None) -> float:
-        """p0 of a table or service, or of everything that is not one's; a part of a service keeps the service's."""
+        """Return the allowed failure ratio of a table or service, or the default one.
+
+        A service component such as ``shop/checkout`` inherits its service's objective.
+        """
         if table is None:
             return 1.0 - self.default
         return 1.0 - self.tables.get(table, self.tables.get(table.partition("/")[0], self.default))
 
 
 def availability(good: int, bad: int) -> float | None:
-    """Good of valid; None when nothing was observed."""
+    """Return good / (good + bad), or None if nothing was observed."""
     return good / (good + bad) if good + bad else None
 
 
 @lru_cache(maxsize=4096)
 def _as_written(allowed: float) -> tuple[int, int]:
-    """``allowed`` as a fraction of integers: in binary 1 − 0.9999 is less than 0.0001, and who is just at the objective would have missed it."""
+    """Return ``allowed`` as an exact (numerator, denominator) pair.
+
+    In floating point 1 − 0.9999 is less than 0.0001, so a service exactly at its objective would appear to miss it.
+    """
     return (Fraction(str(round(allowed, 15))) or Fraction(allowed)).as_integer_ratio()
 
 
 def _used(good: int, bad: int, allowed: float) -> tuple[int, int]:
-    """Bad attempts and those that were allowed, both times the same number, so that they are integers."""
-    part, whole = _as_written(allowed)
-    return bad * whole, part * (good + bad)
+    """Return the actual and the allowed number of bad attempts, scaled by the same factor to be integers."""
+    numerator, denominator = _as_written(allowed)
+    return bad * denominator, numerator * (good + bad)
 
 
 def burn_rate(good: int, bad: int, allowed: float) -> float | None:
-    """How many times faster than allowed the budget burns; None when nothing was observed."""
+    """Return how many times faster than allowed the budget burns, or None if nothing was observed."""
     used, granted = _used(good, bad, allowed)
     return used / granted if granted else None
 
 
 def budget_remaining(good: int, bad: int, allowed: float) -> float | None:
-    """1 − bad / (p0 · valid): 1 is untouched, 0 is spent, below 0 overspent; None when nothing was observed."""
+    """Return the remaining fraction of the error budget (negative if overspent), or None if nothing was observed."""
     used, granted = _used(good, bad, allowed)
     return 1.0 - used / granted if granted else None
 
 
 def log_choose(n: int, k: int) -> float:
-    """The logarithm of n over k."""
+    """Return the logarithm of the binomial coefficient C(n, k)."""
     return lgamma(n + 1) - lgamma(k + 1) - lgamma(n - k + 1)
 
 
 def tail(failures: int, attempts: int, allowed: float) -> float:
-    """P(X ≥ failures) for X ~ Binomial(attempts, allowed), as an upper bound by a geometric series; ≤ 1.
+    """Return an upper bound, at most 1, on P(X ≥ failures) for X ~ Binomial(attempts, allowed).
 
-    Meant for failures above the mean: ``P(X=f) / (1 − r)`` with ``r`` the ratio of the first two terms.
+    For failures above the mean, the bound is the geometric series ``P(X=f) / (1 − r)``, where ``r`` is the ratio of the
+    first two terms.
     """
     if failures <= attempts * allowed:
         return 1.0
@@ -86,9 +96,11 @@ def tail(failures: int, attempts: int, allowed: float) -> float:
 
 
 def verdict(good: int, bad: int, allowed: float) -> Verdict:
-    """Of a window: breach if a service at its objective would hardly ever look so bad; ok if within budget on enough attempts.
+    """Return the verdict for a window's counts.
 
-    Enough is ln 2 / p0: a service exactly at its objective would more likely than not have shown a failure.
+    It is a breach if a service that meets its objective would almost never look this bad. It is ok if within budget on
+    at least ln 2 / p0 attempts, the number at which a service exactly at its objective would more likely than not have
+    shown a failure.
     """
     valid = good + bad
     if not valid:
@@ -100,7 +112,10 @@ def verdict(good: int, bad: int, allowed: float) -> Verdict:
 
 
 def cell_verdict(good: int, bad: int, allowed: float) -> Verdict:
-    """Of one minute of one cell: too few attempts for the objective itself, so ok means "all answered well"."""
+    """Return the verdict for one minute of one status matrix cell.
+
+    A cell has too few attempts to test the objective itself, so ok means only that all of them succeeded.
+    """
     valid = good + bad
     if not valid:
         return Verdict.UNOBSERVED
@@ -111,7 +126,7 @@ def cell_verdict(good: int, bad: int, allowed: float) -> Verdict:
 
 @lru_cache(maxsize=4096)
 def jeffreys(failures: int, attempts: int, level: float = 0.95) -> tuple[float, float]:
-    """The Jeffreys interval of a failure ratio: quantiles of Beta(f + ½, n − f + ½); (nan, nan) without attempts."""
+    """Return the Jeffreys interval of a failure ratio, from Beta(f + ½, n − f + ½); (nan, nan) without attempts."""
     if not attempts:
         return nan, nan
     a, b, edge = failures + 0.5, attempts - failures + 0.5, (1 - level) / 2

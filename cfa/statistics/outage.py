@@ -1,4 +1,4 @@
-"""After what time a complete outage is seen: as soon as the failures that it takes can have come (pure)."""
+"""Estimate how long a complete outage would take to detect at the current request rate (pure)."""
 
 import numpy as np
 from numpy.typing import NDArray
@@ -6,16 +6,18 @@ from numpy.typing import NDArray
 from cfa.config.policy import WINDOWS
 
 DAY = next(w for w, (name, _) in enumerate(WINDOWS) if name == "1d") + 1
-"""Windows up to a day: what nobody has asked for longer has no traffic at present."""
+"""The number of windows up to one day long; anything without a request in the last day counts as having no traffic."""
 PACE = 5
-"""Fewer requests than this tell no pace."""
+"""The fewest requests from which a request rate is estimated."""
 SECONDS = np.array([0.0, *(seconds for _, seconds in WINDOWS[:DAY])])
 
 
 def seen_after(requests: NDArray[np.int64], failures: NDArray[np.int64] | int) -> NDArray[np.float64]:
-    """Seconds until so many ``failures`` in a row, for each column of ``requests`` in the first :data:`DAY` windows; NaN: no traffic.
+    """Return the seconds until ``failures`` consecutive requests have been made, or NaN where there is no traffic.
 
-    The pace is that of the shortest window with enough requests; the window before it had fewer, so they take longer than that.
+    ``requests`` has a row for each of the first :data:`DAY` windows and a column for each series. The rate comes from
+    the shortest window with enough requests. The next shorter window had too few, so its length is a lower bound on the
+    time that they take.
     """
     enough = np.minimum(np.maximum(failures, PACE), requests[-1])
     window = np.argmax(requests >= enough, axis=0)
@@ -26,5 +28,5 @@ def seen_after(requests: NDArray[np.int64], failures: NDArray[np.int64] | int) -
 
 
 def shown(seconds: float) -> int | None:
-    """For JSON."""
+    """Round to whole seconds for JSON, with None for NaN."""
     return None if np.isnan(seconds) else round(seconds)

@@ -1,4 +1,4 @@
-"""Arrays as bytes in a snapshot: type, shape and compressed values, no pickle (pure)."""
+"""Serialize NumPy arrays for snapshots as dtype, shape and compressed bytes, without pickle (pure)."""
 
 import zlib
 from typing import Any
@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 
 def pack(array: NDArray[Any]) -> dict[str, Any]:
-    """An array as a msgpack-able dict; mostly zeros, so light compression suffices."""
+    """Encode an array as a dict that msgpack can store; the arrays are mostly zeros, so light compression suffices."""
     return {
         "type": array.dtype.str,
         "shape": list(array.shape),
@@ -17,7 +17,7 @@ def pack(array: NDArray[Any]) -> dict[str, Any]:
 
 
 def unpack(packed: dict[str, Any]) -> NDArray[Any]:
-    """The array of :func:`pack`, writable; raises ``ValueError`` when the bytes do not fit the shape."""
+    """Decode the result of :func:`pack` into a writable array; raise ``ValueError`` if the bytes are damaged."""
     try:
         flat = np.frombuffer(zlib.decompress(packed["bytes"]), np.dtype(packed["type"]))
     except zlib.error as error:

@@ -1,4 +1,4 @@
-"""After the collector's clock was set back: what is remembered has happened as long ago as before (pure)."""
+"""Shift the timestamps in a snapshot after the collector's clock was set back, so that ages stay the same (pure)."""
 
 from typing import Any
 
@@ -7,11 +7,14 @@ import numpy as np
 from cfa.statistics.packing import pack, unpack
 
 MOMENTS = (1e9, 1e10)
-"""Floating-point numbers between these are UTC epoch seconds (2001 to 2286). Only evidence grows as large, of which a few seconds are nothing."""
+"""Floats in this range are treated as UTC epoch seconds (2001 to 2286).
+
+The only other values that get this large are evidence values, for which a shift of a few seconds is negligible.
+"""
 
 
 def earlier(state: Any, seconds: float) -> Any:
-    """A judgement's decoded state with every moment in it ``seconds`` earlier."""
+    """Return the evaluator's decoded snapshot ``state`` with every timestamp moved ``seconds`` earlier."""
     match state:
         case float() if MOMENTS[0] < state < MOMENTS[1]:
             return state - seconds

@@ -1,7 +1,9 @@
-"""Rolling good, bad and excluded counts of every node × side over all windows (pure).
+"""Count good, bad and excluded canary attempts over rolling windows from 5 minutes to 30 days (pure).
 
-Three rings of integer counts (10 s for an hour, 5 min for a day, 1 h for 30 days) and the running sum of each window:
-adding and moving on cost O(nodes), asking costs O(1). A window's edge is as fine as its ring: 5 m ends on 10 s.
+Counts are kept for each cube node (a scope such as a zone or an endpoint) and side (read or write). Three ring buffers
+hold them: 10 s buckets for an hour, 5 min buckets for a day and 1 h buckets for 30 days. Each window also has a running
+sum, so adding counts and advancing time cost O(nodes) and a query costs O(1). A window's edge is as precise as its
+ring's buckets: 10 s for the 5 min window.
 """
 
 import datetime as dt
@@ -21,11 +23,13 @@ Counts = NDArray[np.int64]
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)
 ALL = slice(None)
-KIND_OF: dict[str, int] = {one: BAD if one.is_bad else EXCLUDED if one.is_excluded else GOOD for one in Outcome}
+KIND_OF: dict[str, int] = {
+    outcome: BAD if outcome.is_bad else EXCLUDED if outcome.is_excluded else GOOD for outcome in Outcome
+}
 
 
 def by_kind(counts: Mapping[Outcome, int]) -> tuple[int, int, int]:
-    """The good, the bad and the excluded."""
+    """Sum counts by outcome into (good, bad, excluded)."""
     kinds = [0] * KINDS
     for outcome, count in counts.items():
         kinds[KIND_OF[outcome]] += count
@@ -34,14 +38,14 @@ def by_kind(counts: Mapping[Outcome, int]) -> tuple[int, int, int]:
 
 @dataclass(frozen=True, slots=True)
 class Resolution:
-    """One ring: the width of a bucket in seconds, and the windows (indices into ``WINDOWS``) that it serves."""
+    """The layout of one ring buffer: its bucket width in seconds and the windows it serves (indices into ``WINDOWS``)."""
 
     seconds: int
     windows: tuple[int, ...]
 
     @property
     def slots(self) -> int:
-        """Buckets of the longest window that it serves."""
+        """The number of buckets needed for the ring's longest window."""
         return max(WINDOWS[w][1] for w in self.windows) // self.seconds
 
 
@@ -49,7 +53,7 @@ RESOLUTIONS = (Resolution(10, (0, 1, 2)), Resolution(300, (3, 4)), Resolution(3_
 
 
 class Windows:
-    """``sums[window, node, side, kind]`` are the counts of each rolling window as of the last :meth:`advance`."""
+    """Rolling counts for all nodes; ``sums[window, node, side, kind]`` is current as of the last :meth:`advance`."""
 
     def __init__(self) -> None:
         self.capacity = 64
@@ -60,16 +64,16 @@ class Windows:
         self.sums: Counts = np.zeros((len(WINDOWS), self.capacity, 2, KINDS), np.int64)
 
     def reserve(self, nodes: int) -> None:
-        """Makes room for ``nodes`` nodes."""
+        """Grow the arrays to hold at least ``nodes`` nodes."""
         if nodes <= self.capacity:
             return
-        more = max(nodes, 2 * self.capacity) - self.capacity
-        self._rings = [np.pad(ring, ((0, 0), (0, more), (0, 0), (0, 0))) for ring in self._rings]
-        self.sums = np.pad(self.sums, ((0, 0), (0, more), (0, 0), (0, 0)))
-        self.capacity += more
+        extra = max(nodes, 2 * self.capacity) - self.capacity
+        self._rings = [np.pad(ring, ((0, 0), (0, extra), (0, 0), (0, 0))) for ring in self._rings]
+        self.sums = np.pad(self.sums, ((0, 0), (0, extra), (0, 0), (0, 0)))
+        self.capacity += extra
 
     def advance(self, at: float) -> None:
-        """Lets what is too old by ``at`` leave; time never goes back."""
+        """Advance the windows to ``at`` and expire old buckets; an earlier time is ignored."""
         for i, resolution in enumerate(RESOLUTIONS):
             bucket = int(at // resolution.seconds)
             now = self._now[i]
@@ -81,7 +85,7 @@ class Windows:
             self._now[i] = max(now, bucket)
 
     def set_back(self, seconds: int) -> None:
-        """The clock was set back: the same counts, so much earlier; what is less than a bucket is rounded up."""
+        """Shift all counts ``seconds`` earlier, rounded up to whole buckets, after the clock was set back."""
         for i, resolution in enumerate(RESOLUTIONS):
             now, buckets = self._now[i], -(-seconds // resolution.seconds)
             if now is not None:
@@ -96,7 +100,7 @@ class Windows:
         ring[bucket % resolution.slots] = 0
 
     def add(self, at: float, counts: Counts) -> None:
-        """Adds ``counts[node, side, kind]`` (negative to take back) of the moment ``at``; the future counts as now."""
+        """Add ``counts[node, side, kind]`` at time ``at``; negative counts subtract, and a future time counts as now."""
         size = counts.shape[0]
         for i, resolution in enumerate(RESOLUTIONS):
             now = self._now[i]
@@ -111,9 +115,10 @@ class Windows:
                     self.sums[w, :size] += counts
 
     def exclude(self, start: int, counts: Counts) -> None:
-        """Moves good and bad counts of the interval that begins at ``start`` to the excluded ones; those below zero, back.
+        """Reclassify good and bad counts of the ledger interval beginning at ``start`` as excluded; negative ones undo it.
 
-        When in the interval they were made is not known: each bucket gives in proportion to what it has, and none more than that.
+        The exact times within the interval are unknown, so each bucket contributes in proportion to its count, and
+        never more than it holds.
         """
         nodes = np.flatnonzero(counts.any(axis=(1, 2)))
         counts = counts[nodes]
@@ -123,22 +128,23 @@ class Windows:
                 continue
             first, last = start // resolution.seconds, (start + INTERVAL_SECONDS - 1) // resolution.seconds
             buckets = np.arange(max(first, now - resolution.slots + 1), min(last, now) + 1)
-            place = np.ix_(buckets % resolution.slots, nodes)
-            held = self._rings[i][place].astype(np.int64)
+            index = np.ix_(buckets % resolution.slots, nodes)
+            held = self._rings[i][index].astype(np.int64)
             before = held.copy()
             for kind in (BAD, GOOD):
-                out = _share(held[..., kind], counts[..., kind]) - _share(held[..., EXCLUDED], -counts[..., kind])
-                held[..., kind] -= out
-                held[..., EXCLUDED] += out
-            self._rings[i][place] = held
+                moved = _share(held[..., kind], counts[..., kind]) - _share(held[..., EXCLUDED], -counts[..., kind])
+                held[..., kind] -= moved
+                held[..., EXCLUDED] += moved
+            self._rings[i][index] = held
             for w in resolution.windows:
                 within = buckets > now - WINDOWS[w][1] // resolution.seconds
                 self.sums[w, nodes] += (held - before)[within].sum(axis=0)
 
     def over(self, seconds: int) -> Counts:
-        """``[node, side, kind]`` counts of the last ``seconds``: kept for the windows of the policy, else added up.
+        """Return the ``[node, side, kind]`` counts of the last ``seconds``, up to 30 days.
 
-        As fine as the ring that holds it: 2 h ends on 5 minutes, 3 d and a month on an hour. At most 30 days.
+        The standard windows use their running sums. Other lengths are summed from the finest ring that covers them, so
+        2 h is precise to 5 minutes, and 3 d or a month to an hour.
         """
         for w, (_, width) in enumerate(WINDOWS):
             if width == seconds:
@@ -150,45 +156,47 @@ class Windows:
         return self._last(i, -(-seconds // resolution.seconds))
 
     def failing_since(self, node: int, at: float, timely: NDArray[np.float64]) -> float:
-        """When the failures began that lead up to ``at`` and came too late to be evidence; ``at`` if there are none.
+        """Return the start of the run of late-reported failures that leads up to ``at``, or ``at`` if there is none.
 
-        ``timely``: the times of all attempts that came in time. A bucket without failures ends the run, and so does a silent minute.
+        Results that arrive late count in the windows but not as evidence, so an outage can be older than its evidence.
+        ``timely`` holds the times of all attempts that arrived in time. Going backwards, the run ends at a bucket with
+        such an attempt, at a bucket with only successes, or after a minute without results.
         """
         width, slots, since = RESOLUTIONS[0].seconds, RESOLUTIONS[0].slots, at
-        heard = set(np.unique(timely // width).tolist())
+        timely_buckets = set(np.unique(timely // width).tolist())
         for bucket in range(int(at // width) - 1, (self._now[0] or 0) - slots, -1):
             counts = self._rings[0][bucket % slots, node].sum(axis=0)
-            if bucket in heard or (counts[GOOD] and not counts[BAD]) or since - (bucket + 1) * width > 60:
+            if bucket in timely_buckets or (counts[GOOD] and not counts[BAD]) or since - (bucket + 1) * width > 60:
                 break
             if counts[BAD]:
                 since = float(bucket * width)
         return since
 
     def _last(self, i: int, slots: int, nodes: list[int] | slice = ALL) -> Counts:
-        """Counts of the newest ``slots`` buckets of a ring, the present one among them."""
-        now, kept = self._now[i], min(RESOLUTIONS[i].slots, slots)
+        """Sum the newest ``slots`` buckets of ring ``i``, including the current one."""
+        now, count = self._now[i], min(RESOLUTIONS[i].slots, slots)
         if now is None:
             return np.zeros_like(self.sums[0][nodes])
-        rows = [(now - back) % RESOLUTIONS[i].slots for back in range(kept)]
+        rows = [(now - back) % RESOLUTIONS[i].slots for back in range(count)]
         return np.asarray(self._rings[i][:, nodes][rows].sum(axis=0, dtype=np.int64))
 
     def month(self, at: float, nodes: list[int] | slice = ALL) -> tuple[Counts, bool]:
-        """Counts of the calendar month (UTC) of ``at`` so far, and whether all of it is kept.
+        """Return the counts so far in the calendar month (UTC) of ``at``, and whether they cover the entire month.
 
-        The hours of a ring of 30 days: on the 31st the first day is lost, and the answer says so. What was before this
-        judgement began to listen was never observed here; the report asks the ledger for that.
+        They come from the hourly ring, which holds 30 days, so on the 31st the first day is missing and the flag is
+        false. Results from before this alarm engine started are not included; the report gets those from the ledger.
         """
         moment = dt.datetime.fromtimestamp(at, tz=dt.UTC)
-        begun = moment.replace(day=1, hour=0, minute=0, second=0, microsecond=0).timestamp()
-        hours = int(at // 3_600) - int(begun // 3_600) + 1
+        month_start = moment.replace(day=1, hour=0, minute=0, second=0, microsecond=0).timestamp()
+        hours = int(at // 3_600) - int(month_start // 3_600) + 1
         return self._last(len(RESOLUTIONS) - 1, hours, nodes), hours <= RESOLUTIONS[-1].slots
 
     def state(self) -> dict[str, Any]:
-        """For the snapshot."""
+        """Return the state to store in a snapshot."""
         return {"now": list(self._now), "rings": [pack(ring) for ring in self._rings], "sums": pack(self.sums)}
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
+        """Restore the state returned by :meth:`state`."""
         self._now = state["now"]
         self._rings = [unpack(ring) for ring in state["rings"]]
         self.sums = unpack(state["sums"])
@@ -196,7 +204,7 @@ class Windows:
 
 
 def _share(held: Counts, wanted: Counts) -> Counts:
-    """``wanted`` of each column (if above zero) taken from its rows in proportion to what they hold, and at most that."""
+    """Split each column's positive ``wanted`` amount over its rows in proportion to ``held``, never exceeding it."""
     running = np.cumsum(np.maximum(held, 0), axis=0)
     if not len(running):
         return running

@@ -1,1 +1,1 @@
-"""What explains the failures: witnesses, scope, the servers' and the routers' word, and the finding's name."""
+"""The canary detector: locates failing probes, compares them with server reports and manages their incidents."""

@@ -1,7 +1,7 @@
-"""One alarm being followed: what its explanation has seen since the first failure (pure).
+"""Track one canary alert: its scope, its state and the attempts counted since its first failure (pure).
 
-A case counts row by row as they arrive. Successes after the last failure wait apart: the next failure confirms that
-they belong to the incident, else they are the sign that it is over.
+Rows of attempts are counted as they arrive. Successes after the last failure are counted separately, as the "tail".
+Another failure makes them part of the incident; otherwise they are evidence that it is over.
 """
 
 from collections import Counter
@@ -24,11 +24,12 @@ EXAMPLES = 5
 
 @dataclass(slots=True, kw_only=True)
 class Tally:
-    """What was counted within an explanation; ``tail`` are successes asked after the last failure.
+    """The attempts counted within an alert's scope; ``tail`` is the successes since the last failure.
 
-    All attempts count for what fails, how much and whether it is over. ``looks`` are those among them that were asked
-    *because* of a failure, ``failed_looks`` their failures: no budget knows of them. ``samples`` are the failures that say where it
-    is: the planned ones, and all of a check, which goes the same way whoever has it asked.
+    All attempts count towards what fails, how badly, and whether it is over. ``looks`` are the confirmation probes
+    among them, sent *because* of a failure, and ``failed_looks`` are those that failed; neither counts against the
+    error budget. ``samples`` are the failures that help to locate the fault: those of scheduled probes, and all
+    failures of a check, since a check takes the same path whatever triggered it. ``sequence`` is the last row counted.
     """
 
     sequence: int = 0
@@ -54,26 +55,26 @@ class Tally:
 
     @property
     def attempts(self) -> int:
-        """Failures, and the successes between them."""
+        """The number of failures plus the successes between them."""
         return self.failures + self.successes
 
     @property
     def share(self) -> float:
-        """Failures of attempts."""
+        """The fraction of the attempts that failed."""
         return self.failures / self.attempts if self.failures else 0.0
 
     @property
     def planned(self) -> tuple[int, int]:
-        """Failures and attempts, without those that were asked because of a failure."""
+        """The failures and attempts of scheduled probes only, without confirmation probes."""
         return self.failures - self.failed_looks, self.attempts + self.tail - self.looks
 
     @property
     def haste(self) -> float:
-        """How many times as often as planned it was asked."""
+        """The number of attempts made divided by the number scheduled."""
         return (self.attempts + self.tail) / max(1, self.planned[1])
 
     def fail(self, row: Rows, cube: Cube) -> None:
-        """Takes one row with failures."""
+        """Count the failures of one row."""
         at, bad, place = float(row["at"]), int(row["bad"]), int(row["place"])
         if not self.failures:
             self.first_failure_at = self.last_failure_at = at
@@ -99,19 +100,22 @@ class Tally:
             self.wrong_hosts[path.host] += int(row["wrong"])
 
     def reach_back(self, at: float, bad: int, good: int) -> None:
-        """Since ``at`` there were so many failures and successes, more than single attempts are remembered; of the looks as large a part."""
+        """Extend the counts back to ``at``, beyond the retained rows, given the failures and successes since then.
+
+        The confirmation probes are scaled up in proportion.
+        """
         known = max(1, self.attempts + self.tail)
         self.first_failure_at = at
         self.failures, self.successes = max(bad, self.failures), max(good - self.tail, self.successes)
-        more = (self.attempts + self.tail) / known
-        self.looks, self.failed_looks = round(self.looks * more), min(self.failures, round(self.failed_looks * more))
+        scale = (self.attempts + self.tail) / known
+        self.looks, self.failed_looks = round(self.looks * scale), min(self.failures, round(self.failed_looks * scale))
 
     def _drop_tail(self) -> None:
         self.tail = 0
         self.tail_hosts.clear()
 
     def succeed(self, row: Rows, cube: Cube) -> None:
-        """Takes one row of successes; those asked before the first failure are not the incident's."""
+        """Count the successes of one row, unless they precede the first failure."""
         at, good = float(row["at"]), int(row["good"])
         if not self.failures or at < self.first_failure_at:
             return
@@ -127,10 +131,12 @@ class Tally:
 
 @dataclass(slots=True, kw_only=True)
 class Case:
-    """An explanation under alarm, and its incident as last told.
+    """An alert on one failing scope, with its counts (``tally``) and the latest version of its incident.
 
-    ``servers`` are at their worst: servers that are well again have not been well all the time. ``answered_until``: an
-    operator has closed it by hand then, and failures asked before are no reason to open it again.
+    ``servers`` keeps the last unhealthy server report, so that a recovery does not hide that the servers were failing.
+    ``answered_until`` is when an operator closed the alert by hand; earlier failures cannot reopen it. ``returns``
+    counts how often it came back soon after closing. ``scoped_at`` is when its scope last changed, and ``told_at`` when
+    its last event was emitted.
     """
 
     node: int
@@ -150,21 +156,21 @@ class Case:
 
     @property
     def is_open(self) -> bool:
-        """In alarm, or blind in alarm."""
+        """True in the states ALARM and INSUFFICIENT_DATA."""
         return self.state is not State.OK
 
     @property
     def paged(self) -> bool:
-        """Whether people were paged for it and have not been released."""
+        """True if the alert is open and has paged."""
         return self.is_open and self.incident is not None and self.incident.paged_at is not None
 
     @property
     def told_until(self) -> float:
-        """Failures asked until then are this case's, and no reason for another."""
+        """The time up to which failures belong to this alert and cannot open another."""
         return max(self.tally.last_failure_at, self.answered_until)
 
     def follow(self, cube: Cube, rows: Rows, failures: list[Failure], others: Collection[Explanation] = ()) -> bool:
-        """Counts rows that are new to this case and not ``others``'; True when failures were among them."""
+        """Count the new rows in this alert's scope that ``others`` do not explain; return whether any had failures."""
         new = rows[int(np.searchsorted(rows["sequence"], self.tally.sequence, side="right")) :]
         if not len(new):
             return False
@@ -181,7 +187,7 @@ class Case:
         return self.tally.failures > before
 
     def _note(self, counted: Rows, failures: list[Failure]) -> None:
-        """What the failures among the rows just counted were; of others, however lately, nothing is told."""
+        """Record the reasons, phases and examples of the failures in the rows just counted, and of no others."""
         failed = set(counted["sequence"][counted["bad"] > 0].tolist())
         for failure in (f for f in failures if f.sequence in failed):
             self.tally.reasons[failure.reason] += 1
@@ -198,18 +204,18 @@ class Case:
         *,
         since: float,
     ) -> None:
-        """Counts anew, from the rows asked after ``since`` that are still remembered: the explanation has changed."""
+        """Recount from the retained rows of attempts made at or after ``since``, after the explanation has changed."""
         self.tally = Tally()
         self.follow(cube, rows.compress(rows["at"] >= since), failures, others)
 
     def run(self, cube: Cube, rows: Rows, now: float) -> Run | None:
-        """The latest run of failures within the explanation; attempts asked because of a failure say best whether it fails *now*."""
+        """Return the latest run of failures in scope, including confirmation probes, which best show the current state."""
         inside = rows.compress(mask_of(cube, rows["place"], self.node, self.connection, self.side))
         return failing_run(inside["at"], inside["good"], inside["bad"], now) if len(inside) else None
 
 
 def explained_by(others: Collection[Explanation], rows: Rows, cube: Cube) -> NDArray[np.bool_]:
-    """The rows that any of these explanations covers."""
+    """Return a mask of the rows that any of these explanations covers."""
     mask = np.zeros(len(rows), np.bool_)
     for e in others:
         mask |= mask_of(cube, rows["place"], e.node, e.connection, e.side)

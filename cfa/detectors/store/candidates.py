@@ -1,7 +1,8 @@
-"""What the scan names, beside what is known: since when, which open case it speaks of, which cases are a part of it (pure).
+"""Match the scan's candidate scopes to open alerts, and find the alerts to fold into broader ones (pure).
 
-Narrower cases fold into the broader explanation. Two rules keep a fault of its own from being swallowed: the scan no longer names the
-narrower one, as the broader one explains its failures as well; and nearly all that failed in the narrower one lies inside the broader.
+An explanation is a scope that the scan blames for failures; a candidate tracks one across scans. A narrower alert is
+folded into a broader one only if the scan no longer names it and nearly all of its failures lie inside the broader one.
+Both conditions keep an independent fault from being hidden.
 """
 
 from collections.abc import Iterator
@@ -17,58 +18,58 @@ from cfa.detectors.store.scan import Explanation, answered_for, mask_of
 from cfa.statistics.attempts import Rows
 
 OVERLAP = 0.5
-"""Explanations that share at least this part of either's failures are of one incident."""
+"""Two explanations belong to one incident if they share at least this fraction of either one's failures."""
 
 
-def matched(explanations: tuple[Explanation, ...], cases: list[Case], scene: Scene) -> dict[int, Case]:
-    """The open case that each explanation's node speaks of: that of the same scope, else the first that overlaps.
+def matched(explanations: tuple[Explanation, ...], alerts: list[Case], context: Scene) -> dict[int, Case]:
+    """Map each explanation's node to the open alert with the same scope, or else to the first overlapping one.
 
-    Those that people were paged for come first, then the oldest: they keep their name.
+    Alerts that have paged come first, then the oldest, so that those keep their incident id.
     """
-    found = {e.node: c for e in explanations for c in cases if c.node == e.node}
-    rows = scene.rows.compress((scene.rows["bad"] > 0) & (scene.rows["at"] >= scene.since))
-    ordered = sorted(cases, key=lambda case: not case.paged)
+    matches = {e.node: alert for e in explanations for alert in alerts if alert.node == e.node}
+    rows = context.rows.compress((context.rows["bad"] > 0) & (context.rows["at"] >= context.since))
+    ordered = sorted(alerts, key=lambda alert: not alert.paged)
     for e in explanations:
-        by_e = mask_of(scene.cube, rows["place"], e.node, e.connection, e.side)
-        for case in ordered:
-            if e.node not in found and _overlaps(by_e, case, rows, scene):
-                found[e.node] = case
-        rows = rows.compress(~by_e)  # as the scan does: the next explanation is of what is left
-    return found
+        in_explanation = mask_of(context.cube, rows["place"], e.node, e.connection, e.side)
+        for alert in ordered:
+            if e.node not in matches and _overlaps(in_explanation, alert, rows, context):
+                matches[e.node] = alert
+        rows = rows.compress(~in_explanation)  # as in the scan, the next explanation covers only the remaining rows
+    return matches
 
 
 def others_than(case: Case, explanations: tuple[Explanation, ...], taken: dict[int, Case]) -> tuple[Explanation, ...]:
-    """What the scan names before this case: those failures are others', and no reason to page for it or to keep it open."""
+    """Return the explanations ranked before this alert's own; their failures must not page for it or keep it open."""
     own = (i for i, e in enumerate(explanations) if taken.get(e.node) is case)
     return explanations[: next(own, len(explanations))]
 
 
-def _overlaps(by_e: NDArray[np.bool_], case: Case, rows: Rows, scene: Scene) -> bool:
-    by_case = mask_of(scene.cube, rows["place"], case.node, case.connection, case.side)
-    both = (by_e & by_case).sum()
-    return bool(both and (both >= OVERLAP * by_e.sum() or both >= OVERLAP * by_case.sum()))
+def _overlaps(in_explanation: NDArray[np.bool_], case: Case, rows: Rows, context: Scene) -> bool:
+    in_alert = mask_of(context.cube, rows["place"], case.node, case.connection, case.side)
+    both = (in_explanation & in_alert).sum()
+    return bool(both and (both >= OVERLAP * in_explanation.sum() or both >= OVERLAP * in_alert.sum()))
 
 
-def absorbed(cases: list[Case], explanations: tuple[Explanation, ...], scene: Scene) -> Iterator[tuple[Case, Case]]:
-    """Pairs (broader, narrower) to be folded; each narrower case once."""
+def absorbed(alerts: list[Case], explanations: tuple[Explanation, ...], context: Scene) -> Iterator[tuple[Case, Case]]:
+    """Yield (broader, narrower) pairs of alerts to fold, with each narrower alert at most once."""
     named = {e.node for e in explanations}
-    gone: set[int] = set()
-    for broad in list(cases):
-        if broad.node not in named or scene.at - broad.scoped_at < FOLD_STABLE_SECONDS or id(broad) in gone:
+    folded: set[int] = set()
+    for broad in list(alerts):
+        if broad.node not in named or context.at - broad.scoped_at < FOLD_STABLE_SECONDS or id(broad) in folded:
             continue
-        for narrow in list(cases):
+        for narrow in list(alerts):
             if (
                 narrow is not broad
                 and narrow.node not in named
-                and id(narrow) not in gone
-                and _inside(narrow, broad, scene)
+                and id(narrow) not in folded
+                and _inside(narrow, broad, context)
             ):
-                gone.add(id(narrow))
+                folded.add(id(narrow))
                 yield broad, narrow
 
 
-def _inside(narrow: Case, broad: Case, scene: Scene) -> bool:
-    """Whether nearly all failures of one lie in the other, which may page if the first one may."""
+def _inside(narrow: Case, broad: Case, context: Scene) -> bool:
+    """Return whether ``broad`` covers nearly all failures of ``narrow``, and may page if ``narrow`` may."""
     if KINDS[narrow.kind].pages and not KINDS[broad.kind].pages:
         return False
     failed = narrow.tally.failed_places
@@ -76,17 +77,20 @@ def _inside(narrow: Case, broad: Case, scene: Scene) -> bool:
         return False
     places = np.array(list(failed), np.int32)
     counts = np.array(list(failed.values()))
-    covered = answered_for(scene.cube, places, broad.node, broad.connection, broad.side)
+    covered = answered_for(context.cube, places, broad.node, broad.connection, broad.side)
     return bool(counts[covered].sum() >= FOLD_SHARE * counts.sum())
 
 
 What = tuple[int, str | None, str | None]
-"""Node, connection and side of an explanation."""
+"""The node, connection type and side of an explanation."""
 
 
 @dataclass(slots=True, kw_only=True)
 class Candidate:
-    """``since`` when it has been the verdict without a break; ``others``: what the scan named before it."""
+    """A scope that consecutive scans have named, with its provisional alert (``case``).
+
+    ``since`` is when that streak began, and ``others`` are the explanations that the scan ranked before it.
+    """
 
     case: Case
     since: float
@@ -95,27 +99,29 @@ class Candidate:
 
 
 def observed(
-    known: dict[int, Candidate], explanations: tuple[Explanation, ...], rows: Rows, scene: Scene
+    known: dict[int, Candidate], explanations: tuple[Explanation, ...], rows: Rows, context: Scene
 ) -> dict[int, Candidate]:
-    """The candidates after a scan. Each stands on the ``rows`` that the explanations before it do not answer for."""
-    found: dict[int, Candidate] = {}
+    """Return the candidates after a scan. Each counts only the ``rows`` not covered by explanations ranked before it."""
+    candidates: dict[int, Candidate] = {}
     for i, e in enumerate(explanations):
-        before, old = explanations[:i], known.get(e.node)
+        before, candidate = explanations[:i], known.get(e.node)
         others = [(o.node, o.connection, o.side) for o in before]
-        if old is None:
-            old = Candidate(case=_counted(e, before, rows, scene), since=scene.at, evaluations=0, others=others)
-        elif (old.case.connection, old.case.side) != (e.connection, e.side):
-            old.case = _counted(e, before, rows, scene)
-        elif not old.case.is_open and old.others != others:
-            old.case.recount(scene.cube, rows, scene.failures, before, since=scene.since)
-        elif not old.case.is_open:
-            old.case.follow(scene.cube, rows, scene.failures, before)
-        old.evaluations, old.others = old.evaluations + 1, others
-        found[e.node] = old
-    return found
+        if candidate is None:
+            candidate = Candidate(
+                case=_counted(e, before, rows, context), since=context.at, evaluations=0, others=others
+            )
+        elif (candidate.case.connection, candidate.case.side) != (e.connection, e.side):
+            candidate.case = _counted(e, before, rows, context)
+        elif not candidate.case.is_open and candidate.others != others:
+            candidate.case.recount(context.cube, rows, context.failures, before, since=context.since)
+        elif not candidate.case.is_open:
+            candidate.case.follow(context.cube, rows, context.failures, before)
+        candidate.evaluations, candidate.others = candidate.evaluations + 1, others
+        candidates[e.node] = candidate
+    return candidates
 
 
-def _counted(e: Explanation, before: tuple[Explanation, ...], rows: Rows, scene: Scene) -> Case:
-    case = Case(node=e.node, kind=e.kind, connection=e.connection, side=e.side)
-    case.recount(scene.cube, rows, scene.failures, before, since=scene.since)
-    return case
+def _counted(e: Explanation, before: tuple[Explanation, ...], rows: Rows, context: Scene) -> Case:
+    alert = Case(node=e.node, kind=e.kind, connection=e.connection, side=e.side)
+    alert.recount(context.cube, rows, context.failures, before, since=context.since)
+    return alert

@@ -1,4 +1,8 @@
-"""What one evaluation looks at, gathered once: believed rows, evidence, servers and rates at one moment (pure)."""
+"""Bundle the inputs for one evaluation of the canary detector, and set up its scan (pure).
+
+The evaluator builds a context from the trusted hosts' recent attempts, the accumulated evidence and the server reports.
+A node is a scope such as a zone or an endpoint (see :mod:`cfa.statistics.cube`), and a side is read or write.
+"""
 
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
@@ -16,23 +20,26 @@ from cfa.statistics.attempts import Failure, Rows
 from cfa.statistics.cube import SIDES, Cube
 
 HEARD_SECONDS = 2.0
-"""Successes come in one-second batches: so long after the first failure the others have been heard, if they are there."""
+"""The time after a first failure by which all live canaries have reported; successes come in one-second batches."""
 
 MISSED_AT_LEAST = 5.0
-"""A witness of whom so many attempts should have been heard meanwhile, and none was, is gone (by chance: e^-5, under 1 %)."""
+"""A host counts as absent once this many of its expected attempts are missing (probability by chance: e^-5 < 1 %)."""
 
 SLOWLY = frozenset(name for name, kind in KINDS.items() if kind.pages) - {"path"}
-"""What may burn so slowly that no single minute shows it; of a path, too few attempts would say so."""
+"""The scope kinds checked for burns too slow to show in one minute; a network path has too few attempts for that."""
 
 BURN_SEVERITIES: tuple[Severity | None, ...] = (None, "ticket", "page")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scene:
-    """The moment ``at``; ``since`` is where the scan begins; ``change`` dates the change of a node and side.
+    """The data that the canary detector sees at time ``at``; the scan covers attempts from ``since`` on.
 
-    ``log_threshold`` is what a node needs now, with what others lend it (:func:`cfa.statistics.evidence.lent`); ``alone_log_threshold``
-    without. ``burning``: :func:`cfa.statistics.burn_rate.severities`, where those rules are wanted.
+    ``change`` returns the estimated change point of a node and side. ``log_threshold`` is the evidence threshold,
+    lowered when nodes fail together (:func:`cfa.statistics.evidence.lent`); ``alone_log_threshold`` is not lowered.
+    ``burning`` is the result of :func:`cfa.statistics.burn_rate.severities` if burn-rate rules are enabled. ``joins``
+    holds the routers' reports on failed requests, ``recused`` the untrusted hosts, and ``silent`` the zones whose
+    canaries have stopped reporting.
     """
 
     at: float
@@ -55,20 +62,20 @@ class Scene:
     recused: tuple[str, ...]
     silent: tuple[str, ...]
     blamed: tuple[int, ...]
-    """The nodes of the incidents whose failures are so recent that they are among the servers' counts."""
+    """The nodes of incidents whose failures are recent enough to be included in the servers' counts."""
 
     def received_since(self, at: float) -> Rows:
-        """Rows that arrived at or after ``at``: they are in the order of arrival."""
+        """Return the rows that arrived at or after ``at``; rows are stored in order of arrival."""
         return self.rows[int(np.searchsorted(self.rows["received"], at)) :]
 
     @property
     def lately(self) -> Rows:
-        """Rows of the last minute by arrival."""
+        """The rows that arrived in the last minute."""
         return self.received_since(self.at - SCAN_WINDOW_SECONDS)
 
     @property
     def region_rate(self) -> float:
-        """Attempts a second over the last minute, all believed canaries together."""
+        """The scheduled attempts per second of all trusted canaries over the last minute."""
         rows = self.lately
         rows = rows.compress(~rows["confirm"])
         if not len(rows):
@@ -77,19 +84,22 @@ class Scene:
         return float(rows["good"].sum() + rows["bad"].sum()) / seconds
 
     def evidence_of(self, node: int, side: str | None) -> float:
-        """The logarithm of M of a node, the stronger of its sides unless one is named."""
+        """Return a node's log evidence (ln M) for ``side``, or the higher of both sides if that is None."""
         both = self.log_evidence[node]
         return float(both.max() if side is None else both[SIDES.index(side)])
 
     def burn_rule(self, node: int, side: str | None) -> Severity | None:
-        """The severity of the burn-rate rules that a node meets, of either side unless one is named."""
+        """Return the severity of the burn-rate rules that a node meets on ``side``, or on either side if that is None."""
         if self.burning is None or node >= len(self.burning):
             return None
         both = self.burning[node]
         return BURN_SEVERITIES[int(both.max() if side is None else both[SIDES.index(side)])]
 
     def burn_rate(self) -> tuple[int, str] | None:
-        """The node and side that meets the gravest burn-rate rule, with the most evidence less the cost of its name; or None."""
+        """Return the node and side that meets the most severe burn-rate rule, or None.
+
+        Ties go to the highest evidence minus the penalty for naming the node.
+        """
         if self.burning is None or not self.burning.any():
             return None
         families = [family for family, _ in self.cube.nodes]
@@ -107,9 +117,9 @@ class Scene:
         return None if node > 0 else (-node, SIDES[side])
 
     def slow_burn(self) -> tuple[int, str] | None:
-        """The node and side with the most evidence above the threshold, less what it costs to name it; or None.
+        """Return the node and side above the threshold with the most evidence minus naming penalty, or None.
 
-        For burns so slow that a minute shows nothing. Only what may page is asked: witnesses and operations are not.
+        This finds burns too slow to show in one minute. Only scope kinds that may page are considered.
         """
         best: tuple[float, int, int] | None = None
         for node, side in np.argwhere(self.log_evidence >= self.log_threshold).tolist():
@@ -117,25 +127,26 @@ class Scene:
             if kind not in SLOWLY:
                 continue
             peers = sum(family == kind for family, _ in self.cube.nodes)
-            worth = float(self.log_evidence[node, side]) - log(peers)
-            if best is None or worth > best[0]:
-                best = (worth, node, side)
+            score = float(self.log_evidence[node, side]) - log(peers)
+            if best is None or score > best[0]:
+                best = (score, node, side)
         return None if best is None else (best[1], SIDES[best[2]])
 
     def scan(self, explained: NDArray[np.bool_], favoured: Collection[int] = ()) -> Scan | None:
-        """A scan of what was asked after ``since``, without the ``explained`` rows; None when nothing failed.
+        """Return a scan of the attempts since ``since`` without the ``explained`` rows, or None if none failed.
 
-        What was asked because of a failure shows where a hard fault is before the plan comes round. Of a partial one it would
-        show where was looked: many attempts there and few beside it, so that nothing beside it could speak for a narrower scope.
+        Confirmation probes are included only if at least half of them fail. They locate a hard fault sooner than the
+        schedule would. For a partial fault they would bias the scan, by piling up attempts where the failure was first
+        seen and leaving too few elsewhere to support a narrower scope.
         """
         rows = self.rows.compress(~explained & (self.rows["at"] >= self.since))
-        looks = rows[rows["confirm"]]
-        if looks["bad"].sum() < looks["good"].sum():
+        confirmations = rows[rows["confirm"]]
+        if confirmations["bad"].sum() < confirmations["good"].sum():
             rows = rows.compress(~rows["confirm"])
         if not len(rows) or not rows["bad"].any():
             return None
-        alone = self._heard_alone(rows)
-        if alone:  # what the others saw before is no sign that they would see it well now
+        excluded_kinds = self._heard_alone(rows)
+        if excluded_kinds:  # other hosts' earlier successes say nothing about what they would see now
             rows = rows.compress(rows["at"] >= rows["at"][rows["bad"] > 0].min())
         places, inverse = np.unique(rows["place"], return_inverse=True)
         bad = np.bincount(inverse, rows["bad"]).astype(np.int64)
@@ -150,13 +161,14 @@ class Scene:
             allowed=self.allowed_by_default,
             meanwhile=np.bincount(inverse, (rows["good"] + rows["bad"]) * meanwhile).astype(np.int64),
             favoured=favoured,
-            unasked=alone,
+            unasked=excluded_kinds,
         )
 
     def _heard_alone(self, rows: Rows) -> tuple[str, ...]:
-        """Kinds of witnesses of which only one was heard since the failures began: its trouble may as well be the service's.
+        """Return the observer kinds (zone, host) of which only one has reported since the failures began.
 
-        When two zones of three lose their power, only the third one's canaries are left, and most of what they ask fails.
+        The scan must not blame such an observer, because its failures may just as well be the service's. When two zones
+        of three lose power, only the third zone's canaries remain, and most of their probes fail.
         """
         began = float(rows["at"][rows["bad"] > 0].min())
         if self.at - began < HEARD_SECONDS:
@@ -169,23 +181,24 @@ class Scene:
         return ("observer_zone",) if len(zones) > 1 else ("observer_zone", "observer")
 
     def _still_heard(self, rows: Rows, began: float) -> Iterator[str]:
-        """The zone of each host that told of the time since ``began`` and was there for most of what failed.
+        """Yield the zone of each host that has reported since ``began`` and was present for most of the failures.
 
-        The power of two zones does not go in the same instant, nor come back in one: canaries that told of the first moment
-        or of the last have not seen what lies between.
+        Two zones do not lose or regain power in the same instant, so a canary may report the first or last moment of an
+        outage without having seen the rest.
         """
         hosts, known = self.cube.witness.take(rows["place"]), list(self.cube.witnesses)
         failed = rows["at"][rows["bad"] > 0]
-        # Successes are dated by their second, and told when it is over: whoever tells of that second was there at its end.
-        told = np.flatnonzero(np.bincount(hosts[rows["at"] >= int(began)])).tolist()
-        return (known[n][1] for n in told if not self._missed_most(rows.compress(hosts == n), failed))
+        # Successes are dated by their second and sent when it ends, so a host that reported that second was alive at
+        # its end.
+        reporting = np.flatnonzero(np.bincount(hosts[rows["at"] >= int(began)])).tolist()
+        return (known[n][1] for n in reporting if not self._missed_most(rows.compress(hosts == n), failed))
 
     def _missed_most(self, told: Rows, failed: NDArray[np.float64]) -> bool:
-        """Whether most of what ``failed`` lies where chance would hardly make a host so quiet that has ``told`` so much."""
-        words = np.append(np.sort(told["received"]), self.at)
-        gaps = np.diff(words)
+        """Return whether most ``failed`` times fall into gaps in a host's reports too long to be chance at its rate."""
+        report_times = np.append(np.sort(told["received"]), self.at)
+        gaps = np.diff(report_times)
         rate = float(told["good"].sum() + told["bad"].sum()) / max(1.0, float(gaps[gaps < HEARD_SECONDS].sum()))
         silent = (gaps >= HEARD_SECONDS) & (rate * gaps >= MISSED_AT_LEAST)
-        within = np.searchsorted(words, failed, side="right") - 1
+        within = np.searchsorted(report_times, failed, side="right") - 1
         missed = (within >= 0) & (within < len(gaps)) & silent[np.clip(within, 0, len(gaps) - 1)]
         return bool(missed.sum() > len(failed) / 2)

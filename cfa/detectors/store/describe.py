@@ -1,4 +1,4 @@
-"""A case in words and figures: the incident that people and programs get (pure)."""
+"""Build the details of a canary incident from its alert: summary text, statistics, finding and blast radius (pure)."""
 
 from collections.abc import Iterable, Mapping
 from math import log
@@ -31,167 +31,169 @@ from cfa.statistics.impact import OWN_BUDGET, Course, budget_burned, budget_fore
 from cfa.statistics.objective import jeffreys
 
 SIDE_SHARE_AT_LEAST = 0.2
-"""A side (read, write) is named as hurt when it has at least this part of the other's failures."""
+"""Reads or writes are listed as affected if they have at least this fraction of the other side's failures."""
 
 
-def operations_of(case: Case, scene: Scene) -> tuple[str, ...]:
-    """``read``, ``write`` or both: those that fail, or were told to: that fewer of them fail lately is no news."""
+def operations_of(case: Case, context: Scene) -> tuple[str, ...]:
+    """Return the affected operations (``read``, ``write`` or both); once reported for a scope, one stays listed."""
     if case.side is not None:
         return (case.side,)
-    old, scope = case.incident, scope_of(scene.cube.nodes[case.node])
-    told = old.operations if old is not None and old.scope == scope else ()
-    least = SIDE_SHARE_AT_LEAST * max((1, *case.tally.sides.values()))
-    return tuple(s for i, s in enumerate(SIDES) if s in told or case.tally.sides[i] >= least) or SIDES
+    old, scope = case.incident, scope_of(context.cube.nodes[case.node])
+    reported = old.operations if old is not None and old.scope == scope else ()
+    min_failures = SIDE_SHARE_AT_LEAST * max((1, *case.tally.sides.values()))
+    return tuple(s for i, s in enumerate(SIDES) if s in reported or case.tally.sides[i] >= min_failures) or SIDES
 
 
-def evidence_of(case: Case, scene: Scene) -> Evidence:
-    """The figures behind the incident."""
-    tally = case.tally
-    low, high = jeffreys(tally.failures, tally.attempts) if tally.attempts else (0.0, 0.0)
-    log_m = scene.evidence_of(case.node, case.side)
+def evidence_of(case: Case, context: Scene) -> Evidence:
+    """Return the statistics that support the incident."""
+    counts = case.tally
+    low, high = jeffreys(counts.failures, counts.attempts) if counts.attempts else (0.0, 0.0)
+    log_m = context.evidence_of(case.node, case.side)
     return Evidence(
-        failures=tally.failures,
-        attempts=tally.attempts,
-        share=tally.share,
+        failures=counts.failures,
+        attempts=counts.attempts,
+        share=counts.share,
         share_low=low,
         share_high=high,
         log_evidence=log_m,
-        log_threshold=scene.log_threshold,
-        hosts=tuple(sorted(tally.bad_hosts)),
-        budget_burned=burned_of(case, scene),
-        would_happen_once_in_years=once_in_years(log_m - log(scene.updates_per_year)),
+        log_threshold=context.log_threshold,
+        hosts=tuple(sorted(counts.bad_hosts)),
+        budget_burned=burned_of(case, context),
+        would_happen_once_in_years=once_in_years(log_m - log(context.updates_per_year)),
     )
 
 
-def burned_of(case: Case, scene: Scene) -> float:
-    """The part of the region's 30-day budget that the case has cost so far."""
-    allowed = scene.allowed(case.node)
-    return budget_burned(*case.tally.planned, allowed, scene.region_rate)
+def burned_of(case: Case, context: Scene) -> float:
+    """Return the fraction of the region's 30-day error budget that the alert has cost so far."""
+    allowed = context.allowed(case.node)
+    return budget_burned(*case.tally.planned, allowed, context.region_rate)
 
 
-def strictest_of(case: Case, scene: Scene) -> float:
-    """p0 of the strictest objective among what failed: the case's own node is held to the loosest of what lies in it."""
-    members = np.unique(scene.cube.membership[list(case.tally.failed_places)])
-    return min((scene.allowed(node) for node in members.tolist() if node != NOWHERE), default=0.0)
+def strictest_of(case: Case, context: Scene) -> float:
+    """Return the allowed failure ratio of the strictest objective that failed; the alert's own node has the loosest."""
+    members = np.unique(context.cube.membership[list(case.tally.failed_places)])
+    return min((context.allowed(node) for node in members.tolist() if node != NOWHERE), default=0.0)
 
 
-def foreseen_of(case: Case, scene: Scene, rows: Rows) -> float:
-    """The part of the 30-day budget that will be gone when someone can act; ``rows`` are those that the case stands on."""
-    tally, seconds = case.tally, scene.at - case.tally.first_failure_at
-    rows = rows.compress(rows["at"] >= tally.first_failure_at)  # what failed before is another's worst stretch
-    inside = rows.compress(mask_of(scene.cube, rows["place"], case.node, case.connection, case.side))
-    rate = tally.planned[1] / max(seconds, 1.0)
-    course = Course(
-        failures=tally.failures,
-        attempts=tally.attempts + tally.tail,
-        tail=tally.tail,
+def foreseen_of(case: Case, context: Scene, rows: Rows) -> float:
+    """Return the fraction of the 30-day budget that will be gone when someone can act, from the alert's ``rows``."""
+    counts, seconds = case.tally, context.at - case.tally.first_failure_at
+    rows = rows.compress(
+        rows["at"] >= counts.first_failure_at
+    )  # earlier failures belong to another alert's worst stretch
+    inside = rows.compress(mask_of(context.cube, rows["place"], case.node, case.connection, case.side))
+    rate = counts.planned[1] / max(seconds, 1.0)
+    trend = Course(
+        failures=counts.failures,
+        attempts=counts.attempts + counts.tail,
+        tail=counts.tail,
         worst=worst_stretch(inside["at"], inside["bad"]),
         seconds=seconds,
-        part=1.0 if case.kind in OWN_BUDGET else min(1.0, rate / max(scene.region_rate, 1e-9)),
+        part=1.0 if case.kind in OWN_BUDGET else min(1.0, rate / max(context.region_rate, 1e-9)),
     )
-    return budget_foreseen(course, scene.allowed(case.node))
+    return budget_foreseen(trend, context.allowed(case.node))
 
 
-def details_of(case: Case, scene: Scene) -> Details:
-    """What is known of the case now."""
-    tally, scope = case.tally, scope_of(scene.cube.nodes[case.node])
-    servers = _servers(case, scope, scene)
+def details_of(case: Case, context: Scene) -> Details:
+    """Return the incident's current details, and remember an unhealthy server status on the alert."""
+    counts, scope = case.tally, scope_of(context.cube.nodes[case.node])
+    servers = _servers(case, scope, context)
     if servers.verdict in ("bad", "silent"):
         case.servers = servers
     servers = case.servers or servers
-    evidence = evidence_of(case, scene)
+    evidence = evidence_of(case, context)
     seen_by = Witnesses(
         bad=evidence.hosts,
-        good=tuple(sorted(set(tally.good_hosts) - set(tally.bad_hosts))),
-        recused=scene.recused,
+        good=tuple(sorted(set(counts.good_hosts) - set(counts.bad_hosts))),
+        recused=context.recused,
     )
-    fates = scene.joins.of(_failures_of(case, scene))
+    outcomes = context.joins.of(_failures_of(case, context))
     return Details(
         scope=scope,
-        finding=finding_of(_failed(case, fates), servers),
-        fates=dict(sorted(fates.items(), key=lambda item: (-item[1], item[0]))),
+        finding=finding_of(_failed(case, outcomes), servers),
+        fates=dict(sorted(outcomes.items(), key=lambda item: (-item[1], item[0]))),
         connection=case.connection,
-        operations=operations_of(case, scene),
-        side=side_of(servers, tally.phases),
-        first_failure_at=_first_failure(case, scene),
-        summary="; ".join(filter(None, (summary(case, scene, evidence, servers, seen_by), fates_text(fates)))),
+        operations=operations_of(case, context),
+        side=side_of(servers, counts.phases),
+        first_failure_at=_first_failure(case, context),
+        summary="; ".join(filter(None, (summary(case, context, evidence, servers, seen_by), fates_text(outcomes)))),
         evidence=evidence,
         witnesses=seen_by,
         servers=servers,
-        reasons=dict(sorted(tally.reasons.items(), key=lambda item: (-item[1], item[0]))),
-        examples=msgspec.convert(tally.examples, tuple[Example, ...], from_attributes=True),
-        blast_radius=blast_radius(case, scene),
+        reasons=dict(sorted(counts.reasons.items(), key=lambda item: (-item[1], item[0]))),
+        examples=msgspec.convert(counts.examples, tuple[Example, ...], from_attributes=True),
+        blast_radius=blast_radius(case, context),
     )
 
 
-def _servers(case: Case, scope: Mapping[str, str], scene: Scene) -> Servers:
-    """What the servers within the scope say; those that are scraped are not the ones that a check asks."""
-    asked = {scene.cube.paths[place].operation for place in case.tally.failed_places}
-    if asked == {"check"}:
+def _servers(case: Case, scope: Mapping[str, str], context: Scene) -> Servers:
+    """Return the status of the servers in scope; unknown for checks, whose servers are not scraped."""
+    operations = {context.cube.paths[place].operation for place in case.tally.failed_places}
+    if operations == {"check"}:
         return Servers(detail="none that this service runs on is scraped")
-    # Every router serves all of these: the errors of its own incident say nothing of requests that get no answer.
-    apart = case.kind in ("endpoint", "table", "partition") and is_unanswered(case.tally.phases)
-    others = [scene.cube.nodes[node] for node in scene.blamed] if apart else []
-    beside = [scope_of(node) for node in others if node[0] in ("router", "zone", "version")]
-    failures = to_be_counted(_failures_lately(case, scene), case.tally.phases)
-    return scene.servers.about(scope, case.tally.first_failure_at, failures, beside)
+    # All routers serve these scopes, so errors from a router's own incident say nothing about unanswered requests.
+    exclude_others = case.kind in ("endpoint", "table", "partition") and is_unanswered(case.tally.phases)
+    others = [context.cube.nodes[node] for node in context.blamed] if exclude_others else []
+    excluded_scopes = [scope_of(node) for node in others if node[0] in ("router", "zone", "version")]
+    failures = to_be_counted(_failures_lately(case, context), case.tally.phases)
+    return context.servers.about(scope, case.tally.first_failure_at, failures, excluded_scopes)
 
 
-def recovery_of(case: Case, scene: Scene) -> Recovery:
-    """What speaks for the end of a case."""
-    tally = case.tally
+def recovery_of(case: Case, context: Scene) -> Recovery:
+    """Return the evidence that an alert is over."""
+    counts = case.tally
     return Recovery(
-        last_failure_at=tally.last_failure_at,
-        quiet_seconds=max(0.0, scene.at - tally.last_failure_received),
-        successes=tally.tail,
-        hosts=tuple(sorted(tally.tail_hosts)),
-        share_at_most=share_at_most(tally.tail),
+        last_failure_at=counts.last_failure_at,
+        quiet_seconds=max(0.0, context.at - counts.last_failure_received),
+        successes=counts.tail,
+        hosts=tuple(sorted(counts.tail_hosts)),
+        share_at_most=share_at_most(counts.tail),
     )
 
 
-def _failures_of(case: Case, scene: Scene) -> list[Failure]:
-    """The whole failures of the last minutes that belong to the case."""
-    mine = [f for f in scene.failures if f.at >= case.tally.first_failure_at]
-    if not mine or not scene.joins.any:
+def _failures_of(case: Case, context: Scene) -> list[Failure]:
+    """Return the alert's recent individually reported failures; empty if there are no router outcomes to look up."""
+    recent = [f for f in context.failures if f.at >= case.tally.first_failure_at]
+    if not recent or not context.joins.any:
         return []
-    places = np.array([f.place for f in mine], np.int32)
-    inside = mask_of(scene.cube, places, case.node, case.connection, case.side)
-    return [f for f, is_inside in zip(mine, inside.tolist(), strict=True) if is_inside]
+    places = np.array([f.place for f in recent], np.int32)
+    inside = mask_of(context.cube, places, case.node, case.connection, case.side)
+    return [f for f, is_inside in zip(recent, inside.tolist(), strict=True) if is_inside]
 
 
 def _failed(case: Case, fates: Mapping[str, int]) -> Failed:
-    tally = case.tally
+    counts = case.tally
     return Failed(
         kind=case.kind,
-        failures=tally.failures,
-        wrong=tally.wrong,
-        phases=tally.phases,
-        reasons=tally.reasons,
+        failures=counts.failures,
+        wrong=counts.wrong,
+        phases=counts.phases,
+        reasons=counts.reasons,
         fates=fates,
     )
 
 
-def _failures_lately(case: Case, scene: Scene) -> int:
-    rows = scene.lately.compress(scene.lately["bad"] > 0)
-    return int(rows["bad"][mask_of(scene.cube, rows["place"], case.node, case.connection, case.side)].sum())
+def _failures_lately(case: Case, context: Scene) -> int:
+    rows = context.lately.compress(context.lately["bad"] > 0)
+    return int(rows["bad"][mask_of(context.cube, rows["place"], case.node, case.connection, case.side)].sum())
 
 
-def _first_failure(case: Case, scene: Scene) -> float:
+def _first_failure(case: Case, context: Scene) -> float:
     first = case.tally.first_failure_at
-    if scene.at - first <= SCAN_WINDOW_SECONDS:  # later, the attempts before it are no longer remembered
-        first = scene.failing_since(case.node, first, scene.rows["at"])
+    if context.at - first <= SCAN_WINDOW_SECONDS:  # after that, the preceding attempts are no longer retained
+        first = context.failing_since(case.node, first, context.rows["at"])
     if case.incident is None:
         return first
     known = case.incident.first_failure_at
     return min(known, first) if case.tally.failures else known
 
 
-def blast_radius(case: Case, scene: Scene) -> BlastRadius:
-    """What the failed attempts touched, and how much of the region's attempts lie within the explanation."""
-    paths = [scene.cube.paths[place] for place in case.tally.failed_places]
-    rows = scene.lately
+def blast_radius(case: Case, context: Scene) -> BlastRadius:
+    """Return what the failed attempts touched, and the fraction of the region's attempts within the alert's scope."""
+    paths = [context.cube.paths[place] for place in case.tally.failed_places]
+    rows = context.lately
     rows = rows.compress(~rows["confirm"])
-    inside = mask_of(scene.cube, rows["place"], case.node, case.connection, case.side)
+    inside = mask_of(context.cube, rows["place"], case.node, case.connection, case.side)
     weight = rows["good"] + rows["bad"]
     total = int(weight.sum())
     return BlastRadius(
@@ -203,36 +205,38 @@ def blast_radius(case: Case, scene: Scene) -> BlastRadius:
     )
 
 
-def summary(case: Case, scene: Scene, evidence: Evidence, servers: Servers, seen_by: Witnesses) -> str:
-    """What is hurt, for whom, how much, since when; then who does not see it, and what the servers say."""
-    what = " and ".join(f"{s}s" for s in operations_of(case, scene))
+def summary(case: Case, context: Scene, evidence: Evidence, servers: Servers, seen_by: Witnesses) -> str:
+    """Return the summary: what fails, for whom, how much and since when, then who disagrees and the server status."""
+    operations = " and ".join(f"{s}s" for s in operations_of(case, context))
     fresh = {None: "", "fresh": " on new connections", "pooled": " on pooled connections"}[case.connection]
     counted_from = case.tally.first_failure_at
-    first = counted_from if case.returns else _first_failure(case, scene)
+    first = counted_from if case.returns else _first_failure(case, context)
     since, last = (time_of_day(first), "the last ") if counted_from - first >= 10 else (time_of_day(counted_from), "")
-    figures = f"{evidence.failures} of {last}{evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
-    paths = [scene.cube.paths[place] for place in case.tally.failed_places]
+    statistics = f"{evidence.failures} of {last}{evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
+    paths = [context.cube.paths[place] for place in case.tally.failed_places]
     zones = _list(_names(path.observer_zone for path in paths))
     if not KINDS[case.kind].pages:
-        parts = [f"Only {_subject(case, scene)} see {what} fail{fresh}: {figures} since {since} UTC"]
+        parts = [f"Only {_subject(case, context)} see {operations} fail{fresh}: {statistics} since {since} UTC"]
     elif services_of(paths):
-        told = what_failed(scope_of(scene.cube.nodes[case.node]), paths, case.tally.reasons, case.tally.examples)
-        parts = [f"{told}, {percent(evidence.share)} since {since}", f"{figures} by canaries in {zones}"]
+        headline = what_failed(scope_of(context.cube.nodes[case.node]), paths, case.tally.reasons, case.tally.examples)
+        parts = [f"{headline}, {percent(evidence.share)} since {since}", f"{statistics} by canaries in {zones}"]
     else:
-        parts = [f"{_subject(case, scene)} fails {what}{fresh} for canaries in {zones}: {figures} since {since} UTC"]
+        parts = [
+            f"{_subject(case, context)} fails {operations}{fresh} for canaries in {zones}: {statistics} since {since} UTC"
+        ]
     if case.returns:
         parts.append(f"back again soon after it was over, {case.returns} time{'s' if case.returns > 1 else ''} now")
     if seen_by.good:
         parts.append(f"not seen by {', '.join(seen_by.good)}")
-    if scene.silent:
-        parts.append(f"no word from canaries in {_list(scene.silent)}")
+    if context.silent:
+        parts.append(f"no word from canaries in {_list(context.silent)}")
     if servers.verdict != "unknown":
         parts.append(f"servers {servers.verdict}: {servers.detail}")
     return "; ".join(parts)
 
 
-def _subject(case: Case, scene: Scene) -> str:
-    family, values = scene.cube.nodes[case.node]
+def _subject(case: Case, context: Scene) -> str:
+    family, values = context.cube.nodes[case.node]
     forms = {
         "service": "{0}",
         "zone_service": "{1} in {0}",

@@ -1,4 +1,4 @@
-"""What the views say together: the named finding of an incident (pure; ``docs/reference/scope.md`` has the table).
+"""Classify a canary incident (its "finding"), and hold the text shown for each finding (pure).
 
 | canaries | servers say              | requests                             | finding           |
 |----------|--------------------------|--------------------------------------|-------------------|
@@ -21,22 +21,25 @@ from cfa.incidents.incident import Finding, Servers
 from fivenines_core.wire.observation import Phase
 
 MOST = 0.5
-"""A part of the failures of which at least this much is alike speaks for all."""
+"""The fraction of the failures that must be alike to characterize the whole incident."""
 
 NOT_SENT = frozenset({str(Phase.DNS), str(Phase.TCP), str(Phase.TLS)})
 """Phases that fail before a request is sent."""
 
 NOT_SEEN, SEEN_AND_FAILED = "not_seen", "seen_and_failed"
 ARRIVED = frozenset({"seen_late", SEEN_AND_FAILED, "seen_and_refused", "seen_and_answered"})
-"""Words of a router about a request (:class:`collector.ingest.request_fate.Fate`); ``unknown`` says nothing."""
+"""The router outcomes (:class:`collector.ingest.request_fate.Fate`) that show that a request arrived."""
 
 SERVER_ERROR = "http_5"
-"""What the reason of a failure begins with when a server answered with an error of its own."""
+"""The prefix of a failure reason when the server responded with a 5xx error."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Failed:
-    """What is known of an incident's failed attempts: how many, by phase, by reason, and the routers' words about some."""
+    """An incident's failed attempts, counted in total, by phase, by reason and by router outcome (``fates``).
+
+    ``kind`` is the kind of scope, and ``wrong`` the number of wrong answers.
+    """
 
     kind: str
     failures: int
@@ -47,7 +50,7 @@ class Failed:
 
 
 def finding_of(failed: Failed, servers: Servers) -> Finding:
-    """The row of the table above; canaries whose own trouble it is come first."""
+    """Return the finding by the module's table, unless the scope is a canary host or zone rather than the service."""
     if not KINDS[failed.kind].pages:
         return "canaries_in_trouble"
     if failed.wrong >= WRONG_ANSWERS_PAGE or failed.wrong >= MOST * max(1, failed.failures):
@@ -60,41 +63,44 @@ def finding_of(failed: Failed, servers: Servers) -> Finding:
 
 
 def _by_requests(failed: Failed, servers: Servers) -> Finding:
-    told = sum(failed.phases.values())
+    detailed = sum(failed.phases.values())
     not_sent = sum(n for phase, n in failed.phases.items() if phase in NOT_SENT)
-    arrived = sum(n for fate, n in failed.fates.items() if fate in ARRIVED)
+    arrived = sum(n for outcome, n in failed.fates.items() if outcome in ARRIVED)
     not_seen = failed.fates.get(NOT_SEEN, 0)
     errors = sum(n for reason, n in failed.reasons.items() if reason.startswith(SERVER_ERROR))
-    if told and not_sent >= MOST * told:
+    if detailed and not_sent >= MOST * detailed:
         return "never_arrived"
     if not_seen and not_seen > arrived and not_seen + not_sent >= MOST * (not_seen + not_sent + arrived):
         return "never_arrived"
-    if (told and errors >= MOST * told) or failed.fates.get(SEEN_AND_FAILED, 0) > MOST * max(1, arrived + not_seen):
+    if (detailed and errors >= MOST * detailed) or failed.fates.get(SEEN_AND_FAILED, 0) > MOST * max(
+        1, arrived + not_seen
+    ):
         return "outage"
     return "gray_failure" if servers.verdict == "ok" else "unknown"
 
 
 def fates_text(fates: Mapping[str, int]) -> str:
-    """The routers' words for people; empty without any."""
-    words = {
+    """Describe the routers' outcomes of failed requests in one sentence; return "" if there are none."""
+    texts = {
         NOT_SEEN: "never arrived",
         "seen_late": "arrived after the client had given up",
         SEEN_AND_FAILED: "arrived and failed",
         "seen_and_refused": "arrived and were refused",
         "seen_and_answered": "were answered, but the answer was lost, late or wrong",
     }
-    known = Counter({word: n for word, n in fates.items() if word in words})
+    known = Counter({outcome: n for outcome, n in fates.items() if outcome in texts})
     if not known:
         return ""
-    parts = ", ".join(f"{n} {words[word]}" for word, n in known.most_common())
+    parts = ", ".join(f"{n} {texts[outcome]}" for outcome, n in known.most_common())
     return f"of {sum(known.values())} failed requests that routers were asked about, {parts}"
 
 
 @dataclass(frozen=True, slots=True)
 class Words:
-    """A finding's name for people, what it means, and the first step that follows from it.
+    """The display name of a finding, its meaning and the recommended first step.
 
-    A step that ends in "; " goes on with what the scope says; "" leaves all to the scope. ``begun``: what its first moment was.
+    A ``step`` that ends in "; " is followed by advice for the scope, and an empty one leaves only that advice.
+    ``begun`` describes the event that the incident's start time refers to.
     """
 
     name: str
@@ -154,4 +160,4 @@ WORDS: MappingProxyType[Finding, Words] = MappingProxyType(
         ),
     }
 )
-"""By finding."""
+"""The text for each finding."""

@@ -1,4 +1,8 @@
-"""What routers said lately of requests that failed for canaries, by the failure that they belong to (pure)."""
+"""Remember what the routers reported about requests that failed for canaries (pure).
+
+After a probe fails, the collector asks the router what became of the request. The response, a code such as
+``not_seen``, arrives in the feed as a "fate" and helps to classify the incident.
+"""
 
 from collections import Counter, deque
 from typing import Any
@@ -8,43 +12,43 @@ from cfa.statistics.attempts import Failure
 from fivenines_core.wire.series import FeedEntry
 
 MOST = 20_000
-"""Words that are remembered at most; the oldest go first."""
+"""The most outcomes to keep; the oldest are dropped first."""
 
 
 class Joins:
-    """The words of the last minutes; a failure is named by its canary host and its intended start."""
+    """The server-side outcomes of recently failed probes, keyed by canary host and intended start time."""
 
     def __init__(self) -> None:
         self._said: dict[tuple[str, float], str] = {}
         self._order: deque[tuple[float, str, float]] = deque()
 
     def take(self, entry: FeedEntry) -> None:
-        """Takes what an entry brought, and forgets what is older than the attempts that are remembered."""
+        """Store a feed entry's outcomes, and drop those older than the retained attempts."""
         while self._order and (
             self._order[0][0] < entry.received_at - RETENTION_SECONDS or len(self._order) + len(entry.fates) > MOST
         ):
             _, host, at = self._order.popleft()
             self._said.pop((host, at), None)
-        for one in entry.fates:
-            if (one.host, one.at) not in self._said:
-                self._order.append((entry.received_at, one.host, one.at))
-            self._said[one.host, one.at] = one.fate
+        for report in entry.fates:
+            if (report.host, report.at) not in self._said:
+                self._order.append((entry.received_at, report.host, report.at))
+            self._said[report.host, report.at] = report.fate
 
     @property
     def any(self) -> bool:
-        """Whether any word is remembered."""
+        """True if any outcome is stored."""
         return bool(self._said)
 
     def of(self, failures: list[Failure]) -> Counter[str]:
-        """The words about these failures."""
-        said = (self._said.get((f.host, f.at)) for f in failures)
-        return Counter(word for word in said if word is not None)
+        """Count the known outcomes of these failures by code."""
+        outcomes = (self._said.get((f.host, f.at)) for f in failures)
+        return Counter(outcome for outcome in outcomes if outcome is not None)
 
     def state(self) -> list[list[Any]]:
-        """For the snapshot."""
+        """Return the state to store in a snapshot."""
         return [[received, host, at, self._said[host, at]] for received, host, at in self._order]
 
     def load(self, state: list[list[Any]]) -> None:
-        """Takes a :meth:`state` back."""
+        """Restore the state returned by :meth:`state`."""
         self._order = deque((received, host, at) for received, host, at, _ in state)
-        self._said = {(host, at): word for _, host, at, word in state}
+        self._said = {(host, at): outcome for _, host, at, outcome in state}

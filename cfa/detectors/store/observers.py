@@ -1,4 +1,8 @@
-"""Whose word is believed: hosts that recuse themselves, and lone witnesses that nobody confirms (pure)."""
+"""Track which canary hosts (observers) are trusted (pure).
+
+A host becomes untrusted ("recused" in stored fields) when its self-check fails, or when it reports failures that
+another host in its zone does not see. Its results are still stored, but not used.
+"""
 
 from dataclasses import dataclass
 
@@ -12,16 +16,16 @@ from fivenines_core.wire.series import Health
 LONE_WITNESS = "lone_witness"
 LONE_FAILURES_AT_LEAST = 5
 CONFIRMED_SHARE = 0.2
-"""Another host of the zone contradicts the witness when its own failing share is below this part of the witness's."""
+"""Another host in the zone contradicts a failing host if its failure ratio is below this fraction of that host's."""
 
 BELIEVED_AGAIN_SECONDS = 20.0
 BELIEVED_AGAIN_SUCCESSES = 46
-"""A lone witness is believed again after so long and so many successes without a failure: ln(1/1 %) / 10 %."""
+"""A contradicted host is trusted again after this long with this many successes and no failure: ln(1/1 %) / 10 %."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recused:
-    """A host whose word is kept but not believed, since when and why; ``itself`` when it says so of itself."""
+    """A canary host whose results are not used, since when and why; ``itself`` is true if its self-check failed."""
 
     host: str
     zone: str
@@ -31,7 +35,7 @@ class Recused:
 
 
 class Witnesses:
-    """Whose word is believed, host by host."""
+    """The zone, last report time and trust status of each canary host."""
 
     def __init__(self) -> None:
         self.recused: dict[str, Recused] = {}
@@ -40,11 +44,11 @@ class Witnesses:
         self.returned_at: dict[str, float] = {}
 
     def hear(self, host: str, zone: str, at: float) -> None:
-        """Notes that a canary host was heard."""
+        """Record that a canary host has reported."""
         self.zones[host], self.heard_at[host] = zone, at
 
     def health(self, health: Health, at: float) -> bool:
-        """Takes a host's own verdict; True when it is recused from now on."""
+        """Apply a host's self-check result; return True if the host has just become untrusted."""
         known = self.recused.get(health.host)
         if health.recused:
             since = known.since if known is not None else at
@@ -57,47 +61,47 @@ class Witnesses:
         return False
 
     def contradicted(self, cube: Cube, rows: Rows, explanation: Explanation) -> bool:
-        """Whether a believed host of the same zone saw the same targets well while this one alone failed."""
+        """Return whether another trusted host in the same zone succeeded while the explanation's host failed."""
         host = cube.nodes[explanation.node][1][0]
         zone = self.zones.get(host)
         if explanation.failures < LONE_FAILURES_AT_LEAST:
             return False
         others = [h for h, z in self.zones.items() if z == zone and h != host and h not in self.recused]
-        share = explanation.failures / explanation.attempts
+        failure_ratio = explanation.failures / explanation.attempts
         for other in others:
-            mine = rows.compress(cube.covered(cube.node(("observer", (other,))), rows["place"]))
-            bad, good = int(mine["bad"].sum()), int(mine["good"].sum())
-            if good >= LONE_FAILURES_AT_LEAST and bad / (bad + good) < CONFIRMED_SHARE * share:
+            host_rows = rows.compress(cube.covered(cube.node(("observer", (other,))), rows["place"]))
+            bad, good = int(host_rows["bad"].sum()), int(host_rows["good"].sum())
+            if good >= LONE_FAILURES_AT_LEAST and bad / (bad + good) < CONFIRMED_SHARE * failure_ratio:
                 return True
         return False
 
     def recuse(self, host: str, at: float) -> None:
-        """A lone witness: nobody beside it sees what it sees."""
+        """Mark a host as untrusted because no other host confirms its failures."""
         self.recused[host] = Recused(
             host=host, zone=self.zones.get(host, ""), since=at, reasons=(LONE_WITNESS,), itself=False
         )
 
     def readmit(self, cube: Cube, rows: Rows, at: float) -> list[str]:
-        """Lone witnesses that have long enough seen no failure: believed again."""
-        back = []
+        """Trust contradicted hosts again once they have gone long enough without a failure, and return their names."""
+        readmitted = []
         for host in [h for h, r in self.recused.items() if not r.itself]:
-            mine = rows.compress(cube.covered(cube.node(("observer", (host,))), rows["place"]))
-            lately = mine.compress(mine["received"] >= at - BELIEVED_AGAIN_SECONDS)
-            if not lately["bad"].any() and int(lately["good"].sum()) >= BELIEVED_AGAIN_SUCCESSES:
+            host_rows = rows.compress(cube.covered(cube.node(("observer", (host,))), rows["place"]))
+            recent = host_rows.compress(host_rows["received"] >= at - BELIEVED_AGAIN_SECONDS)
+            if not recent["bad"].any() and int(recent["good"].sum()) >= BELIEVED_AGAIN_SUCCESSES:
                 self._return(host, at)
-                back.append(host)
-        return back
+                readmitted.append(host)
+        return readmitted
 
     def _return(self, host: str, at: float) -> None:
         del self.recused[host]
         self.returned_at[host] = at
 
     def believes(self, host: str, received: float) -> bool:
-        """Whether what ``host`` said at ``received`` counts: not while it is recused, nor what it said before its return."""
+        """Return whether a result counts: its host must be trusted, and must have been so when it was ``received``."""
         return host not in self.recused and received > self.returned_at.get(host, 0.0)
 
     def believed(self, cube: Cube, rows: Rows) -> Rows:
-        """The rows whose witnesses are believed."""
+        """Return only the rows that count, as defined by :meth:`believes`."""
         for host in sorted({*self.recused, *self.returned_at}):
             node, until = cube.node(("observer", (host,))), self.returned_at.get(host, 0.0)
             if node >= 0 and len(rows):
@@ -106,7 +110,7 @@ class Witnesses:
         return rows
 
     def view(self) -> list[dict[str, object]]:
-        """The ``recused`` of the status."""
+        """Return the untrusted hosts, for the status API's ``recused`` field."""
         return [
             {"host": r.host, "zone": r.zone, "since": r.since, "reasons": list(r.reasons)}
             for _, r in sorted(self.recused.items())

@@ -1,4 +1,8 @@
-"""Is it over? Enough quiet and enough successes, more of both after every return (pure)."""
+"""Decide when a canary alert is over (pure).
+
+Closing needs enough time without failures and enough successes. Both requirements grow each time the same failure
+returns (``returns``).
+"""
 
 from math import log
 
@@ -13,23 +17,23 @@ from cfa.config.policy import (
 
 
 def quiet_needed(returns: int) -> float:
-    """Seconds without failure before a close: longer with each return, so that flapping does not page again and again."""
+    """Return the seconds without a failure needed to close; this grows with each return to limit pages from flapping."""
     return QUIET_SECONDS[min(returns, len(QUIET_SECONDS) - 1)]
 
 
 def successes_needed(share: float, returns: int = 0, haste: float = 1.0) -> float:
-    """Successes since the last failure that speak against "still failing": ln(1/d) / p_clear.
+    """Return the successes needed since the last failure to reject "still failing": ln(1/d) / p_clear.
 
-    p_clear is a tenth of the share that failed, at least a thirtieth; what failed less must be shown to be over itself.
-    ``haste``: how many times as often as planned it is asked. A fault that goes on has as many more pauses in an hour, and each
-    must be taken for its end as much less often.
+    p_clear is a tenth of the failure ratio, but at least 1/30; a ratio below 1/30 is used as it is. ``rate_multiplier``
+    is the actual probe rate divided by the planned one. With more probes, an ongoing fault shows proportionally more
+    runs of successes per hour, so the error probability d is divided by it.
     """
     confidence = CLEAR_CONFIDENCE * CLEAR_CONFIDENCE_PER_RETURN**returns / haste
     return log(1 / confidence) / max(share / 10, min(CLEAR_FLOOR, share), 1e-9)
 
 
 def share_at_most(successes: int) -> float:
-    """The upper end of the one-sided 95 % interval of a failure ratio of which only successes were seen."""
+    """Return the one-sided 95 % upper bound on the failure ratio after ``successes`` attempts without a failure."""
     return 1 - 0.05 ** (1 / successes) if successes else 1.0
 
 
@@ -43,7 +47,7 @@ def clear_reason(
     region_well: bool,
     haste: float = 1.0,
 ) -> str | None:
-    """Why the alarm is over, or None: hysteresis judged on the scope's own attempts."""
+    """Return the reason to close an alert, based on the attempts in its own scope, or None to keep it open."""
     if quiet < quiet_needed(returns):
         return None
     if successes >= successes_needed(share, returns, haste):

@@ -1,12 +1,17 @@
-"""The narrowest explanation of the failures: a Bernoulli scan over the cube with a description-length penalty (pure).
+"""Locate a failure: find the smallest set of scopes that explains the failed canary attempts (pure).
 
-gain(S) = f ln(p̂/p0) + (n − f) ln((1 − p̂)/(1 − p0)) − what it costs to name S. Greedy peels remove what is explained
-and go on: (A) greatest gain against p0; (B) greatest contrast inside/outside (Kulldorff), accepted by gain; (C) as A,
-but without what A named first: two faults may explain more than what holds both. The parts of each are then chosen
-anew, each beside the others. The set with the largest total gain is the answer: A alone fails with two faults, B alone
-cannot say "everything".
+This is a Bernoulli scan with a description-length penalty over the nodes of the cube (all tracked scopes, see
+:mod:`cfa.statistics.cube`). For a scope S with f failures in n attempts, p̂ = f/n and an allowed failure ratio p0:
 
-Path semantics: a zone covers an attempt whose router or storage node is there; an observer covers what it saw itself.
+    gain(S) = f ln(p̂/p0) + (n − f) ln((1 − p̂)/(1 − p0)) − penalty for naming S
+
+A greedy search (a "peel") picks the best scope, removes the attempts that it explains and repeats. It runs in three
+ways: (A) by greatest gain; (B) by greatest contrast between inside and outside (Kulldorff), accepted by gain; (C) like
+A but without A's first pick, since two faults may explain more than one scope that contains both. Each member of a
+result is then chosen again given the others, and the set with the largest total gain wins. A alone fails with two
+faults, and B alone cannot conclude that everything is failing.
+
+A zone covers the attempts whose router or storage node is in it; an observer (canary host) covers its own attempts.
 """
 
 from collections.abc import Collection
@@ -26,42 +31,45 @@ Mask = NDArray[np.bool_]
 
 MOST_EXPLANATIONS = 4
 LEAST_GAIN = 3.0
-"""Nats that the first, best explanation of a peel by gain must be worth; with less, the scope is unknown."""
+"""The minimum gain, in nats, of an explanation chosen by gain; if even the best has less, the scope is unknown."""
 
 SPLIT_GAIN = 8.0
-"""Nats that an explanation found by contrast must be worth against p0."""
+"""The minimum gain against p0, in nats, of an explanation chosen by contrast."""
 
 ALTERNATIVES = 2
-"""So many first explanations are left out, one after the other, to see whether others do better without them."""
+"""The number of first picks that are excluded in turn, to see whether the search does better without them."""
 
 REFINEMENT_NATS = log(3) + 1.0
-"""What "only fresh", "only writes" costs each: three choices, and a preference for the plain answer."""
+"""The penalty for each qualifier such as "only fresh" or "only writes": three choices, plus a bias against them."""
 
 OTHERS_LEAST, ONE_FAULT = 3, 0.05
-"""So many attempts of other partitions say that a storage node is well, if at most this part of its failures is theirs."""
+"""A storage node is healthy if its other partitions have this many attempts and at most this fraction of its failures."""
 
 PATH_FAILURES = 10
-"""So many failures name the path from a zone's routers to one storage node; fewer are rather the node's, or a partition's."""
+"""The failures needed to blame the network path from a zone to a storage node, rather than the node or a partition."""
 
 LOGICAL = "operation"
 LOGICAL_NATS = log(100)
-"""What naming an operation costs beside its place in its family: it is no component that could break by itself."""
+"""The extra penalty for blaming an operation, which is not a component that could break by itself."""
 
 FAVOUR_NATS = 3.0
-"""What the verdict of the last scan is worth in this one: two explanations that are as good do not take turns."""
+"""The bonus for the previous scan's result, so that two equally good explanations do not alternate."""
 
 RANK = {kind: rank for rank, kind in enumerate(KINDS)}
 
 CONNECTIONS: tuple[str | None, ...] = (None, str(Connection.FRESH), str(Connection.POOLED))
-"""Index of the connection axis; None is both."""
+"""The values along the connection axis; None means both."""
 
 OPERATIONS: tuple[str | None, ...] = (None, *SIDES)
-"""Index of the side axis; None is both."""
+"""The values along the side (read, write) axis; None means both."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Explanation:
-    """A node of the cube, perhaps refined, and what was seen of it within the scan."""
+    """A scope blamed for failures, with its counts and gain in this scan.
+
+    It is a cube node, optionally narrowed to one connection type or one side (read or write).
+    """
 
     node: int
     kind: str
@@ -78,7 +86,7 @@ Peel = tuple[Explanation, ...]
 def mask_of(
     cube: Cube, places: NDArray[np.int32], node: int, connection: str | None, side: str | None
 ) -> NDArray[np.bool_]:
-    """Which of ``places`` an explanation covers."""
+    """Return a boolean mask of the ``places`` (path indices) that lie within an explanation's scope."""
     mask = cube.covered(node, places)
     if connection is not None:
         mask &= cube.fresh[places] == (connection == Connection.FRESH)
@@ -90,7 +98,7 @@ def mask_of(
 def answered_for(
     cube: Cube, places: NDArray[np.int32], node: int, connection: str | None, side: str | None
 ) -> NDArray[np.bool_]:
-    """What an explanation covers, and what follows from it: a request of several partitions is as ill as the worst of them."""
+    """Return :func:`mask_of` plus the multi-partition requests that a failure of this scope would also break."""
     mask = mask_of(cube, places, node, connection, side)
     family, values = cube.nodes[node]
     if family == "partition":
@@ -103,7 +111,7 @@ def answered_for(
 
 
 class Scan:
-    """One scan over counts per place; built anew for each evaluation."""
+    """One scan over the failure and attempt counts of each path; a new one is built for every evaluation."""
 
     def __init__(
         self,
@@ -117,7 +125,11 @@ class Scan:
         favoured: Collection[int] = (),
         unasked: Collection[str] = (),
     ) -> None:
-        """``meanwhile``: the attempts between the first failure and the last; ``favoured`` nodes were the last verdict; the kinds ``unasked`` are no explanation now."""
+        """Precompute the counts and penalties of all nodes.
+
+        ``meanwhile`` counts the attempts between the first failure and the last. ``favoured`` nodes were the previous
+        result. Scope kinds in ``excluded_kinds`` cannot be chosen.
+        """
         self.cube, self.p0, self._favoured = cube, allowed, list(favoured)
         self._unasked = [RANK[kind] for kind in unasked]
         self.places, self.f, self.n = places, failures, attempts
@@ -131,36 +143,49 @@ class Scan:
         self._penalty = self._costs()
 
     def explain(self) -> Peel:
-        """The set of explanations with the largest total gain, best explanation first. Each node is named once: it is one incident."""
-        peels = [self._peel(), self._peel(contrast=True)]
-        if peels[0]:
-            peels += self._alternatives(peels[0][0].node)
-        peels += [self._settled(peel) for peel in peels if len(peel) > 1]
-        best = max(peels, key=self._total)
-        named: dict[int, Explanation] = {}
-        for plain in (self._plainly(e) for e in best if not self._follows(e, best)):
-            named.setdefault(plain.node, plain)
-        return tuple(named.values())
+        """Return the set of explanations with the largest total gain, best first.
 
-    def _total(self, peel: Peel) -> float:
-        """What a set is worth. The last verdict is favoured once, and only as a whole: five services that fail are then one region."""
-        last = {node for node in self._favoured if self._all[0][node, 0, 0]}
-        named = [e.node for e in peel]
-        gain = sum(e.gain for e in peel) - FAVOUR_NATS * sum(node in last for node in named)
-        return gain + FAVOUR_NATS * last.issubset(named)
+        Each node appears at most once, because it corresponds to one incident.
+        """
+        solutions = [self._peel(), self._peel(contrast=True)]
+        if solutions[0]:
+            solutions += self._alternatives(solutions[0][0].node)
+        solutions += [self._settled(solution) for solution in solutions if len(solution) > 1]
+        best = max(solutions, key=self._total)
+        by_node: dict[int, Explanation] = {}
+        for simplified in (self._plainly(e) for e in best if not self._follows(e, best)):
+            by_node.setdefault(simplified.node, simplified)
+        return tuple(by_node.values())
+
+    def _total(self, solution: Peel) -> float:
+        """Return a set's total gain.
+
+        The bonus for the previous result applies once, and only if the set includes all of it. That lets one region
+        replace five failing services.
+        """
+        previous = {node for node in self._favoured if self._all[0][node, 0, 0]}
+        named = [e.node for e in solution]
+        gain = sum(e.gain for e in solution) - FAVOUR_NATS * sum(node in previous for node in named)
+        return gain + FAVOUR_NATS * previous.issubset(named)
 
     def _plainly(self, e: Explanation) -> Explanation:
-        """As people say it: the region fails writes, not the operation ``write``; a service, not its only table or all of a zone."""
+        """Restate an explanation as people would put it.
+
+        The operation ``write`` becomes the region's writes. A service's only table, or a zone with only one service,
+        becomes that service.
+        """
         family, values = self.cube.nodes[e.node]
         attempts = self._all[1][:, 0, 0]
-        alike: list[int] = []
+        equivalents: list[int] = []
         if family == "table" and "/" in values[0]:
-            alike = [self.cube.node(("service", (values[0].partition("/")[0],)))]
+            equivalents = [self.cube.node(("service", (values[0].partition("/")[0],)))]
         elif family == "zone":
-            alike = [
-                i for i, (kind, its) in enumerate(self.cube.nodes) if (kind, its[0]) == ("zone_service", values[0])
+            equivalents = [
+                i
+                for i, (kind, node_values) in enumerate(self.cube.nodes)
+                if (kind, node_values[0]) == ("zone_service", values[0])
             ]
-        for node in alike:
+        for node in equivalents:
             if node != NOWHERE and attempts[node] == attempts[e.node]:
                 return replace(e, node=node, kind=self.cube.nodes[node][0])
         region = self.cube.node(("region", (self.cube.region,)))
@@ -169,7 +194,7 @@ class Scan:
         return replace(e, node=region, kind="region", side="write")
 
     def _follows(self, e: Explanation, among: Peel) -> bool:
-        """Whether all that fails within an operation is requests that another explanation answers for."""
+        """Return whether ``e`` is an operation whose failures are all accounted for by one other explanation."""
         if e.kind != LOGICAL:
             return False
         failed = self.places[self._mask(e) & (self.f > 0)]
@@ -177,56 +202,57 @@ class Scan:
         return any(bool(mask.all()) for mask in others)
 
     def gain_of(self, node: int, connection: str | None, side: str | None) -> float:
-        """What an explanation is worth on all attempts of this scan."""
+        """Return an explanation's gain over all attempts of this scan."""
         inside = mask_of(self.cube, self.places, node, connection, side)
         gain, _, _ = self._worth(inside, node, CONNECTIONS.index(connection), OPERATIONS.index(side))
         return gain
 
     def _alternatives(self, first: int) -> list[Peel]:
-        """Peels that begin with the second, the third best of single explanations."""
-        without, found = [first], list[Peel]()
-        while len(found) < ALTERNATIVES:
-            peel = self._peel(without=without)
-            if not peel:
+        """Return the results of searches that start from the second-best and third-best single explanation."""
+        without, solutions = [first], list[Peel]()
+        while len(solutions) < ALTERNATIVES:
+            solution = self._peel(without=without)
+            if not solution:
                 break
-            found.append(peel)
-            without.append(peel[0].node)
-        return found
+            solutions.append(solution)
+            without.append(solution[0].node)
+        return solutions
 
     def _peel(self, *, contrast: bool = False, without: Collection[int] = ()) -> Peel:
-        left = np.ones(len(self.places), np.bool_)
-        found: list[Explanation] = []
-        while len(found) < MOST_EXPLANATIONS and self.f[left].sum():
-            best = self._best(left, contrast=contrast, without=without if not found else ())
+        """Repeatedly pick the best explanation of the remaining attempts; the first pick may not be in ``without``."""
+        remaining = np.ones(len(self.places), np.bool_)
+        chosen: list[Explanation] = []
+        while len(chosen) < MOST_EXPLANATIONS and self.f[remaining].sum():
+            best = self._best(remaining, contrast=contrast, without=without if not chosen else ())
             if best is None or best.gain < (SPLIT_GAIN if contrast else LEAST_GAIN):
                 break
-            found.append(best)
-            left &= ~self._mask(best)
-        return tuple(found)
+            chosen.append(best)
+            remaining &= ~self._mask(best)
+        return tuple(chosen)
 
-    def _settled(self, peel: Peel) -> Peel:
-        """Each part chosen anew beside the others: the first was chosen when nobody knew of the second."""
-        parts = list(peel)
-        masks = [self._mask(e) for e in parts]
-        for i in range(len(parts)):
+    def _settled(self, solution: Peel) -> Peel:
+        """Choose each explanation again given the others, since earlier picks were made without knowing later ones."""
+        members = list(solution)
+        masks = [self._mask(e) for e in members]
+        for i in range(len(members)):
             best = self._best(~np.any(masks[:i] + masks[i + 1 :], axis=0))
             if best is not None:
-                parts[i], masks[i] = best, self._mask(best)
-        left, found = np.ones(len(self.places), np.bool_), list[Explanation]()
-        for e, mask in zip(parts, masks, strict=True):
+                members[i], masks[i] = best, self._mask(best)
+        remaining, refined = np.ones(len(self.places), np.bool_), list[Explanation]()
+        for e, mask in zip(members, masks, strict=True):
             gain, failures, attempts = self._worth(
-                mask & left, e.node, CONNECTIONS.index(e.connection), OPERATIONS.index(e.side)
+                mask & remaining, e.node, CONNECTIONS.index(e.connection), OPERATIONS.index(e.side)
             )
             if gain >= LEAST_GAIN:
-                found.append(replace(e, failures=failures, attempts=attempts, gain=gain))
-                left &= ~mask
-        return tuple(found)
+                refined.append(replace(e, failures=failures, attempts=attempts, gain=gain))
+                remaining &= ~mask
+        return tuple(refined)
 
     def _mask(self, e: Explanation) -> Mask:
         return answered_for(self.cube, self.places, e.node, e.connection, e.side)
 
     def _partition_at_fault(self, e: Explanation, left: Mask) -> Explanation:
-        """A storage node that goes on answering well for all partitions but one is not ill: that partition is."""
+        """Blame a partition instead of a storage node if the node still serves its other partitions successfully."""
         inside = left & mask_of(self.cube, self.places, e.node, e.connection, e.side) & ~self.cube.spans[self.places]
         if not self.f[inside].any():
             return e
@@ -247,21 +273,21 @@ class Scan:
             return e
         return replace(
             e, node=worst, kind="partition", failures=failures, attempts=attempts, gain=min(gain, e.gain)
-        )  # another name for it, not a better explanation
+        )  # only a more precise name, so the gain must not increase
 
     def _worth(self, inside: Mask, node: int, c: int, s: int) -> tuple[float, int, int]:
-        """Gain, failures and attempts of an explanation on the rows ``inside``."""
+        """Return the gain, failures and attempts of an explanation on the rows ``inside``."""
         f, n = int(self.f[inside].sum()), int(self.n[inside].sum())
         ratio = float(_log_ratio(np.array([float(f)]), np.array([float(n)]), self.p0)[0])
         return ratio - float(self._penalty[node, c, s]), f, n
 
     def _tables(self, left: Mask) -> tuple[Floats, Floats]:
-        """Failures and attempts of every node × connection (any, fresh, pooled) × side (any, read, write)."""
-        gone = ~left
-        if gone.any() and 2 * gone.sum() < len(gone):
-            f, n = self._count(gone)
+        """Return the remaining failures and attempts by node, connection (any, fresh, pooled) and side (any, read, write)."""
+        removed = ~left
+        if removed.any() and 2 * removed.sum() < len(removed):
+            f, n = self._count(removed)
             return self._all[0] - f, self._all[1] - n
-        return self._count(left) if gone.any() else self._all
+        return self._count(left) if removed.any() else self._all
 
     def _count(self, rows: Mask) -> tuple[Floats, Floats]:
         slots, length = self._slots[rows].ravel(), 4 * (self._size + 1)
@@ -275,9 +301,9 @@ class Scan:
         return tables[0], tables[1]
 
     def _costs(self) -> Floats:
-        """ln(elements of the family) + ln(families + 1), and the refinements; infinite for what is not asked."""
-        seen = np.bincount(self._order[(self._all[1][:, 0, 0] > 0) & (self._order >= 0)], minlength=len(KINDS))
-        base = np.log(np.maximum(seen, 1))[np.maximum(self._order, 0)] + log(len(KINDS) + 1)
+        """Return each explanation's penalty: ln(family size) + ln(families + 1) + qualifiers; infinite if excluded."""
+        family_sizes = np.bincount(self._order[(self._all[1][:, 0, 0] > 0) & (self._order >= 0)], minlength=len(KINDS))
+        base = np.log(np.maximum(family_sizes, 1))[np.maximum(self._order, 0)] + log(len(KINDS) + 1)
         base[self._order == RANK[LOGICAL]] += LOGICAL_NATS
         base[self._favoured] -= FAVOUR_NATS
         base[(self._order < 0) | np.isin(self._order, self._unasked)] = np.inf
@@ -293,10 +319,10 @@ class Scan:
         score[list(without)] = -np.inf
         if not np.isfinite(score).any():
             return None
-        # Equal scores: the kind listed first, then the plain before the refined, then the older node.
-        near = np.argwhere(score >= score.max() - 1e-6)
-        node, c, s = min(near.tolist(), key=lambda i: (self._order[i[0]], i[1] > 0, i[2] > 0, i))
-        found = Explanation(
+        # Break ties by the order of kinds, then unqualified before qualified, then the older node.
+        ties = np.argwhere(score >= score.max() - 1e-6)
+        node, c, s = min(ties.tolist(), key=lambda i: (self._order[i[0]], i[1] > 0, i[2] > 0, i))
+        best = Explanation(
             node=node,
             kind=self.cube.nodes[node][0],
             connection=CONNECTIONS[c],
@@ -305,26 +331,26 @@ class Scan:
             attempts=int(n[node, c, s]),
             gain=float(gains[node, c, s]),
         )
-        return self._partition_at_fault(found, left) if found.kind == "node" else found
+        return self._partition_at_fault(best, left) if best.kind == "node" else best
 
 
 def _xlog(x: Floats, y: Floats) -> Floats:
-    """The value of x · ln y, 0 where x is 0."""
+    """Return x · ln y, or 0 where x is 0."""
     return np.asarray(x * np.log(np.where(x > 0, y, 1.0)))
 
 
 def _log_ratio(f: Floats, n: Floats, p0: float) -> Floats:
-    """Log likelihood ratio of p̂ = f/n against p0; −∞ where p̂ ≤ p0."""
+    """Return the log likelihood ratio of p̂ = f/n against p0, or −∞ where p̂ ≤ p0."""
     p = f / np.maximum(n, 1)
     ratio = _xlog(f, p / p0) + _xlog(n - f, (1 - p) / (1 - p0))
     return np.where(p > p0, ratio, -np.inf)
 
 
 def _contrast(f: Floats, n: Floats, total_f: float, total_n: float) -> Floats:
-    """Kulldorff's statistic: inside and outside apart against all alike; −∞ where inside is not the worse."""
+    """Return Kulldorff's statistic (separate ratios inside and outside against one ratio); −∞ unless inside is worse."""
     out_f, out_n = total_f - f, total_n - n
     p_in, p_out, p_all = f / np.maximum(n, 1), out_f / np.maximum(out_n, 1), total_f / max(total_n, 1)
     inside = _xlog(f, p_in) + _xlog(n - f, 1 - p_in)
     outside = _xlog(out_f, p_out) + _xlog(out_n - out_f, 1 - p_out)
-    alike = total_f * log(max(p_all, 1e-300)) + (total_n - total_f) * log(max(1 - p_all, 1e-300))
-    return np.where(p_in > p_out, inside + outside - (alike if p_all < 1 else 0.0), -np.inf)
+    pooled = total_f * log(max(p_all, 1e-300)) + (total_n - total_f) * log(max(1 - p_all, 1e-300))
+    return np.where(p_in > p_out, inside + outside - (pooled if p_all < 1 else 0.0), -np.inf)

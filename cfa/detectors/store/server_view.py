@@ -1,4 +1,4 @@
-"""The servers' own word, joined with the canaries': who is hurt, who sees it (pure).
+"""Compare the servers' own metrics with canary failures, to decide on which side a failure lies (pure).
 
 | canaries | servers say | side     | meaning                                        |
 |----------|-------------|----------|------------------------------------------------|
@@ -22,10 +22,10 @@ from fivenines_core.wire.series import FeedEntry, TargetState
 REMEMBERED_SECONDS = 60.0
 BAD_COUNT_AT_LEAST = 3
 BAD_PART_OF_CLIENTS = 0.25
-"""Servers are bad when they count at least this part of the failures that the canaries saw in the same minute."""
+"""Servers count as bad if they report at least this fraction of the failures that canaries saw in the same minute."""
 
 WELL_AFTER_SECONDS = 2.5
-"""Servers are well only by a scrape this long after the first failure: an earlier one speaks mostly of before."""
+"""Only a scrape this long after the first failure can show healthy servers; an earlier one mostly predates it."""
 
 BEFORE_SERVERS = frozenset({str(Phase.DNS), str(Phase.TLS)})
 """Phases that fail before a server can count a request."""
@@ -36,7 +36,7 @@ NEARLY_ALL = 0.9
 
 @dataclass(frozen=True, slots=True)
 class Counted:
-    """What one server counted since its last scrape."""
+    """The good and bad requests that one server counted in one series since its previous scrape."""
 
     at: float
     target: str
@@ -51,7 +51,7 @@ class Counted:
 
 
 class ServersView:
-    """Scrape states and the counts of the last minute."""
+    """The state of each scrape target, and the request counts that servers reported in the last minute."""
 
     def __init__(self) -> None:
         self.targets: dict[str, TargetState] = {}
@@ -59,90 +59,88 @@ class ServersView:
         self.heard_at: dict[str, float] = {}
 
     def take(self, entry: FeedEntry) -> None:
-        """Takes what a scrape brought: states of targets, and counts when it is of the server vantage."""
+        """Store the target states and request counts from a feed entry of server metrics."""
         for state in entry.targets:
             self.targets[state.target] = state
         for reading in entry.readings:
-            s, counts = reading.series, reading.counts
+            series, counts = reading.series, reading.counts
             bad = sum(n for outcome, n in counts.items() if outcome.is_bad)
-            target = s.router or s.node or s.host
+            target = series.router or series.node or series.host
             self.heard_at[target] = entry.received_at
             good = counts.get(Outcome.SUCCESS, 0)
-            by_router = s.node is None
+            by_router = series.node is None
             self.counted.append(
                 Counted(
                     entry.received_at,
                     target,
-                    s.zone,
-                    s.endpoint,
-                    s.table,
-                    s.partition,
+                    series.zone,
+                    series.endpoint,
+                    series.table,
+                    series.partition,
                     by_router,
                     good,
                     bad,
-                    s.software_version,
+                    series.software_version,
                 )
             )
 
     def forget(self, at: float) -> None:
-        """Drops counts older than a minute."""
+        """Drop counts older than a minute."""
         while self.counted and self.counted[0].at < at - REMEMBERED_SECONDS:
             self.counted.popleft()
 
     def about(
         self, scope: Mapping[str, str], since: float, client_failures: float, beside: Sequence[Mapping[str, str]] = ()
     ) -> Servers:
-        """What the servers within ``scope`` say of the time after ``since``; old words say nothing, nor do counts ``beside`` it."""
+        """Return the status of the servers in ``scope``, from scrapes after ``since`` and outside ``excluded_scopes``."""
         members = [t for t in self._latest() if _is_asked(t, scope)]
-        asked = [t for t in members if t.at > since]
-        if not asked:
+        scraped = [t for t in members if t.at > since]
+        if not scraped:
             return Servers(verdict="unknown", detail="not scraped since")
-        silent = sorted(t.target for t in asked if not t.up)
-        # Half of all, not of those asked so far: one slow scrape does not make the servers silent.
+        silent = sorted(t.target for t in scraped if not t.up)
+        # Require half of all targets, not of those scraped so far, so that one slow scrape does not count as silence.
         if 2 * len(silent) >= len(members):
             return Servers(
                 verdict="silent", detail=f"{_some(silent)} {'does' if len(silent) == 1 else 'do'} not answer"
             )
         bad, valid = self._counts(scope, since, beside)
-        detail = (
-            f"{len(asked) - len(silent)} of {len(asked)} answer; by their own count {bad} of {valid} requests failed"
-        )
+        detail = f"{len(scraped) - len(silent)} of {len(scraped)} answer; by their own count {bad} of {valid} requests failed"
         if bad >= max(BAD_COUNT_AT_LEAST, BAD_PART_OF_CLIENTS * client_failures):
             return Servers(verdict="bad", detail=detail)
-        known = any(t.at >= since + WELL_AFTER_SECONDS for t in asked) and (valid > 0 or not beside)
+        known = any(t.at >= since + WELL_AFTER_SECONDS for t in scraped) and (valid > 0 or not beside)
         return Servers(verdict="ok" if known else "unknown", detail=detail)
 
     def _counts(self, scope: Mapping[str, str], since: float, beside: Sequence[Mapping[str, str]]) -> tuple[int, int]:
-        """Failed and valid requests by routers' or by nodes' count, whichever knows of more failures: never their sum."""
+        """Return failed and valid requests as counted by routers or by nodes, whichever saw more failures; never both."""
         views, within = [], [c for c in self.counted if c.at > since and _matches(c, scope)]
         for other in beside:
             within = [c for c in within if not (_matches(c, other) and other.get("zone") in (None, c.zone))]
         for by_router in (True, False):
-            mine = [c for c in within if c.by_router is by_router]
-            views.append((sum(c.bad for c in mine), sum(c.bad + c.good for c in mine)))
+            selected = [c for c in within if c.by_router is by_router]
+            views.append((sum(c.bad for c in selected), sum(c.bad + c.good for c in selected)))
         return max(views)
 
     def _latest(self) -> list[TargetState]:
-        """Every target as last heard of: who brings counts is up, though nobody says so again until it changes."""
-        found = []
+        """Return each target's latest state. States are sent only on change, so newer counts show that a target is up."""
+        states = []
         for name, state in sorted(self.targets.items()):
-            heard = self.heard_at.get(name, 0.0)
-            found.append(replace(state, up=True, at=heard) if heard > state.at else state)
-        return found
+            last_seen = self.heard_at.get(name, 0.0)
+            states.append(replace(state, up=True, at=last_seen) if last_seen > state.at else state)
+        return states
 
     def state(self) -> dict[str, Any]:
-        """For the snapshot."""
+        """Return the state to store in a snapshot."""
         return {"targets": list(self.targets.values()), "counted": list(self.counted), "heard_at": dict(self.heard_at)}
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
+        """Restore the state returned by :meth:`state`."""
         self.heard_at = state["heard_at"]
         self.targets = {t.target: t for t in msgspec.convert(state["targets"], list[TargetState])}
         self.counted = deque(msgspec.convert(state["counted"], list[Counted]))
 
 
 def side_of(servers: Servers, phases: Mapping[str | None, int]) -> Side:
-    """``client``, or ``both``: see the table above. Without the servers' word the failed phases tell."""
+    """Return ``client`` or ``both`` by the module's table; without server data, the failed request phases decide."""
     if servers.verdict in ("bad", "silent"):
         return "both"
     if servers.verdict == "ok":
@@ -151,16 +149,16 @@ def side_of(servers: Servers, phases: Mapping[str | None, int]) -> Side:
 
 
 def to_be_counted(failures: int, phases: Mapping[str | None, int]) -> float:
-    """The canaries' failures that the servers' count is compared with: those that reached a server.
+    """Return the number of canary failures to compare with the servers' count: those that reached a server.
 
-    If hardly any did, all of them: else a few stray errors would make the servers bad.
+    If almost none did, return all failures, so that a few stray server errors do not mark the servers as bad.
     """
     before = _share(phases, BEFORE_SERVERS)
     return failures if before >= NEARLY_ALL else failures * (1 - before)
 
 
 def is_unanswered(phases: Mapping[str | None, int]) -> bool:
-    """Whether nearly all failures are requests without an answer."""
+    """Return whether nearly all failures are requests that got no response."""
     return _share(phases, BEFORE_AN_ANSWER) >= NEARLY_ALL
 
 

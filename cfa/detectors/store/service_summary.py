@@ -1,6 +1,7 @@
-"""What people are told first when their own service fails: where, what came back, on what question (pure).
+"""Build the headline for a failure of the user's own service: where it fails, how, and on which request (pure).
 
-``shop, az1 (10.0.1.5): HTTP 500 on POST /orders``. The incident's summary begins with it, and so do page, mail, status and console.
+For example: ``shop, az1 (10.0.1.5): HTTP 500 on POST /orders``. The incident summary starts with it, and so do pages,
+mails, the status and the console.
 """
 
 import re
@@ -16,28 +17,28 @@ ANSWERS: tuple[tuple[str, str], ...] = (
     ("connect_timeout", "no connection in time"),
     ("deadline", "no answer in time"),
 )
-"""What came back, by how the reason begins; other reasons are words already."""
+"""Descriptions by failure reason prefix; other reasons are readable as they are."""
 
 _URL = re.compile(r"(\S+) https?://[^/]+(/.*)?")
 
 
 def services_of(paths: Iterable[Path]) -> frozenset[str]:
-    """The services that failed attempts were of; none where the bundled store's were among them."""
-    found = {service_of(path.table, path.operation) for path in paths}
-    return frozenset() if None in found else frozenset(name for name in found if name)
+    """Return the services of these paths, or an empty set if any path belongs to the bundled store."""
+    services = {service_of(path.table, path.operation) for path in paths}
+    return frozenset() if None in services else frozenset(name for name in services if name)
 
 
 def what_failed(
     scope: Mapping[str, str], paths: Collection[Path], reasons: Mapping[str, int], failures: Collection[Failure]
 ) -> str:
-    """The sentence, without its figures; ``paths``: of all that failed, ``failures``: some of it, whole."""
-    worst = max(reasons, key=lambda reason: (reasons[reason], reason), default="")
-    known = next((f for f in failures if f.reason == worst), None)
-    return f"{_where(scope, paths, failures)}: {_came_back(worst, known)}{_question(failures)}"
+    """Return the headline, without statistics. ``paths`` covers all failures; ``failures`` holds some examples."""
+    top_reason = max(reasons, key=lambda reason: (reasons[reason], reason), default="")
+    example = next((f for f in failures if f.reason == top_reason), None)
+    return f"{_where(scope, paths, failures)}: {_came_back(top_reason, example)}{_question(failures)}"
 
 
 def _where(scope: Mapping[str, str], paths: Collection[Path], failures: Collection[Failure]) -> str:
-    """The service; its zone and its address where all that failed has the same."""
+    """Return the service names, plus the zone and address if all failures share them."""
     services = sorted(services_of(paths))
     name = " and ".join(services) if len(services) < 3 else f"{len(services)} services"
     if "region" in scope and len(services) > 1:
@@ -52,14 +53,14 @@ def _where(scope: Mapping[str, str], paths: Collection[Path], failures: Collecti
 def _came_back(reason: str, failure: Failure | None) -> str:
     if failure is not None and failure.status is not None and reason.startswith(("unexpected_status", "http_")):
         return f"HTTP {failure.status}"
-    return next((words for prefix, words in ANSWERS if reason.startswith(prefix)), reason.replace("_", " "))
+    return next((text for prefix, text in ANSWERS if reason.startswith(prefix)), reason.replace("_", " "))
 
 
 def _question(failures: Collection[Failure]) -> str:
-    """On what, when it is one question; else on how many."""
+    """Return " on <request>" if all failures are of one request, or else " on <n> checks"."""
     checks = {f.asked or f.endpoint for f in failures}
     if len(checks) != 1:
         return f" on {len(checks)} checks" if checks else ""
-    (asked,) = checks
-    url = _URL.fullmatch(asked)
-    return f" on {url[1]} {url[2] or '/'}" if url else f" on {asked}"
+    (request,) = checks
+    url = _URL.fullmatch(request)
+    return f" on {url[1]} {url[2] or '/'}" if url else f" on {request}"
