@@ -53,7 +53,7 @@ class OpenLoop(Generic[P]):
                 self._timer.cancel()
 
     def _turn(self, loop: asyncio.AbstractEventLoop, over: "asyncio.Future[None]") -> None:
-        """Start the due probes and set the timer for the next. A timer callback costs half as much as a sleeping task."""
+        """Start the due probes and set the timer for the next. A callback costs half as much as a sleeping task."""
         if over.done():  # cancelled just now, when this callback was already due
             return
         ready, now = self._ready, monotonic()

@@ -88,7 +88,7 @@ class TableMaker:
             return is_new, await self._until_active(monotonic() + seconds)
 
     async def look(self) -> None:
-        """Describe the table once. Raises :class:`TableFailed` if it is missing, inactive, unreachable or keyed wrongly."""
+        """Check the table once. Raises :class:`TableFailed` if it is missing, inactive, unreachable or wrongly keyed."""
         async with self._with_key():
             await self._until_active(monotonic())
 

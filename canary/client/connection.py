@@ -118,7 +118,7 @@ class HttpConnection(asyncio.Protocol):
             self._transport = None
 
     async def secure(self, tls: ssl.SSLContext, server_name: str) -> None:
-        """Upgrade the connection to TLS. Raises OSError (TLS errors included), and closes the connection on any error."""
+        """Upgrade the connection to TLS. Raises OSError (TLS errors included); any error closes the connection."""
         plain = self._transport
         if plain is None:
             raise ConnectionLost("closed")

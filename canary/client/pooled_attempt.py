@@ -29,7 +29,7 @@ class Ways(msgspec.Struct, frozen=True):
 
 
 class PooledAttempt:
-    """An attempt that is prepared before it is due, so that starting and finishing it take as little work as possible."""
+    """An attempt that is prepared before it is due, so that starting and finishing it take minimal work."""
 
     __slots__ = ("_answer", "_connection", "_ended", "_guard", "_landed", "_request", "_slot", "_ways", "began")
 

@@ -167,7 +167,7 @@ class CanaryConfig(Frozen):
         return {name: self.admin_ports[name] if name in self.admin_ports else next(free) for name in self.zones}[zone]
 
     def echoes(self, zone: str) -> dict[str, tuple[str, int]]:
-        """Return the ``/echo`` address of each zone's canary, omitting other zones that have the address of ``zone``."""
+        """Return the ``/echo`` address of each zone's canary, omitting other zones at the same address as ``zone``."""
         own = (self.admin_host, self.admin_port(zone))
         addresses = {other: (self.admin_host, self.admin_port(other)) for other in self.zones}
         addresses |= {other: host_and_port(peer, self.admin_port(other)) for other, peer in self.peers.items()}

@@ -48,7 +48,7 @@ class CollectorTlsConfig(BaseModel):
 
 
 class JetStreamConfig(NatsAccess):
-    """NATS JetStream between canaries and collectors (needs the extra ``nats``); ``canary.collectors`` is then not used."""
+    """NATS JetStream between canaries and collectors, in place of ``canary.collectors``. Needs the ``nats`` extra."""
 
     stream: str = Field("FIVENINES", pattern=r"^[A-Za-z0-9_-]{1,64}$")
     shards: int = Field(

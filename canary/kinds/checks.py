@@ -57,7 +57,10 @@ class Checks:
     async def run(
         self, check: AnyCheck, number: int, deadline: float, address: str | None = None
     ) -> tuple[Trace, Verdict]:
-        """Make one attempt by the monotonic ``deadline``, at ``address`` (``IP:port``) or the one ``number`` selects."""
+        """Make one attempt by the monotonic ``deadline``.
+
+        ``number`` selects the address in rotation, unless ``address`` (``IP:port``) names one.
+        """
         if isinstance(check, HttpCheck):
             return await self._http(check, number, deadline, address)
         trace = Trace()

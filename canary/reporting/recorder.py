@@ -130,7 +130,7 @@ class Recorder:
         self._metrics.unobserved(reason, count)
 
     def started(self, intended: float, now: float | None = None) -> float:
-        """Record the lateness of a probe that started at monotonic ``now`` (default: this moment), and return ``now``."""
+        """Record the lateness of a probe started at monotonic ``now`` (default: this moment), and return ``now``."""
         now = monotonic() if now is None else now
         self._metrics.started(max(0.0, now - intended))
         return now

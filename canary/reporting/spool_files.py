@@ -126,7 +126,7 @@ class DiskStore:
         return contents
 
     def _peek(self) -> tuple[_Segment, Frame] | None:
-        """Return the oldest unread record on disk. Files are deleted only once :meth:`bind` has recorded them as read."""
+        """Return the oldest unread record on disk. Files are deleted only once :meth:`bind` records them as read."""
         for segment in self._segments:
             if segment.read >= segment.size:
                 continue
@@ -186,7 +186,7 @@ class DiskStore:
         return self._tail
 
     def _open(self, path: Path, flags: int = 0) -> int:
-        """Open a file for writing. Fail if its directory entry cannot be synced, since its data could vanish with it."""
+        """Open a file for writing. Fail if its directory entry cannot be synced, since its data could be lost."""
         fd = os.open(path, os.O_WRONLY | os.O_CREAT | flags, 0o600)
         try:
             self._sync_names(self._folder)

@@ -68,7 +68,7 @@ def hosts(config: CanaryConfig) -> tuple[Host, ...]:
 
 
 def cells(config: CanaryConfig) -> tuple[Cell, ...]:
-    """Return a host's cells: first the tables', with endpoints alternating so each is probed evenly, then the checks."""
+    """Return a host's cells: those of tables, with endpoints alternating for even coverage, then the checks."""
     named = [
         (endpoint.name, OperationClass(operation), Connection(connection))
         for operation in (config.operations if config.endpoints else ())
@@ -81,7 +81,7 @@ def cells(config: CanaryConfig) -> tuple[Cell, ...]:
 
 
 def groups(config: CanaryConfig) -> tuple[Group, ...]:
-    """Group a host's cells by cadence, fastest first. A check runs often enough to probe each address once a cadence."""
+    """Group a host's cells by cadence, fastest first. A check probes each of its addresses once per cadence."""
     checks = {check.name: check for check in config.checks}
     by_cadence: dict[float, list[Cell]] = {}
     for cell in cells(config):

@@ -89,7 +89,7 @@ class Schedule:
         return Step(tuple(ticks), tuple(missed))
 
     def _too_late(self, lateness: float) -> int:
-        """Return how many consecutive ticks are missed if the first is ``lateness`` seconds late (a minute's at most)."""
+        """Return how many ticks in a row are missed if the first is ``lateness`` seconds late, up to a minute's."""
         if lateness < self._patience:
             return 0
         chunk = max(1, int(MISSED_CHUNK_SECONDS / self._cadence))

@@ -21,7 +21,7 @@ LATENCY_COLUMNS: tuple[str, ...] = (*(f"latency_le_{bound:g}_ms" for bound in LA
 """Column names of a count vector's latency buckets, which follow ``OUTCOME_COLUMNS``."""
 
 Tally = tuple[int, ...]
-"""``WIDTH`` integers: counts in the order of :class:`~fivenines_core.wire.observation.Outcome`, then the latency buckets."""
+"""``WIDTH`` integers: counts in the order of ``OUTCOMES``, then the latency buckets."""
 
 EMPTY: Tally = (0,) * WIDTH
 _NO_LATENCY = (0,) * BUCKETS

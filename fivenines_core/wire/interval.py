@@ -9,5 +9,5 @@ def interval_of(at: float) -> int:
 
 
 def intervals_between(start: float, end: float) -> range:
-    """Return the starts of all intervals that begin in ``[start, end)``, with ``start`` rounded down to its interval."""
+    """Return the starts of all intervals in ``[start, end)``, with ``start`` rounded down to its interval."""
     return range(interval_of(start), int(-(-end // 1)), INTERVAL_SECONDS)

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
 
 LATENCY_BOUNDS_MS: tuple[float, ...] = (1, 2, 5, 10, 20, 50, 100, 200, 500, 1000, 2000, 5000)
-"""Upper bounds of the latency buckets; one more bucket holds the rest. Chosen for DynamoDB's single-digit-ms promise."""
+"""Upper bounds of the latency buckets, suited to DynamoDB's single-digit-ms promise. One more holds the rest."""
 
 DURABILITY_GAUGES = ("store_archive_oldest_unarchived_age_seconds", "store_wal_budget_ratio")
 """A storage node's gauges of data durability. Of several samples in one scrape, the worst (highest) is used."""

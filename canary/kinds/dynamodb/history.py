@@ -30,7 +30,7 @@ _FACTS_PER_BOUND = 8
 
 
 class Fact(msgspec.Struct, frozen=True, gc=False):
-    """A write known to have taken effect ``since`` a time. If ``settled``, no write of an earlier boot can follow it."""
+    """A write known to have taken effect, and ``since`` when. If ``settled``, no earlier boot's write can follow."""
 
     version: int
     floor: int
@@ -162,7 +162,7 @@ class History:
         return wrong
 
     def _missing(self, item: _Item | None, binding: list[Fact], before: Before, *, strong: bool) -> Wrong | None:
-        """Check a read that found no item. That is valid if none is known to exist or the last write may be a delete."""
+        """Check a read that found no item: valid if none is known to exist or the last write may be a delete."""
         if item is None or not binding:
             return None
         newest = binding[-1]

@@ -67,7 +67,7 @@ class SdkStream:
                 next_at += cadence
 
     def _cell(self, number: int) -> Cell:
-        """Return the cell of call ``number``, rotating through operations, and to the next endpoint after each round."""
+        """Return the cell of call ``number``, rotating through operations and then endpoints."""
         endpoint = self._endpoints[number // len(OPERATIONS) % len(self._endpoints)]
         return Cell(0, endpoint.name, OPERATIONS[number % len(OPERATIONS)], Connection.POOLED)
 

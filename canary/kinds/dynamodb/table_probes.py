@@ -139,7 +139,7 @@ class StoreProbes:
 
     @staticmethod
     def _told(probe: Probe) -> Trace:
-        """Return a pooled attempt's trace, and break its reference cycle with the probe to spare the garbage collector."""
+        """Return a pooled attempt's trace, and break its reference cycle with the probe to save GC work."""
         pooled, probe.pooled = probe.pooled, None
         assert pooled is not None
         probe.started = pooled.began
