@@ -1,1 +1,1 @@
-"""What canaries cannot see: each watch opens incidents of its own kind."""
+"""Detectors that open incidents: from canary probes (``store``), request counts (``counters``) and fixed ``rules``."""

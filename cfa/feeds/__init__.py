@@ -1,1 +1,1 @@
-"""Where entries come from: one collector's feed, several in one order, or the ledger."""
+"""Sources of results for the alarm engine: one collector's feed, several merged, or a rebuild from the ledger."""

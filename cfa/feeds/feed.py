@@ -1,4 +1,4 @@
-"""The collector's feed and ledger over HTTP (shell)."""
+"""HTTP client for a collector's feed (its ordered stream of results) and ledger (its stored counts) (shell)."""
 
 import asyncio
 import contextlib
@@ -18,7 +18,7 @@ from fivenines_core.wire.series import FeedEntry
 from fivenines_core.wire.totals import Totals
 
 ANSWER_SECONDS = 5.0
-"""How long an answer may take beyond the wait that was asked for."""
+"""The time allowed for a response beyond the requested long-poll wait."""
 LEDGER_SECONDS = 120.0
 ANSWER_BYTES_MOST = 256 * 1024 * 1024
 
@@ -26,9 +26,9 @@ T = TypeVar("T")
 
 
 def bearer(token_file: Path | None) -> dict[str, str]:
-    """The ``Authorization`` header of a token file as it is now, so that a token may be rotated.
+    """Return the ``Authorization`` header, reading the token file each time so that the token can be rotated.
 
-    Raises ``OSError`` when there is no token yet.
+    Raises ``OSError`` if there is no token yet.
     """
     if token_file is None:
         return {}
@@ -36,52 +36,52 @@ def bearer(token_file: Path | None) -> dict[str, str]:
 
 
 class CollectorClient:
-    """A session with one collector; close it when done."""
+    """An HTTP session with one collector; close it when done."""
 
     def __init__(self, url: str, token_file: Path | None = None, tls: ssl.SSLContext | None = None) -> None:
-        """``tls``: for https addresses; none: the machine's own authorities, and no certificate of ours."""
+        """Open the session. For https, ``tls`` defaults to the system's CAs and no client certificate."""
         self._url = url.rstrip("/")
         self._token_file = token_file
         connector = aiohttp.TCPConnector(ssl=tls or True)
         self._session = aiohttp.ClientSession(connector=connector, read_bufsize=1 << 20)
 
     async def close(self) -> None:
-        """Closes the connections."""
+        """Close the connections."""
         await self._session.close()
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """``GET /v1/feed``; raises :class:`FeedUnavailable` or :class:`FeedGap`."""
+        """Long-poll ``GET /v1/feed`` for the next entries; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
         query = {"after": str(after), "limit": str(limit), "wait": f"{wait_seconds:g}"}
         return _decoded("/v1/feed", decode_feed, await self._get("/v1/feed", query, wait_seconds + ANSWER_SECONDS))
 
     async def totals(self, kind: str, start: float, end: float) -> Totals:
-        """``GET /v1/totals``: sums of the intervals that begin in ``[start, end)``; raises :class:`FeedUnavailable`."""
+        """Fetch the sums of the ledger intervals that begin in ``[start, end)``; raise :class:`FeedUnavailable`."""
         query = {"kind": kind, "start": f"{start:.0f}", "end": f"{end:.0f}"}
         return await self.ask("/v1/totals", query, LEDGER_SECONDS, Totals.decode)
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
-        """``GET /v1/unobserved``: what was not asked or not believable; raises :class:`FeedUnavailable`."""
+        """Fetch the probes that were skipped or gave no usable result; raise :class:`FeedUnavailable`."""
         query = {"start": f"{start:.0f}", "end": f"{end:.0f}"}
         return await self.ask("/v1/unobserved", query, LEDGER_SECONDS, msgspec.json.Decoder(list[UnobservedRow]).decode)
 
     async def ask(self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]) -> T:
-        """What a large answer holds; raises :class:`FeedUnavailable` or :class:`FeedGap`."""
+        """GET ``path`` and decode its large response in a thread; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
         return await asyncio.to_thread(_decoded, path, decode, await self._get(path, query, deadline_seconds))
 
     async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> bytes:
         try:
             headers = bearer(self._token_file)
             timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=2.0)
-            async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as answer:
-                body = await _limited(answer)
+            async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as response:
+                body = await _limited(response)
         except TimeoutError as error:
             raise FeedUnavailable(f"no answer within {deadline_seconds:g} s") from error
         except (aiohttp.ClientError, OSError) as error:
             raise FeedUnavailable(str(error) or type(error).__name__) from error
-        if answer.status == 410:
+        if response.status == 410:
             raise FeedGap(_oldest(body))
-        if answer.status not in (200, 204):
-            raise FeedUnavailable(f"HTTP {answer.status}: {body[:200].decode(errors='replace')}")
+        if response.status not in (200, 204):
+            raise FeedUnavailable(f"HTTP {response.status}: {body[:200].decode(errors='replace')}")
         return body
 
 

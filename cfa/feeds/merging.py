@@ -1,9 +1,9 @@
-"""Several collectors' feeds as one: in which order entries are judged, and how that order is found again (pure).
+"""Merge several collectors' feeds into one order that can be reproduced after a restart (pure).
 
-Entries are taken by their ``received_at``. A feed that is silent is waited for, but only :data:`HOLD_SECONDS`, and one
-that is down not at all: judging goes on. So the order depends on when things arrived, and is not reproducible by itself;
-therefore it is written down, as :class:`Run` s, in the same transaction as what followed from it. After a restart the
-runs since the snapshot are followed first. ``docs/internals/decisions/0016-lanes-and-the-spool.md`` has the argument.
+Entries are ordered by ``received_at``. An idle feed is waited for, but only for :data:`HOLD_SECONDS`, and a feed that
+is down is not, so evaluation continues. The order therefore depends on arrival times. To make it reproducible it is
+journaled as :class:`Run` records, in the same transaction as its effects, and a restart first replays the runs since
+the snapshot. See ``docs/internals/decisions/0016-lanes-and-the-spool.md``.
 """
 
 from collections import deque
@@ -14,15 +14,15 @@ from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.series import FeedEntry
 
 HOLD_SECONDS = 0.2
-"""How long an entry waits for the feeds that have nothing to say."""
+"""The time for which an entry is held back in case an idle feed delivers an earlier one."""
 
 FOLLOW_SECONDS = 10.0
-"""How long a restarted judgement waits for a feed that it must follow; then it judges what there is, in another order."""
+"""The time that a replay waits for a feed before it gives up and merges the available entries in a new order."""
 
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """Consecutive entries of one feed. ``index``: the number, in the merged order, of the last; ``cursor``: its own one."""
+    """Consecutive entries from one feed; the last has ``index`` in the merged order and ``cursor`` in its own feed."""
 
     index: int
     feed: str
@@ -31,7 +31,7 @@ class Run:
 
 @dataclass(slots=True)
 class _Source:
-    """One feed. ``position`` and ``received_at``: cursor and time of the last entry that was judged."""
+    """One feed's buffered entries. ``position`` and ``received_at`` belong to the last entry that was merged."""
 
     name: str
     position: int = 0
@@ -41,12 +41,12 @@ class _Source:
 
     @property
     def asked(self) -> int:
-        """After which cursor to read on."""
+        """The cursor after which to continue reading."""
         return self.waiting[-1][0].cursor if self.waiting else self.position
 
 
 class Merge:
-    """The merged order, from the entry after ``index`` on. ``known``: all runs that are written down."""
+    """Produces the merged order, starting after entry ``index``. ``journaled_runs`` are all stored runs."""
 
     def __init__(
         self, feeds: Sequence[str], known: Iterable[Run], *, index: int, received_at: float, at: float
@@ -63,33 +63,33 @@ class Merge:
             if run.index <= index and run.feed in self._sources:
                 self._sources[run.feed].position = run.cursor
         if not known and index:
-            self._sources[feeds[0]].position = index  # there was one feed until now
+            self._sources[feeds[0]].position = index  # until now there was only one feed
 
     def asked(self, feed: str) -> int:
-        """After which cursor the feed is to be read."""
+        """Return the cursor after which to read ``feed`` next."""
         return self._sources[feed].asked
 
     def waiting(self, feed: str) -> int:
-        """How many of its entries wait."""
+        """Return the number of entries from ``feed`` that are waiting to be merged."""
         return len(self._sources[feed].waiting)
 
     def arrived(self, feed: str, entries: Iterable[FeedEntry], at: float) -> None:
-        """The feed answered."""
+        """Buffer the entries that ``feed`` returned at time ``at``, and mark it as up."""
         source = self._sources[feed]
         source.up = True
         source.waiting.extend((entry, at) for entry in entries)
 
     def down(self, feed: str) -> None:
-        """The feed does not answer."""
+        """Mark ``feed`` as not responding."""
         self._sources[feed].up = False
 
     @property
     def all_down(self) -> bool:
-        """Nobody answers."""
+        """True if no feed is responding."""
         return not any(source.up for source in self._sources.values())
 
     def jumped(self, feed: str, oldest: int) -> None:
-        """What was asked for is gone: the feed goes on at ``oldest``, later than ours, or earlier when it is another ledger."""
+        """Continue ``feed`` at ``oldest`` because the requested entries are gone; in a new ledger that may be earlier."""
         source = self._sources[feed]
         source.position = oldest - 1
         source.waiting.clear()
@@ -97,9 +97,12 @@ class Merge:
             self._abandon()
 
     def take(self, limit: int, at: float) -> list[FeedEntry]:
-        """The next entries in the merged order, numbered by it; their times go back only when a collector's clock was set back."""
-        taken: list[FeedEntry] = []
-        while len(taken) < limit and (source := self._next(at)) is not None:
+        """Return up to ``limit`` entries, renumbered in merged order.
+
+        Their times go backwards only if a collector's clock was set back.
+        """
+        merged: list[FeedEntry] = []
+        while len(merged) < limit and (source := self._next(at)) is not None:
             entry, _ = source.waiting.popleft()
             self.index += 1
             source.position = entry.cursor
@@ -107,22 +110,25 @@ class Merge:
             source.received_at = entry.received_at
             self._received_at = entry.received_at if was_set_back else max(self._received_at, entry.received_at)
             self._note(source.name, entry.cursor)
-            taken.append(replace(entry, cursor=self.index, received_at=self._received_at))
-        return taken
+            merged.append(replace(entry, cursor=self.index, received_at=self._received_at))
+        return merged
 
     def ready_at(self) -> float | None:
-        """When something can be taken though nothing more arrives; None: not before something does."""
+        """Return when to try merging again even if nothing more arrives, or None if that would be pointless."""
         if self._script:
             return self._follow_until
         arrivals = [source.waiting[0][1] for source in self._sources.values() if source.waiting]
         return min(arrivals) + HOLD_SECONDS if arrivals else None
 
     def journal(self) -> tuple[int | None, tuple[Run, ...]]:
-        """Since the last call: after which index what is written down is not what was judged (None: it is), and the new runs."""
-        told = self._abandoned, tuple(self._runs)
+        """Return and clear the journal changes since the last call.
+
+        These are the index after which the stored runs are invalid (None if all are valid), and the new runs.
+        """
+        changes = self._abandoned, tuple(self._runs)
         self._abandoned = None
         self._runs.clear()
-        return told
+        return changes
 
     def _note(self, feed: str, cursor: int) -> None:
         if self._runs and self._runs[-1].feed == feed:
@@ -143,7 +149,7 @@ class Merge:
         return None if silent and at < first.waiting[0][1] + HOLD_SECONDS else first
 
     def _followed(self, at: float) -> _Source | None:
-        """The feed that was next in the earlier life; drops the script when it is at its end, or cannot be followed."""
+        """Return the feed that came next before the restart; end the replay if it is complete or cannot continue."""
         while self._script and self.index >= self._script[0].index:
             self._script.popleft()
         if not self._script:

@@ -1,4 +1,4 @@
-"""What a feed is: entries in an order, and what it says when there are none (pure)."""
+"""Define the interface and errors of a feed, the ordered stream of results that a collector serves (pure)."""
 
 from dataclasses import dataclass
 from typing import Protocol
@@ -7,11 +7,11 @@ from fivenines_core.wire.series import FeedEntry
 
 
 class FeedUnavailable(Exception):
-    """The collector did not answer, or not with a feed; the text says why."""
+    """The collector did not respond, or its response was invalid; the message gives the reason."""
 
 
 class FeedGap(Exception):
-    """The entries after the cursor are no longer kept; ``oldest`` is the first that is."""
+    """The entries after the cursor are no longer retained; ``oldest`` is the first that is."""
 
     def __init__(self, oldest: int) -> None:
         super().__init__(f"the collector's oldest entry is {oldest}")
@@ -19,16 +19,16 @@ class FeedGap(Exception):
 
 
 class Feed(Protocol):
-    """Where entries come from."""
+    """A source of feed entries."""
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """Entries after the cursor, oldest first; raises :class:`FeedUnavailable` or :class:`FeedGap`."""
+        """Return entries after the cursor, oldest first; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class FeedState:
-    """Whether a collector feeds us: since when it does, or does not (UTC epoch seconds), and why not (``error``)."""
+    """The health of one collector's feed: ``ok`` or not, ``since`` when (UTC epoch seconds), and any ``error``."""
 
     url: str
     ok: bool

@@ -1,8 +1,8 @@
-"""Feed entries out of the ledger's five-minute intervals, for times of which the feed is no longer kept (pure).
+"""Rebuild feed entries from the ledger's five-minute counts, for periods that the feed no longer retains (pure).
 
-Failures are kept whole and stand at their own time, on their own path. What was only counted (successes; failures of customers
-and servers without details) is spread evenly over its interval in steps of two seconds: so a burst within five minutes, silence
-of a host within them, and when exactly a server began to fail, are not in what comes out.
+Failures stored with full details keep their own time and path. Results that were only counted (successes, and customer
+and server failures without details) are spread evenly over their interval in two-second steps. The rebuilt feed
+therefore does not show bursts or host silences within an interval, or exactly when a server began to fail.
 """
 
 from collections import defaultdict
@@ -18,7 +18,7 @@ from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 STEP_SECONDS = 2
 _STEPS = INTERVAL_SECONDS // STEP_SECONDS
 _STRIDE = 61
-"""Has no divisor in common with the number of steps."""
+"""The phase offset between series, coprime with the number of steps."""
 _Counts = dict[Outcome, int]
 
 
@@ -29,49 +29,50 @@ def _said(at: float, host: str, zone: str, vantage: Vantage, **what: Any) -> Fee
 def rebuilt(
     start: int, rows: Sequence[IntervalRow], failures: Sequence[FailureRow], spans: Iterable[HealthSpan]
 ) -> list[FeedEntry]:
-    """The entries of the interval ``start``, in order of time; their cursors are 0 (:class:`Numbered` gives others)."""
+    """Return the entries of the interval at ``start`` in time order, with cursor 0; see :class:`Numbered`."""
     counts: dict[Series, _Counts] = defaultdict(dict)
     for row in rows:
         for outcome, count in row.counts.items():
             counts[row.series][outcome] = counts[row.series].get(outcome, 0) + count
-    said = [_failed(one, counts) for one in failures]
-    said += [_health(one) for one in spans if start <= one.since < start + INTERVAL_SECONDS]
-    said += _spread(start, counts)
-    return sorted(said, key=lambda one: one.received_at)
+    entries = [_failed(failure, counts) for failure in failures]
+    entries += [_health(span) for span in spans if start <= span.since < start + INTERVAL_SECONDS]
+    entries += _spread(start, counts)
+    return sorted(entries, key=lambda entry: entry.received_at)
 
 
 def _failed(row: FailureRow, counts: dict[Series, _Counts]) -> FeedEntry:
-    """A whole failure, which is taken out of what was counted of its series."""
-    seen = row.observation
+    """Return the entry for a detailed failure, and subtract that failure from its series' ``counts``."""
+    observation = row.observation
     series = _series_of(row, counts)
-    left = counts.get(series, {})
-    if left.get(seen.outcome, 0) > 0:
-        left[seen.outcome] -= 1
-    reading = Reading(series=series, at=int(seen.at), counts={seen.outcome: 1}, failures=(seen,))
-    return _said(max(row.received_at, seen.at), row.host, row.zone, row.vantage, readings=(reading,))
+    remaining = counts.get(series, {})
+    if remaining.get(observation.outcome, 0) > 0:
+        remaining[observation.outcome] -= 1
+    reading = Reading(series=series, at=int(observation.at), counts={observation.outcome: 1}, failures=(observation,))
+    return _said(max(row.received_at, observation.at), row.host, row.zone, row.vantage, readings=(reading,))
 
 
 def _series_of(row: FailureRow, counts: dict[Series, _Counts]) -> Series:
-    """The counted series that a failure is of; one made of what it says itself when none fits."""
-    seen = row.observation
-    wanted = (row.host, row.vantage, seen.operation, seen.table)
-    fitting = [
+    """Return the counted series that best matches a failure, or else one built from the failure's own fields."""
+    observation = row.observation
+    wanted = (row.host, row.vantage, observation.operation, observation.table)
+    matches = [
         series
-        for series, left in counts.items()
-        if (series.host, series.vantage, series.operation, series.table) == wanted and left.get(seen.outcome, 0) > 0
+        for series, remaining in counts.items()
+        if (series.host, series.vantage, series.operation, series.table) == wanted
+        and remaining.get(observation.outcome, 0) > 0
     ]
-    place = (seen.endpoint, seen.connection, seen.partition, seen.router)
-    fitting.sort(
+    dimensions = (observation.endpoint, observation.connection, observation.partition, observation.router)
+    matches.sort(
         key=lambda s: (
-            -sum(a == b for a, b in zip((s.endpoint, s.connection, s.partition, s.router), place, strict=True))
+            -sum(a == b for a, b in zip((s.endpoint, s.connection, s.partition, s.router), dimensions, strict=True))
         )
     )
-    if fitting:
-        return fitting[0]
+    if matches:
+        return matches[0]
     return Series(
-        vantage=row.vantage, host=row.host, zone=row.zone, operation=seen.operation, table=seen.table,
-        endpoint=seen.endpoint, connection=seen.connection, partition=seen.partition, router=seen.router,
-        router_zone=seen.router_zone, node=seen.node, node_zone=seen.node_zone,
+        vantage=row.vantage, host=row.host, zone=row.zone, operation=observation.operation, table=observation.table,
+        endpoint=observation.endpoint, connection=observation.connection, partition=observation.partition, router=observation.router,
+        router_zone=observation.router_zone, node=observation.node, node_zone=observation.node_zone,
     )  # fmt: skip
 
 
@@ -81,39 +82,39 @@ def _health(span: HealthSpan) -> FeedEntry:
 
 
 def _spread(start: int, counts: dict[Series, _Counts]) -> list[FeedEntry]:
-    """What was counted, step by step and host by host."""
-    found = []
+    """Spread the counts evenly over the interval, as one entry per step and host."""
+    entries = []
     hosts: dict[tuple[str, str, Vantage], list[tuple[Series, _Counts, int]]] = defaultdict(list)
-    for number, (series, left) in enumerate(counts.items()):
-        phase = number * _STRIDE % _STEPS  # else all series with few counts would have theirs at the same moments
-        hosts[series.host, series.zone, series.vantage].append((series, left, phase))
+    for number, (series, remaining) in enumerate(counts.items()):
+        phase = number * _STRIDE % _STEPS  # otherwise all series with low counts would report in the same steps
+        hosts[series.host, series.zone, series.vantage].append((series, remaining, phase))
     for step in range(_STEPS):
         at = start + step * STEP_SECONDS
-        for (host, zone, vantage), mine in hosts.items():
+        for (host, zone, vantage), host_series in hosts.items():
             readings = tuple(
-                Reading(series=series, at=at, counts=share)
-                for series, left, phase in mine
-                if (share := _share(left, step, phase))
+                Reading(series=series, at=at, counts=step_counts)
+                for series, remaining, phase in host_series
+                if (step_counts := _share(remaining, step, phase))
             )
             if readings:
-                found.append(_said(at + 1.0, host, zone, vantage, readings=readings))
-    return found
+                entries.append(_said(at + 1.0, host, zone, vantage, readings=readings))
+    return entries
 
 
 def _share(counts: _Counts, step: int, phase: int) -> _Counts:
-    shares = {o: (n * (step + 1) + phase) // _STEPS - (n * step + phase) // _STEPS for o, n in counts.items()}
-    return {outcome: n for outcome, n in shares.items() if n}
+    portions = {o: (n * (step + 1) + phase) // _STEPS - (n * step + phase) // _STEPS for o, n in counts.items()}
+    return {outcome: n for outcome, n in portions.items() if n}
 
 
 class Numbered:
-    """Gives entries from anywhere cursors that grow and times that never go back, as the feed promises."""
+    """Assigns increasing cursors and non-decreasing times to entries from any source, as a feed guarantees."""
 
     def __init__(self) -> None:
         self._cursor = 0
         self._at = 0.0
 
     def next(self, entry: FeedEntry) -> FeedEntry:
-        """The entry with the next number."""
+        """Return the entry with the next cursor."""
         self._cursor += 1
         self._at = max(self._at, entry.received_at)
         return replace(entry, cursor=self._cursor, received_at=self._at)

@@ -1,4 +1,7 @@
-"""Reads the feeds of several collectors at the same time and hands out their entries in one order (shell)."""
+"""Read several collectors' feeds concurrently and serve their entries as one ordered feed (shell).
+
+This module does the polling and retries; :mod:`cfa.feeds.merging` decides the order.
+"""
 
 import asyncio
 import contextlib
@@ -20,7 +23,7 @@ BACKOFF_SECONDS = (0.2, 0.5, 1.0, 2.0)
 
 
 class MergedFeed:
-    """A feed (:class:`cfa.feeds.port.Feed`) made of several, by URL. Its cursors number the merged order."""
+    """A :class:`cfa.feeds.port.Feed` that merges several feeds, keyed by URL. Its cursors number the merged order."""
 
     def __init__(
         self,
@@ -45,21 +48,21 @@ class MergedFeed:
         return Merge(tuple(self._feeds), self._known, index=index, received_at=received_at, at=self._monotonic())
 
     def resume(self, index: int, received_at: float) -> None:
-        """Go on after the entry ``index``, as the runs that are written down say."""
+        """Continue after the entry ``index``, replaying the journaled order."""
         self._merge = self._merge_from(index, received_at)
 
     def journal(self) -> tuple[int | None, tuple[Run, ...]]:
-        """What is to be written down with the next commit: after which index to forget earlier runs first, and the new runs."""
+        """Return the changes for the next commit: the index after which to delete stored runs, and the new runs."""
         return self._merge.journal()
 
     def states(self) -> list[FeedState]:
-        """Who feeds us, and who does not."""
+        """Return the health of each collector's feed."""
         return list(self._states.values())
 
     def _note(self, name: str, error: str | None) -> None:
-        known = self._states[name]
-        changed = known.since is None or known.ok != (error is None)
-        since = self._clock() if changed else known.since
+        previous = self._states[name]
+        changed = previous.since is None or previous.ok != (error is None)
+        since = self._clock() if changed else previous.since
         self._states[name] = FeedState(name, ok=error is None, since=since, error=error)
 
     async def close(self) -> None:
@@ -69,12 +72,12 @@ class MergedFeed:
         await asyncio.gather(*self._tasks, return_exceptions=True)
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
-        """The next entries of all; raises :class:`FeedUnavailable` when nobody answers."""
+        """Return the next merged entries; raise :class:`FeedUnavailable` if no collector responds."""
         if after != self._merge.index:
             raise FeedUnavailable(f"entry {after} was asked for, the merged feed is at {self._merge.index}")
         if not self._tasks:
             self._tasks = [asyncio.create_task(self._follow(name, feed)) for name, feed in self._feeds.items()]
-        ends = self._monotonic() + wait_seconds
+        deadline = self._monotonic() + wait_seconds
         while True:
             self._news.clear()
             now = self._monotonic()
@@ -83,9 +86,9 @@ class MergedFeed:
                 return entries
             if self._merge.all_down:
                 raise FeedUnavailable(self._problem)
-            if now >= ends:
+            if now >= deadline:
                 return []
-            await self._wait(min(ends, self._merge.ready_at() or ends) - now)
+            await self._wait(min(deadline, self._merge.ready_at() or deadline) - now)
 
     async def _wait(self, seconds: float) -> None:
         with contextlib.suppress(TimeoutError):
@@ -93,7 +96,7 @@ class MergedFeed:
                 await self._news.wait()
 
     async def _follow(self, name: str, feed: Feed) -> None:
-        """One feed, for ever."""
+        """Poll one feed until cancelled, backing off after errors."""
         failures = 0
         while True:
             while self._merge.waiting(name) >= WAITING_MOST:

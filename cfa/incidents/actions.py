@@ -40,7 +40,7 @@ class Action:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recorded:
-    """A journaled action: its sequence ``number``, the feed entry it came ``after``, and its time (collector's clock)."""
+    """A journaled action: its ``number``, the feed entry it came ``after``, and its time (collector's clock)."""
 
     number: int
     after: int

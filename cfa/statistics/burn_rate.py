@@ -15,7 +15,7 @@ from cfa.statistics.windows import BAD, GOOD, Windows
 
 
 def severities(windows: Windows, allowed: NDArray[np.float64], rules: Sequence[Rule]) -> NDArray[np.int8]:
-    """Return a ``[node, side]`` array with 2 where a page rule is met, 1 where only a ticket rule is, and 0 elsewhere."""
+    """Return a ``[node, side]`` array: 2 where a page rule is met, 1 where only a ticket rule is, and 0 elsewhere."""
     levels = np.zeros((len(allowed), 2), np.int8)
     for rule in rules:
         met = _burns(windows, allowed, rule.long_seconds, rule.burn_rate)

@@ -117,7 +117,7 @@ def _first_second(goods: list[int], bads: list[int], last: int) -> int:
 
 
 def budget_burned(failures: int, attempts: int, allowed: float, region_rate: float) -> float:
-    """Return the fraction of the region's 30-day budget that these failures cost, at ``region_rate`` attempts a second."""
+    """Return the fraction of the region's 30-day budget that the failures cost, at ``region_rate`` attempts/s."""
     budget = allowed * max(region_rate, 1e-9) * BUDGET_PERIOD_SECONDS
     return max(0.0, failures - allowed * attempts) / budget
 

@@ -7,7 +7,7 @@ from typing import Any
 from prometheus_client.core import Metric
 
 Values = Mapping[Any, float | None] | float | None
-"""One value, or a mapping from a label value (or a tuple of them) to a value. None means unknown and yields no sample."""
+"""One value, or values keyed by a label value (or a tuple of them). None means unknown and yields no sample."""
 
 
 def _family(kind: str, name: str, text: str, values: Values, *labels: str) -> Metric:

@@ -38,7 +38,7 @@ def by_kind(counts: Mapping[Outcome, int]) -> tuple[int, int, int]:
 
 @dataclass(frozen=True, slots=True)
 class Resolution:
-    """The layout of one ring buffer: its bucket width in seconds and the windows it serves (indices into ``WINDOWS``)."""
+    """One ring buffer's bucket width in seconds and the windows it serves (indices into ``WINDOWS``)."""
 
     seconds: int
     windows: tuple[int, ...]

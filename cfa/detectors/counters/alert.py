@@ -1,4 +1,7 @@
-"""One incident of tables while it lasts: which rows, since when, how much, how calm it has become (pure)."""
+"""Track one alert of the counter detector: its failing rows, start time, counts and signs of recovery (pure).
+
+A row is one table's reads or writes, and a tick is one ten-second evaluation.
+"""
 
 from dataclasses import dataclass, field, fields
 from itertools import pairwise
@@ -21,7 +24,14 @@ MANY_ROWS = 50_000
 
 @dataclass(slots=True, kw_only=True)
 class Case:
-    """``rows`` are of tables. ``good``, ``bad``: since the change; ``failing_seconds``: in how much of it something failed."""
+    """An alert on a set of table rows, with its incident once one has been opened.
+
+    ``good`` and ``bad`` count requests from the change point ``since``, and ``failing_seconds`` is the time from then
+    to the last failure. The ``calm_`` fields cover the current quiet period. ``asked_at`` is the last tick with
+    requests, ``told_at`` the time of the last event, and ``over_at`` the closing time. ``returns`` counts recurrences
+    soon after closing. ``log_m``, ``log_a`` and ``log_e`` are the strongest row's log evidence, log threshold and their
+    difference.
+    """
 
     vantage: int
     kind: str
@@ -39,57 +49,60 @@ class Case:
     returns: int = 0
     over_at: float = 0.0
     is_known: bool = True
-    """Whether people were told of it, or of its cause."""
+    """True if it was reported, either as its own incident or through its cause."""
     log_e: float = 0.0
     log_m: float = 0.0
     log_a: float = 0.0
     worst: int = 0
-    """The most failures of two ticks in a row: a fail-over, which is forgiven."""
+    """The most failures in two consecutive ticks, which are discounted as a possible fail-over."""
     lately: int = 0
-    """Those of the last tick."""
+    """The failures in the latest tick."""
     spell_at: float = 0.0
     failed_at: float = 0.0
-    """When the failures of now began, after a pause or after those that another incident explains, and when the last was."""
+    """The time of the last failure.
+
+    ``spell_at`` is when the current failures began, after a pause or after failures that another incident explains.
+    """
     tail: int = 0
-    """Successes since the last failure."""
+    """The successes since the last failure."""
     incident: Incident | None = None
     children: list[str] = field(default_factory=list)
 
     @property
     def attempts(self) -> int:
-        """Good and bad from the change to the last failure."""
+        """The number of requests from the change point to the last failure."""
         return self.good + self.bad - self.tail
 
     @property
     def share(self) -> float:
-        """Failures of attempts."""
+        """The fraction of those requests that failed."""
         return self.bad / self.attempts if self.bad else 0.0
 
     def subjects(self) -> Rows:
-        """The tables."""
+        """Return the subject numbers of the alert's tables."""
         return distinct(self.rows // 2)
 
     def widen(self, rows: Rows, fleet: Fleet) -> None:
-        """More rows fail: what they have had since the change counts too."""
-        more = minus(rows, self.rows)
-        if len(more):
-            self.rows = union(self.rows, more)
-            found = self._slots(more, fleet)
-            first = change_point([(good, bad) for _, good, bad in found], fleet.tables.allowed(more))
-            self._add([slot for slot in found if slot[0] >= min(self.since, found[first][0] if found else self.since)])
+        """Add ``rows`` to the alert, including their counts since the change point."""
+        new_rows = minus(rows, self.rows)
+        if len(new_rows):
+            self.rows = union(self.rows, new_rows)
+            slots = self._slots(new_rows, fleet)
+            first = change_point([(good, bad) for _, good, bad in slots], fleet.tables.allowed(new_rows))
+            self._add([slot for slot in slots if slot[0] >= min(self.since, slots[first][0] if slots else self.since)])
 
     def recount(self, fleet: Fleet, *, after: float, since: float | None = None) -> None:
-        """Since when, and how much since: ``since`` if that is known, else from the slots of the last hour after ``after``."""
-        found = [slot for slot in self._slots(self.rows, fleet) if slot[0] >= (since or after)]
+        """Recount from ``since`` or, if that is None, from the change point in the last hour's slots after ``after``."""
+        slots = [slot for slot in self._slots(self.rows, fleet) if slot[0] >= (since or after)]
         if since is None:
-            found = found[change_point([(good, bad) for _, good, bad in found], fleet.tables.allowed(self.rows)) :]
-            found = found[last_spell(found) :]
+            slots = slots[change_point([(good, bad) for _, good, bad in slots], fleet.tables.allowed(self.rows)) :]
+            slots = slots[last_spell(slots) :]
         self.good = self.bad = 0
-        self._add(found)
+        self._add(slots)
 
     @staticmethod
     def _slots(rows: Rows, fleet: Fleet) -> list[tuple[int, int, int]]:
-        # what hits very many at once has just begun; an hour of all of them would take a second to add up
+        # A failure of very many rows has only just begun, and summing an hour of all of them would take a second.
         return list(fleet.tables.rings.lately(rows, HOUR + 1 if len(rows) <= MANY_ROWS else 1))
 
     def _add(self, slots: list[tuple[int, int, int]]) -> None:
@@ -103,7 +116,7 @@ class Case:
             self.failing_seconds = max(self.failing_seconds, failing[-1] - self.since + TICK_SECONDS)
 
     def follow(self, tick: Tick) -> tuple[int, int]:
-        """Counts a tick; what the rows had in it."""
+        """Add a tick's counts for the alert's rows, and return them as (good, bad)."""
         good, bad = tick.had(self.rows)
         self.good, self.bad = self.good + good, self.bad + bad
         self.worst, self.lately = max(self.worst, self.lately + bad), bad
@@ -121,49 +134,50 @@ class Case:
         self.failed_at = at
 
     def burned(self, fleet: Fleet) -> float:
-        """The part of its tables' 30-day budget that is gone since the change, at the present rate of requests."""
+        """Return the fraction of the tables' 30-day budget burned since the change point, at the current request rate."""
         rate = (self.good + self.bad) / max(self._seconds(fleet), TICK_SECONDS)
         return budget_burned(self.bad, self.attempts, fleet.tables.allowed(self.rows), rate)
 
     def foreseen(self, fleet: Fleet) -> float:
-        """The part that will be gone when someone acts.
+        """Return the fraction of the 30-day budget that will be gone when someone can act.
 
-        Outside the worst stretch only what is certain to fail counts: a few failures by chance after a fail-over are no trend.
+        Outside the worst stretch only the lower confidence bound of the failure ratio counts, so that a few chance
+        failures after a fail-over do not look like a trend.
         """
         worst = min(self.worst, self.bad)
         rest = self.attempts + self.tail - worst
-        course = Course(
+        trend = Course(
             failures=worst + (jeffreys(self.bad - worst, rest)[0] * rest if rest else 0.0),
             attempts=self.attempts + self.tail,
             tail=self.tail,
             worst=worst,
             seconds=self._seconds(fleet),
         )
-        return budget_foreseen(course, fleet.tables.allowed(self.rows))
+        return budget_foreseen(trend, fleet.tables.allowed(self.rows))
 
     def _seconds(self, fleet: Fleet) -> float:
         return (fleet.at or 0) - self.since
 
 
 def change_point(slots: list[tuple[int, int]], allowed: float) -> int:
-    """The slot from which on failures speak most against ``allowed``: the maximum of the likelihood ratio over beginnings."""
+    """Return the index of the (good, bad) slot from which the likelihood ratio against ``allowed`` is highest."""
     if not slots:
         return 0
     good, bad = (np.cumsum(np.array([slot[k] for slot in slots], np.float64)[::-1])[::-1] for k in (0, 1))
     n = np.maximum(good + bad, 1.0)
-    share = np.clip(bad / n, 1e-12, 1 - 1e-12)
-    nats = bad * np.log(share / allowed) + good * np.log((1 - share) / (1 - allowed))
-    nats = np.where((bad > 0) & (share > allowed), nats, -np.inf)
+    ratio = np.clip(bad / n, 1e-12, 1 - 1e-12)
+    nats = bad * np.log(ratio / allowed) + good * np.log((1 - ratio) / (1 - allowed))
+    nats = np.where((bad > 0) & (ratio > allowed), nats, -np.inf)
     return int(np.argmax(nats)) if np.isfinite(nats).any() else len(slots) - 1
 
 
 def kept(case: Case) -> dict[str, Any]:
-    """For the checkpoint."""
+    """Convert an alert to plain data for a checkpoint."""
     plain = {f.name: getattr(case, f.name) for f in fields(case) if f.name not in ("rows", "incident")}
     return plain | {"rows": pack(case.rows), "incident": case.incident.to_json() if case.incident else None}
 
 
 def restored(state: dict[str, Any]) -> Case:
-    """The case of :func:`kept`."""
+    """Rebuild an alert from the result of :func:`kept`."""
     incident = Incident.from_json(state["incident"]) if state["incident"] else None
     return Case(**{**state, "rows": unpack(state["rows"]), "incident": incident})

@@ -1,4 +1,8 @@
-"""Burn rate and verdict of every row and window at a tick, in chunks that stay in the processor's cache (pure)."""
+"""Compute the burn rate and verdict of every row (a table's reads or writes) in every window (pure).
+
+This runs at each ten-second tick, vectorized in chunks that fit the CPU cache. The results serve the API and metrics
+and rank the tables of an incident.
+"""
 
 from math import log
 from typing import Any
@@ -20,13 +24,16 @@ VERDICTS: tuple[Verdict, ...] = (
     Verdict.OK,
     Verdict.BREACH,
 )
-"""By number; 0 is what nothing has been said of."""
+"""The verdicts by numeric code; 0, the arrays' initial value, is unobserved."""
 _UNOBSERVED, _NOT_ENOUGH, _OK, _BREACH = range(len(VERDICTS))
 Floats = NDArray[np.float64]
 
 
 class Assessment:
-    """``burn[window, row]`` (how many times faster than allowed; NaN: unobserved) and ``verdict[window, row]``, as of the last :meth:`take`."""
+    """The arrays ``burn[window, row]`` and ``verdict[window, row]``, as of the last :meth:`take`.
+
+    ``burn`` is the burn rate (a multiple of the allowed rate), or NaN if nothing was observed.
+    """
 
     def __init__(self) -> None:
         self.burn: NDArray[np.float32] = np.zeros((len(SEGMENTS), 0), np.float32)
@@ -34,15 +41,15 @@ class Assessment:
         self.tally: NDArray[np.int64] = np.zeros((len(SEGMENTS), len(VERDICTS)), np.int64)
 
     def take(self, rings: Rings, rows: int, level: NDArray[np.uint16], allowed: Floats) -> None:
-        """Computes everything anew from the counts."""
+        """Recompute all burn rates and verdicts; ``allowed[level[row]]`` is a row's allowed failure ratio."""
         if self.burn.shape[1] < rows:
             self.burn = np.zeros((len(SEGMENTS), rings.capacity), np.float32)
             self.verdict = np.zeros((len(SEGMENTS), rings.capacity), np.uint8)
         self.tally[:] = 0
         for begin in range(0, rows, CHUNK):
-            part = slice(begin, min(begin + CHUNK, rows))
-            p0 = allowed[level[part]] if len(allowed) > 1 else float(allowed[0])
-            self._take(rings.sums[GOOD][:, part], rings.sums[BAD][:, part], p0, part)
+            chunk = slice(begin, min(begin + CHUNK, rows))
+            p0 = allowed[level[chunk]] if len(allowed) > 1 else float(allowed[0])
+            self._take(rings.sums[GOOD][:, chunk], rings.sums[BAD][:, chunk], p0, chunk)
 
     def _take(self, good: Counts, bad: Counts, p0: Floats | float, part: slice) -> None:
         enough_at = log(2) / p0
@@ -56,53 +63,57 @@ class Assessment:
                 failed += bad[w]
                 valid += bad[w]
             verdict, burn = self.verdict[w, part], self.burn[w, part]
-            seen = valid > 0
-            verdict[:] = seen
+            observed = valid > 0
+            verdict[:] = observed
             verdict += valid >= enough_at
             if any_bad:
                 allowance = valid * p0
-                np.divide(failed, allowance, out=burn, casting="same_kind", where=seen)
+                np.divide(failed, allowance, out=burn, casting="same_kind", where=observed)
                 certain = (burn >= CERTAIN_BURN) & (failed >= CERTAIN_FAILURES)
                 np.copyto(verdict, _BREACH, where=certain)
                 over = np.flatnonzero((failed > allowance) & ~certain)
                 if len(over):
-                    odds = p0[over] if isinstance(p0, np.ndarray) else np.full(len(over), p0)
+                    allowed_ratio = p0[over] if isinstance(p0, np.ndarray) else np.full(len(over), p0)
                     verdict[over] = np.where(
-                        is_breach(failed[over], valid[over], odds), _BREACH, _NOT_ENOUGH
+                        is_breach(failed[over], valid[over], allowed_ratio), _BREACH, _NOT_ENOUGH
                     )  # fmt: skip
             else:
                 burn[:] = 0
-            if not seen.all():
-                burn[~seen] = np.nan
+            if not observed.all():
+                burn[~observed] = np.nan
             self.tally[w] += np.bincount(verdict, minlength=len(VERDICTS))
 
 
 def is_breach(failures: Counts, attempts: Counts, allowed: Floats) -> NDArray[np.bool_]:
-    """Whether :func:`cfa.statistics.objective.tail` is at most ``VERDICT_ALPHA``; failures are above their mean.
+    """Return where :func:`cfa.statistics.objective.tail` is at most ``VERDICT_ALPHA``, for failures above the mean.
 
-    Chernoff's bound, exp(−n·KL), is the cheaper and larger: what it decides is decided.
+    Chernoff's bound, exp(−n·KL), is cheaper and larger, so the tail is computed only where the bound is inconclusive.
     """
     limit = -log(VERDICT_ALPHA)
-    share = failures / attempts
+    ratio = failures / attempts
     with np.errstate(divide="ignore", invalid="ignore"):
-        rest = np.where(failures < attempts, (attempts - failures) * np.log((1 - share) / (1 - allowed)), 0.0)
-    nats = failures * np.log(share / allowed) + rest
-    found = nats >= limit
-    close = np.flatnonzero(~found & (nats >= limit - NATS_CLOSE))
+        rest = np.where(failures < attempts, (attempts - failures) * np.log((1 - ratio) / (1 - allowed)), 0.0)
+    nats = failures * np.log(ratio / allowed) + rest
+    breached = nats >= limit
+    close = np.flatnonzero(~breached & (nats >= limit - NATS_CLOSE))
     if len(close):
-        found[close] = _log_tail(failures[close], attempts[close], allowed[close]) <= -limit
-    return found
+        breached[close] = _log_tail(failures[close], attempts[close], allowed[close]) <= -limit
+    return breached
 
 
 CERTAIN_BURN, CERTAIN_FAILURES = 7.5, 10
-"""A breach without a logarithm: n·KL ≥ f·(ln b − 1) for f failures at b times the allowance, here ≥ f > ln(1 / ``VERDICT_ALPHA``) = 9.2."""
+"""Limits above which a breach is certain without computing a logarithm.
+
+For f failures at burn rate b, n·KL ≥ f·(ln b − 1). At these limits that is at least f > ln(1 / ``VERDICT_ALPHA``) =
+9.2.
+"""
 
 NATS_CLOSE = 12.0
-"""Chernoff's bound is never worse than the exact tail by more than about ln √(2πn) in the range where it matters."""
+"""The margin within which the tail is computed; Chernoff's bound is off by at most about ln √(2πn) where it matters."""
 
 
 def _log_tail(failures: Counts, attempts: Counts, allowed: Floats) -> Floats:
-    """Ln of :func:`cfa.statistics.objective.tail`."""
+    """Return the logarithm of :func:`cfa.statistics.objective.tail`, vectorized."""
     f, n = failures.astype(np.float64), attempts.astype(np.float64)
     choose = log_factorial(n) - log_factorial(f) - log_factorial(n - f)
     first = choose + f * np.log(allowed) + (n - f) * np.log1p(-allowed)
@@ -111,7 +122,7 @@ def _log_tail(failures: Counts, attempts: Counts, allowed: Floats) -> Floats:
 
 
 def most(values: NDArray[Any], k: int) -> Rows:
-    """The rows with the highest burn rate or count, highest first; those without any are left out."""
+    """Return the ``k`` rows with the highest values, highest first, omitting zeros and NaN."""
     values = np.nan_to_num(values, nan=0.0)
     k = min(k, len(values))
     if not k:

@@ -1,4 +1,8 @@
-"""Windows, evidence and assessment of one set of rows, brought forward tick by tick (pure)."""
+"""Update the rolling windows, evidence and verdicts of one set of rows at each ten-second tick (pure).
+
+A row is the reads or the writes of one table, or of a roll-up (the sum of a group or of the entire service). Tables and
+roll-ups each have their own block. A "hot" row has enough evidence to be updated even without new failures.
+"""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
@@ -16,12 +20,15 @@ from cfa.detectors.counters.rowsets import minus, union
 from cfa.statistics.packing import pack, unpack
 
 WEIGHED_MOST = 100_000
-"""So many rows are weighed in a tick. When more fail at once, they take turns: the roll-ups, of which there are few, say at once what it is."""
+"""The most rows whose evidence is updated in one tick.
+
+If more fail at once they take turns, and the few roll-ups still detect the outage immediately.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Gathered:
-    """Dense counts by kind of the ten seconds that begin at ``at``; None where there are none."""
+    """Dense (good, bad, excluded) counts for the ten seconds from ``at``; a kind without counts is None."""
 
     at: int
     counts: tuple[Counts | None, ...]
@@ -29,9 +36,9 @@ class Gathered:
 
 @dataclass(frozen=True, slots=True)
 class Weighed:
-    """Rows that failed lately or are hot: their evidence and threshold (nats), and what they had in this tick.
+    """The hot rows updated in a tick, with their log evidence, log threshold and counts in that tick.
 
-    ``in_turn``: there were too many to weigh them all.
+    ``in_turn`` means that there were too many rows to update them all.
     """
 
     rows: Rows
@@ -43,12 +50,12 @@ class Weighed:
 
     @property
     def log_e(self) -> NDArray[np.float64]:
-        """Ln of M / A: at 0 a row alone is beyond chance."""
+        """The log e-value ln(M / A); at 0 or above, a row is significant on its own."""
         return self.log_m - self.log_a
 
 
 class Block:
-    """All rows of one kind: those of tables, or those of roll-ups."""
+    """The windows, evidence and verdicts of either all table rows or all roll-up rows."""
 
     def __init__(self) -> None:
         self.rows = 0
@@ -59,42 +66,46 @@ class Block:
         self._turn = 0
 
     def reserve(self, allowed: Sequence[float]) -> None:
-        """``len(allowed)`` more rows, with the p0 of each."""
+        """Append one row for each allowed failure ratio (p0) in ``allowed``."""
         first, self.rows = self.rows, self.rows + len(allowed)
         self.rings.reserve(self.rows)
         self.detector.reserve(self.rows)
         levels = {p0: self.detector.level_of(p0) for p0 in dict.fromkeys(allowed)}
         self.detector.level[first : self.rows] = [levels[p0] for p0 in allowed]
 
-    def tick(self, now: int, gathered: Sequence[Gathered], sharers: int, false_pages_per_year: float) -> Weighed:
-        """What was gathered up to ``now``. ``sharers``: rows, here and elsewhere, that share the false pages allowed."""
+    def tick(self, now: int, slots: Sequence[Gathered], total_rows: int, false_pages_per_year: float) -> Weighed:
+        """Add the counts collected up to ``now``, update evidence and verdicts, and return the hot rows.
+
+        ``total_rows`` is the number of rows, in all blocks, that share the allowed false pages.
+        """
         self.rings.advance(now)
-        for one in gathered:
-            self.rings.add(one.at, one.counts)
-        fresh = [one for one in gathered if one.at >= now - FRESH_SECONDS - TICK_SECONDS]
-        weighed = self._weigh(total(fresh, GOOD), total(fresh, BAD), sharers, false_pages_per_year)
+        for slot in slots:
+            self.rings.add(slot.at, slot.counts)
+        fresh = [slot for slot in slots if slot.at >= now - FRESH_SECONDS - TICK_SECONDS]
+        evidence = self._weigh(total(fresh, GOOD), total(fresh, BAD), total_rows, false_pages_per_year)
         if self.rows:
             self.assessment.take(self.rings, self.rows, self.detector.level, self.detector.allowed)
-        return weighed
+        return evidence
 
-    def _weigh(self, good: Counts | None, bad: Counts | None, sharers: int, false_pages_per_year: float) -> Weighed:
+    def _weigh(self, good: Counts | None, bad: Counts | None, total_rows: int, false_pages_per_year: float) -> Weighed:
         failed = np.empty(0, np.int64) if bad is None else np.flatnonzero(bad)
-        every = union(failed, self.hot)
-        rows = self._whose_turn(every, failed)
+        due = union(failed, self.hot)
+        rows = self._whose_turn(due, failed)
         bads, goods = _at(bad, rows), _at(good, rows)
         log_m = self.detector.weigh(rows, bads, goods)
         if good is not None:
             self.detector.count(good)
-        log_a = self.threshold(rows, sharers, false_pages_per_year)
+        log_a = self.threshold(rows, total_rows, false_pages_per_year)
         keep = log_m - log_a >= HOT_LOG_E
-        in_turn = len(rows) < len(every)
+        in_turn = len(rows) < len(due)
         self.hot = union(minus(self.hot, rows), rows[keep]) if in_turn else rows[keep]
         return Weighed(rows[keep], log_m[keep], log_a[keep], bads[keep], goods[keep], in_turn)
 
     def _whose_turn(self, every: Rows, failed: Rows) -> Rows:
-        """All, or every k-th, another one each tick.
+        """Return all ``due`` rows or, if there are too many, every k-th one with an offset that rotates each tick.
 
-        The failures of those who must wait are no evidence, which only lowers states; but what they had last was a failure.
+        The failures of skipped rows add no evidence, which is safe because it only lowers states. Those rows are still
+        marked as having failed last.
         """
         turns = -(-len(every) // WEIGHED_MOST)
         if turns <= 1:
@@ -104,23 +115,23 @@ class Block:
         self.detector.failed[minus(failed, chosen)] = True
         return chosen
 
-    def threshold(self, rows: Rows, sharers: int, false_pages_per_year: float) -> NDArray[np.float64]:
-        """Ln A by the requests a second: the more of the last five minutes' and the last hour's."""
+    def threshold(self, rows: Rows, total_rows: int, false_pages_per_year: float) -> NDArray[np.float64]:
+        """Return the log threshold (ln A) of ``rows``, from the higher of their 5-minute and 1-hour request rates."""
         short, hour = (sum(self.rings.window(w, rows)[:EXCLUDED]) for w in (0, HOUR))
         rate = np.maximum(np.asarray(short) / SEGMENTS[0].seconds, np.asarray(hour) / SEGMENTS[HOUR].seconds)
-        return log_threshold(rate, sharers, false_pages_per_year)
+        return log_threshold(rate, total_rows, false_pages_per_year)
 
     def allowed(self, rows: Rows) -> float:
-        """The mean p0 of some rows."""
+        """Return the mean allowed failure ratio (p0) of ``rows``."""
         return float(self.detector.allowed[self.detector.level[rows]].mean())
 
     def arrays(self) -> list[NDArray[Any]]:
-        """The evidence, to be kept."""
+        """Return the arrays that hold the evidence, for saving."""
         detector = self.detector
         return [detector.allowed, self.hot, *(getattr(detector, name)[: self.rows] for name in Detector.ARRAYS)]
 
     def take_back(self, arrays: Iterator[NDArray[Any]]) -> None:
-        """What :meth:`arrays` gave, once all rows are reserved. An objective that has changed since is judged by from now on."""
+        """Restore :meth:`arrays` once all rows are reserved; rows whose objective has changed lose their evidence."""
         detector, allowed, hot = self.detector, next(arrays), next(arrays)
         changed = detector.allowed[detector.level[: self.rows]] != allowed[next(arrays)]
         self.hot = hot.copy()
@@ -130,24 +141,24 @@ class Block:
             self.forget(np.flatnonzero(changed))
 
     def state(self) -> dict[str, Any]:
-        """For a snapshot."""
+        """Return the state to store in a snapshot."""
         return {"arrays": [pack(array) for array in self.arrays()], "rings": self.rings.state()}
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
+        """Restore the state returned by :meth:`state`."""
         self.take_back(map(unpack, state["arrays"]))
         self.rings.load(state["rings"], self.rows)
 
     def forget(self, rows: Rows) -> None:
-        """The evidence of ``rows`` is spent."""
+        """Clear the evidence of ``rows``."""
         self.detector.forget(rows)
         self.hot = minus(self.hot, rows)
 
 
-def total(gathered: Sequence[Gathered], kind: int) -> Counts | None:
-    """The counts of one kind together; None where there are none."""
-    there = [counts for one in gathered if (counts := one.counts[kind]) is not None]
-    return sum(there[1:], there[0]) if there else None
+def total(slots: Sequence[Gathered], kind: int) -> Counts | None:
+    """Return the sum of the slots' counts of one kind, or None if there are none."""
+    present = [counts for slot in slots if (counts := slot.counts[kind]) is not None]
+    return sum(present[1:], present[0]) if present else None
 
 
 def _at(counts: Counts | None, rows: Rows) -> Counts:

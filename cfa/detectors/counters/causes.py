@@ -1,7 +1,7 @@
-"""What people were woken for already, as far as it accounts for what tables suffer (pure).
+"""Find incidents that have already paged and may explain failing tables, so that one fault pages once (pure).
 
-Canaries find an outage of a zone within seconds and name it; ten seconds later tables fail by their own counters. That is one fault,
-and one page. The incident of the tables is kept, and it is muted by the other one for as long as that explains it.
+Canaries detect and name a zone outage within seconds; ten seconds later the tables' own counters show failures too. The
+tables' incident is still recorded, but it is muted for as long as the earlier incident explains it.
 """
 
 from collections.abc import Iterable
@@ -10,13 +10,13 @@ from cfa.detectors.counters.inputs import Cause
 from cfa.incidents.incident import Incident
 
 AFTER_SECONDS = 60.0
-"""A cause accounts for tables for so long after its end: their own end takes two ticks and the calm before a close."""
+"""The time for which a closed incident remains a cause; a table's needs two ticks and a quiet period to close."""
 
 
 def causes_of(incidents: Iterable[Incident], at: float) -> tuple[Cause, ...]:
-    """Those of ``incidents`` that account for tables at ``at`` (UTC seconds), by id."""
-    found = (_cause(one) for one in incidents if _is_cause(one, at))
-    return tuple(sorted(found, key=lambda cause: cause.id))
+    """Return the ``incidents`` that count as causes at ``at`` (UTC seconds), sorted by id."""
+    causes = (_cause(incident) for incident in incidents if _is_cause(incident, at))
+    return tuple(sorted(causes, key=lambda cause: cause.id))
 
 
 def _is_cause(incident: Incident, at: float) -> bool:
@@ -27,12 +27,12 @@ def _is_cause(incident: Incident, at: float) -> bool:
 def _cause(incident: Incident) -> Cause:
     tables = incident.blast_radius.tables if incident.is_of_services else ()
     service = incident.scope.get("service") or (tables[0] if len(tables) == 1 else None)
-    # All partitions of a small table may be led by one node.
-    share = 1.0 if "node" in incident.scope else incident.evidence.share * incident.blast_radius.share_of_region
+    # One node may lead all partitions of a small table.
+    failure_ratio = 1.0 if "node" in incident.scope else incident.evidence.share * incident.blast_radius.share_of_region
     return Cause(
         id=incident.id,
         began_at=incident.first_failure_at,
         operations=incident.operations,
-        share=float(f"{share:.2g}"),  # not news at every tick
+        share=float(f"{failure_ratio:.2g}"),  # rounded so that it does not change at every tick
         table=incident.scope.get("table") or service,
     )

@@ -1,6 +1,8 @@
-"""Counts of many rows at one time, packed: a narrow number a row, and the few that do not fit it apart (pure).
+"""Store one count per row for up to millions of rows, compactly and without loss (pure).
 
-Nothing is rounded. Where nearly all rows are 0 only the others are kept; where a few are huge they do not make the others wide.
+A column is an array of narrow integers plus a list of the few values that do not fit, so a few huge counts do not widen
+the rest. If nearly all counts are 0, only the others are stored. The rolling windows hold such columns for each time
+slot.
 """
 
 from collections.abc import Sequence
@@ -18,7 +20,7 @@ EXCEPTION_BYTES = 12
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """``narrow[row]``, or 0 beyond its end, and ``extra[k]`` more for the row ``rows[k]``; rows ascend."""
+    """Packed counts: ``narrow[row]`` (0 beyond its end), plus ``extra[k]`` for row ``rows[k]``; ``rows`` is sorted."""
 
     narrow: NDArray[Any]
     rows: NDArray[np.uint32]
@@ -26,55 +28,55 @@ class Column:
 
     @property
     def nbytes(self) -> int:
-        """Memory."""
+        """The memory used, in bytes."""
         return self.narrow.nbytes + self.rows.nbytes + self.extra.nbytes
 
     def add_to(self, total: Counts) -> None:
-        """Adds the counts to ``total``, which is at least as long."""
+        """Add the counts to ``total``, which must be at least as long."""
         if len(self.narrow):
             total[: len(self.narrow)] += self.narrow
         if len(self.rows):
             total[self.rows] += self.extra
 
     def take_from(self, total: Counts) -> None:
-        """Takes them off again."""
+        """Subtract the counts from ``total``."""
         if len(self.narrow):
             total[: len(self.narrow)] -= self.narrow
         if len(self.rows):
             total[self.rows] -= self.extra
 
     def at(self, rows: Rows) -> Counts:
-        """The counts of some rows."""
-        found = np.zeros(len(rows), np.int64)
+        """Return the count of each of ``rows``."""
+        counts = np.zeros(len(rows), np.int64)
         if len(self.narrow):
             inside = rows < len(self.narrow)
-            found[inside] = self.narrow[rows[inside]]
+            counts[inside] = self.narrow[rows[inside]]
         if len(self.rows):
-            place = np.minimum(np.searchsorted(self.rows, rows), len(self.rows) - 1)
-            found += np.where(self.rows[place] == rows, self.extra[place], 0)
-        return found
+            position = np.minimum(np.searchsorted(self.rows, rows), len(self.rows) - 1)
+            counts += np.where(self.rows[position] == rows, self.extra[position], 0)
+        return counts
 
     def sum_of(self, rows: Rows) -> int:
-        """The counts of some rows, which ascend, together."""
+        """Return the total count of ``rows``, which must be sorted."""
         if not len(rows):
             return 0
         total = int(self.narrow[rows[: np.searchsorted(rows, len(self.narrow))]].sum(dtype=np.int64))
         if len(self.rows):
-            place = np.minimum(np.searchsorted(rows, self.rows), len(rows) - 1)
-            total += int(self.extra[rows[place] == self.rows].sum())
+            position = np.minimum(np.searchsorted(rows, self.rows), len(rows) - 1)
+            total += int(self.extra[rows[position] == self.rows].sum())
         return total
 
 
 def pack(values: Counts) -> Column | None:
-    """``values`` (not negative) in the form that takes the least memory; None when all are 0."""
+    """Pack non-negative ``values`` into the form that takes the least memory; return None if all are 0."""
     size = len(values)
     used = int(np.count_nonzero(values))
     if not used:
         return None
     if used * EXCEPTION_BYTES <= size:
         return sparse(np.flatnonzero(values), values)
-    most = int(values.max())
-    fits = [(kind, width) for kind, width in _WIDTHS if most <= _limit(kind)]
+    largest = int(values.max())
+    fits = [(kind, width) for kind, width in _WIDTHS if largest <= _limit(kind)]
     best: tuple[Any, int, int] = (*fits[0], 0) if fits else (np.int64, 8, 0)
     cost = size * best[1]
     for kind, width in _WIDTHS:
@@ -96,17 +98,17 @@ def _limit(kind: Any) -> int:
 
 
 def sparse(rows: Rows, values: Counts) -> Column:
-    """The counts ``values[rows]`` alone; rows ascend."""
+    """Return a column that holds only ``values[rows]``; ``rows`` must be sorted."""
     return Column(np.empty(0, np.uint8), rows.astype(np.uint32), values[rows])
 
 
 def merged(columns: Sequence[Column | None], scratch: Counts) -> Column | None:
-    """The sum of several; ``scratch`` is all 0 before and after."""
-    there = [column for column in columns if column is not None]
-    if len(there) <= 1:
-        return there[0] if there else None
-    for column in there:
+    """Return the sum of several columns. ``scratch`` is a work array that is all zeros before and after."""
+    present = [column for column in columns if column is not None]
+    if len(present) <= 1:
+        return present[0] if present else None
+    for column in present:
         column.add_to(scratch)
-    found = pack(scratch)
+    total = pack(scratch)
     scratch[:] = 0
-    return found
+    return total

@@ -1,17 +1,18 @@
-"""The evidence of millions of rows: the mixture Shiryaev–Roberts detector of :mod:`cfa.statistics.evidence` in arrays, done when it matters (pure).
+"""Run the sequential failure test of :mod:`cfa.statistics.evidence` lazily on millions of rows (pure).
 
-Successes alone never take a row over a threshold, and n of them have a closed form: so a row is only touched when it fails (or is
-hot already), and what it has had of successes since then is made up for in one step. A healthy row costs nothing.
+A row is one table's reads or writes, and the test is a mixture Shiryaev–Roberts detector. Successes alone never take a
+row over its threshold, and n of them have a closed form. A row is therefore updated only when it fails or is already
+hot (has some evidence), and its successes since the last update are applied in one step. A healthy row costs nothing.
 
-A counter does not tell in which order its requests failed. The seven alternatives of :mod:`cfa.statistics.evidence` take the order that is worst
-for us, all failures in a row, and are then blind to, say, a 5 % failure at 1,000 requests a second. Beside them stand alternatives
-that need no order: with P(fail | success before) ≤ p0 and P(fail | failure before) ≤ c, the product u^failures · v^successes, divided by
-H, is an e-process in any order when
+Counters do not show the order of failures. The seven alternatives of :mod:`cfa.statistics.evidence` assume the least
+favourable order, all failures in a row, and so miss a 5 % failure at 1,000 requests a second, for example. Further
+alternatives are independent of order. With P(fail | previous success) ≤ p0 and P(fail | previous failure) ≤ c, the
+product u^failures · v^successes / H is an e-process in any order if
 
     c·u < 1,   H = (1−c)·v / (1−c·u),   v = 1 / (1 − p0 + p0·u·(1−c)/(1−c·u))
 
-since h(after success) = 1, h(after failure) = H then makes both steps' expectations exactly h. The mean over all alternatives is an
-e-detector again.
+because h(after success) = 1 and h(after failure) = H then make the expectation of either step exactly h. The mean over
+all alternatives is again an e-detector.
 """
 
 from dataclasses import dataclass
@@ -30,28 +31,32 @@ Floats = NDArray[np.float64]
 ORDERED = len(GRID)
 WIDTH = ORDERED + len(COUNTED_RISES)
 CEILING = 1e37
-"""States stop growing here (ln = 85): lowering a state never makes an alarm more likely, and it fits into 32 bits."""
+"""The cap on states (ln = 85), which fits a 32-bit float. Lowering a state never makes an alarm more likely."""
 
 CHUNK = 4_096
-"""So many rows are weighed at once: what is needed for them stays in the processor's cache."""
+"""The number of rows updated at once, chosen so that their data fits the CPU cache."""
 
 
 @dataclass(frozen=True, slots=True)
 class Factors:
-    """What one request does to each alternative, for one p0 a line."""
+    """The factors by which one request multiplies each alternative's state, with one array row per distinct p0.
+
+    ``first`` is for a failure after a success, ``again`` for a failure after a failure, ``good`` for a success after a
+    success, and ``good_after`` for a success after a failure.
+    """
 
     first: Floats
     again: Floats
     good: Floats
     good_after: Floats
     unit: Floats
-    """What a new start is worth."""
+    """The amount added to the state before each multiplication: 1, or 1/H for the order-independent alternatives."""
 
 
 def factors(allowed: Floats, c: float = CLUSTERING) -> Factors:
-    """The factors of each p0."""
+    """Compute the factors for each allowed failure ratio (p0)."""
     p0 = allowed[:, None]
-    pk = np.array([alternatives(float(one)) for one in allowed]).reshape(-1, ORDERED)
+    pk = np.array([alternatives(float(ratio)) for ratio in allowed]).reshape(-1, ORDERED)
     u = np.broadcast_to(np.array(COUNTED_RISES), (len(allowed), len(COUNTED_RISES)))
     v = 1 / (1 - p0 + p0 * u * (1 - c) / (1 - c * u))
     unit = np.concatenate([np.ones_like(pk), (1 - c * u) / ((1 - c) * v)], axis=1)
@@ -67,7 +72,11 @@ def factors(allowed: Floats, c: float = CLUSTERING) -> Factors:
 
 
 class Detector:
-    """States of all rows. ``level[row]`` says which of the distinct p0 a row has."""
+    """The test states of all rows; ``allowed[level[row]]`` is a row's allowed failure ratio (p0).
+
+    ``good`` counts all of a row's successes, and ``weighed`` those already applied to its state ``r``. ``failed`` is
+    true if its last request failed.
+    """
 
     def __init__(self) -> None:
         self.capacity = 1024
@@ -82,7 +91,7 @@ class Detector:
     ARRAYS = ("level", "r", "failed", "good", "weighed")
 
     def reserve(self, rows: int) -> None:
-        """Makes room for ``rows`` rows."""
+        """Grow the arrays to hold at least ``rows`` rows."""
         if rows <= self.capacity:
             return
         capacity = max(rows, self.capacity * 3 // 2)
@@ -94,7 +103,7 @@ class Detector:
         self.capacity = capacity
 
     def level_of(self, allowed: float) -> int:
-        """The number of a p0, new or known."""
+        """Return the index of an allowed failure ratio, registering it if it is new."""
         known = np.flatnonzero(self.allowed == allowed)
         if len(known):
             return int(known[0])
@@ -105,54 +114,54 @@ class Detector:
         return len(self.allowed) - 1
 
     def count(self, good: Counts) -> None:
-        """``good[row]`` more successes, to be weighed when the row is looked at. After :meth:`weigh` of the same tick."""
+        """Add ``good[row]`` successes, to be applied at the row's next update. Call after the tick's :meth:`weigh`."""
         self.good[: len(good)] += good
 
     def weigh(self, rows: Rows, bad: Counts, good: Counts) -> Floats:
-        """Brings ``rows`` up to date: the successes so far, then ``bad`` failures, then ``good`` successes; ln M of each.
+        """Apply to ``rows`` their pending successes, then ``bad`` failures, then ``good`` successes; return ln M.
 
-        ``good`` is still to be given to :meth:`count`.
+        The caller must still pass ``good`` to :meth:`count`.
         """
         log_m = np.empty(len(rows))
         for begin in range(0, len(rows), CHUNK):
-            part = slice(begin, begin + CHUNK)
-            log_m[part] = self._weigh(rows[part], bad[part], good[part])
+            chunk = slice(begin, begin + CHUNK)
+            log_m[chunk] = self._weigh(rows[chunk], bad[chunk], good[chunk])
         return log_m
 
     def _weigh(self, rows: Rows, bad: Counts, good: Counts) -> Floats:
-        f, lines = self._factors, self.level[rows]
-        # Nearly always they are all alike: then the factors and their logarithms are computed for one line, not for each row.
-        if (lines == lines[0]).all():
-            lines = lines[:1]
+        f, levels = self._factors, self.level[rows]
+        # Usually all rows share one p0; then the factors and their logarithms are computed once, not per row.
+        if (levels == levels[0]).all():
+            levels = levels[:1]
         r = self.r[rows].astype(np.float64)
-        flag = self.failed[rows]
-        r, flag = _succeed(r, flag, self.good[rows] - self.weighed[rows], f, lines)
-        r, flag = _fail(r, flag, bad, f, lines)
-        r, flag = _succeed(r, flag, good, f, lines)
-        self.r[rows], self.failed[rows] = r, flag
+        last_failed = self.failed[rows]
+        r, last_failed = _succeed(r, last_failed, self.good[rows] - self.weighed[rows], f, levels)
+        r, last_failed = _fail(r, last_failed, bad, f, levels)
+        r, last_failed = _succeed(r, last_failed, good, f, levels)
+        self.r[rows], self.failed[rows] = r, last_failed
         self.weighed[rows] = self.good[rows] + good
         return np.asarray(np.log(np.maximum(r.mean(axis=1), 1e-300)))
 
     def outage_needs(self, rows: Rows, log_a: Floats) -> Counts:
-        """So many failures in a row take each of ``rows`` from nothing over its threshold."""
+        """Return the number of consecutive failures that take each row from no evidence to above its threshold."""
         levels, needed = self.level[rows], np.ones(len(rows), np.int64)
         for level in np.unique(levels):
-            mine = levels == level
-            needed[mine] += np.searchsorted(nats_in_a_row(float(self.allowed[level])), log_a[mine])
+            selected = levels == level
+            needed[selected] += np.searchsorted(nats_in_a_row(float(self.allowed[level])), log_a[selected])
         return needed
 
     def forget(self, rows: Rows) -> None:
-        """The evidence of ``rows`` is spent; always allowed, it only lowers states."""
+        """Clear the evidence of ``rows``. This is always safe, because it only lowers states."""
         self.r[rows] = 0
         self.failed[rows] = False
         self.weighed[rows] = self.good[rows]
 
 
 def log_threshold(updates_per_second: Floats, rows: int, false_pages_per_year: float) -> Floats:
-    """Ln A of rows with so many requests a second, ``rows`` of which share the false pages that are allowed in a year.
+    """Return ln A for rows with the given request rates, when ``rows`` rows share the yearly false pages.
 
-    Each row gets an equal part of them: A = its updates in a year · rows / false pages. The sum of all e = M / A is then at most
-    t · false pages per year in expectation, and so is the number of times that it reaches 1.
+    Each row gets an equal part: A = its updates per year · rows / false pages. After t years the expected sum of all e
+    = M / A is then at most t · false pages per year, and so is the expected number of times that it reaches 1.
     """
     rate = np.maximum(updates_per_second, RATE_AT_LEAST)
     return np.asarray(np.log(rate) + log(SECONDS_PER_YEAR * max(1, rows) / false_pages_per_year))
@@ -160,55 +169,59 @@ def log_threshold(updates_per_second: Floats, rows: int, false_pages_per_year: f
 
 @lru_cache(maxsize=1024)
 def nats_in_a_row(allowed: float) -> Floats:
-    """Ln M after one failure, after two in a row, and so on."""
-    n, lines = np.arange(1, 100), np.zeros(1, np.uint16)
-    r, _ = _fail(np.zeros((len(n), WIDTH)), np.zeros(len(n), np.bool_), n, factors(np.array([allowed])), lines)
+    """Return ln M after 1, 2, … 99 consecutive failures."""
+    n, levels = np.arange(1, 100), np.zeros(1, np.uint16)
+    r, _ = _fail(np.zeros((len(n), WIDTH)), np.zeros(len(n), np.bool_), n, factors(np.array([allowed])), levels)
     return np.asarray(np.log(r.mean(axis=1)))
 
 
 def discovered(log_e: Floats) -> NDArray[np.bool_]:
-    """e-d-BH: the k rows with the largest e, for the largest k with e(k) ≥ 1/k. Many that fail together lend each other strength.
+    """Return a mask of the significant rows by e-d-BH: the k largest e-values, for the largest k with e(k) ≥ 1/k.
 
-    Costs no false pages: then Σ e ≥ 1, which is what the threshold bounds.
+    Rows that fail together thus need less evidence each. This adds no false pages, because it implies Σ e ≥ 1, which
+    the threshold already bounds.
     """
-    found = log_e >= 0
-    weak = np.flatnonzero(~found)
+    significant = log_e >= 0
+    weak = np.flatnonzero(~significant)
     order = weak[np.argsort(-log_e[weak], kind="stable")]
     first = len(log_e) - len(weak) + 1
     enough = np.flatnonzero(log_e[order] + np.log(np.arange(first, first + len(order))) >= 0)
     if len(enough):
-        found[order[: int(enough[-1]) + 1]] = True
-    return found
+        significant[order[: int(enough[-1]) + 1]] = True
+    return significant
 
 
 def _fail(
-    r: Floats, flag: NDArray[np.bool_], n: Counts, f: Factors, lines: NDArray[np.uint16]
+    r: Floats, last_failed: NDArray[np.bool_], n: Counts, f: Factors, lines: NDArray[np.uint16]
 ) -> tuple[Floats, NDArray[np.bool_]]:
-    some = n > 0
-    if not some.any():
-        return r, flag
+    has_failures = n > 0
+    if not has_failures.any():
+        return r, last_failed
     again, unit = f.again[lines], f.unit[lines]
-    factor = np.where(flag[:, None], again, f.first[lines])
+    factor = np.where(last_failed[:, None], again, f.first[lines])
     once = np.minimum((unit + r) * factor, CEILING)
-    more = np.minimum(run(once, again, np.minimum(n - 1, 2000)[:, None], unit), CEILING)
-    return np.where(some[:, None], np.where(n[:, None] > 1, more, once), r), flag | some
+    repeated = np.minimum(run(once, again, np.minimum(n - 1, 2000)[:, None], unit), CEILING)
+    return np.where(has_failures[:, None], np.where(n[:, None] > 1, repeated, once), r), last_failed | has_failures
 
 
 def _succeed(
-    r: Floats, flag: NDArray[np.bool_], n: Counts, f: Factors, lines: NDArray[np.uint16]
+    r: Floats, last_failed: NDArray[np.bool_], n: Counts, f: Factors, lines: NDArray[np.uint16]
 ) -> tuple[Floats, NDArray[np.bool_]]:
-    some = n > 0
-    if not some.any():
-        return r, flag
+    has_successes = n > 0
+    if not has_successes.any():
+        return r, last_failed
     good, unit = f.good[lines], f.unit[lines]
-    after = np.where((flag & some)[:, None], (unit + r) * f.good_after[lines], r)
-    left = n - (flag & some)
-    many = run(after, good, np.maximum(left, 0)[:, None], unit)
-    return np.where(left[:, None] > 0, many, after), flag & ~some
+    after = np.where((last_failed & has_successes)[:, None], (unit + r) * f.good_after[lines], r)
+    remaining = n - (last_failed & has_successes)
+    repeated = run(after, good, np.maximum(remaining, 0)[:, None], unit)
+    return np.where(remaining[:, None] > 0, repeated, after), last_failed & ~has_successes
 
 
 def run(r: Floats, factor: Floats, n: NDArray[np.int64], unit: Floats) -> Floats:
-    """``n`` times ``r ← (unit + r) · factor`` in closed form: ``qⁿ r + unit · q (1 − qⁿ) / (1 − q)``; factor 1 adds ``unit`` each time."""
+    """Apply ``r ← (unit + r) · q`` ``n`` times in closed form, where q is ``factor``.
+
+    The result is ``qⁿ r + unit · q (1 − qⁿ) / (1 − q)``, or ``r + n · unit`` where q is 1.
+    """
     near = np.abs(1 - factor) < 1e-12
     safe = np.where(near, 0.5, factor)
     power = np.exp(np.minimum(n * np.log(safe), 600.0))

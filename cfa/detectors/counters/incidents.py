@@ -1,8 +1,12 @@
-"""Findings about tables as incidents: one for a table, one for a group, one for the service, never one for each of ten thousand (pure).
+"""Group failing tables into incidents, and open, escalate and close those incidents (pure).
 
-The narrowest explanation: a few tables have incidents of their own; more than :data:`TABLES_APART` at once are one incident, of a
-group if nearly all belong to it; when a large share of all tables fails, or the service's own evidence says so, it is the service.
-An incident that is open grows into the wider one and keeps its name; others that are part of it end, folded.
+Each failure gets the narrowest scope that fits, so ten thousand failing tables never open ten thousand incidents. Up to
+:data:`TABLES_APART` tables get an incident each. More share one, which names a group if nearly all belong to it. It is
+service-wide if a large fraction of all tables fails or the service's total counts show it. When a failure spreads, an
+open incident widens and keeps its id, and the others are folded into it.
+
+A row is a table's reads or writes as counted by one vantage (customers or servers), and a roll-up is the sum of a group
+or of the service.
 """
 
 from collections.abc import Callable
@@ -45,68 +49,73 @@ from cfa.statistics.set_back import earlier
 from fivenines_core.wire.series import service_of
 
 WIDTH = ("table", "group", "tables", "service")
-"""Kinds of scope, the narrowest first."""
+"""The kinds of scope, from narrowest to widest."""
 
 
 class TableIncidents:
-    """Open cases and those closed lately. :meth:`evaluate` after each tick."""
+    """The open and recently closed alerts of tables. Call :meth:`evaluate` after each tick."""
 
     def __init__(
         self,
         region: str,
-        word: Callable[[Case], Word] = counted,
+        context_of: Callable[[Case], Word] = counted,
         is_told: Callable[[Case, Incident, float], bool] = lambda *_: False,
     ) -> None:
-        """``word``: what else is known of a case. ``is_told``: whether somebody else tells of a new incident already."""
-        self._region, self._word, self._is_told = region, word, is_told
+        """Start with no alerts.
+
+        ``context_of`` supplies details about an alert beyond its counts. ``is_already_reported`` returns whether
+        another incident already covers a new one, which is then not opened.
+        """
+        self._region, self._word, self._is_told = region, context_of, is_told
         self.open: list[Case] = []
         self.closed: list[Case] = []
 
     @property
     def told(self) -> list[Incident]:
-        """Open incidents and those closed lately."""
-        return [case.incident for case in (*self.open, *self.closed) if case.incident is not None]
+        """The open and recently closed incidents."""
+        return [alert.incident for alert in (*self.open, *self.closed) if alert.incident is not None]
 
     def evaluate(self, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
-        """What changed, in order."""
+        """Update the alerts from a tick's result, and return the incident events in order."""
         events: list[IncidentEvent] = []
-        had = {id(case): case.follow(tick) for case in self.open}
+        tick_counts = {id(alert): alert.follow(tick) for alert in self.open}
         log_e = np.concatenate([tick.tables.log_e, tick.rollups.log_e])
-        found = discovered(log_e)
-        rows = tick.tables.rows[found[: len(tick.tables.rows)]]
-        rolled = tick.rollups.rows[found[len(tick.tables.rows) :]]
-        of = fleet.roster.vantage_of(rows)
+        significant = discovered(log_e)
+        rows = tick.tables.rows[significant[: len(tick.tables.rows)]]
+        rollups = tick.rollups.rows[significant[len(tick.tables.rows) :]]
+        row_vantages = fleet.roster.vantage_of(rows)
         for vantage in range(len(VANTAGES)):
-            mine = rolled[fleet.rollup_vantage(rolled) == vantage]
-            events += self._find(vantage, rows[of == vantage], mine, tick, fleet)
-        for case in list(self.open):
-            events += self._judge(case, had.get(id(case)), tick, fleet)
+            vantage_rollups = rollups[fleet.rollup_vantage(rollups) == vantage]
+            events += self._find(vantage, rows[row_vantages == vantage], vantage_rollups, tick, fleet)
+        for alert in list(self.open):
+            events += self._judge(alert, tick_counts.get(id(alert)), tick, fleet)
         return events
 
-    # --- which explanation ----------------------------------------------------------------------------------------------------------
+    # --- Choosing the scope ---
 
-    def _find(self, vantage: int, rows: Rows, rolled: Rows, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
-        mine = [case for case in self.open if case.vantage == vantage]
-        if not len(rows) and not len(rolled):
+    def _find(self, vantage: int, rows: Rows, rollups: Rows, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
+        """Start or widen alerts so that they cover one vantage's significant rows and roll-ups."""
+        alerts = [alert for alert in self.open if alert.vantage == vantage]
+        if not len(rows) and not len(rollups):
             return []
-        if any(case.kind == "service" and within(rows, case.rows).all() for case in mine):
-            return []  # nothing is wider
-        everything: Rows = union(rows, *(case.rows for case in mine))
-        if tick.tables.in_turn and len(rolled):
-            everything = union(everything, self._failing_lately(vantage, rolled, fleet))
-        if not len(everything):
-            everything = self._failing_lately(vantage, rolled, fleet)
-        kind, scope = self._explanation(vantage, distinct(everything // 2), rolled, fleet)
+        if any(alert.kind == "service" and within(rows, alert.rows).all() for alert in alerts):
+            return []  # no scope is wider than the service
+        failing_rows: Rows = union(rows, *(alert.rows for alert in alerts))
+        if tick.tables.in_turn and len(rollups):
+            failing_rows = union(failing_rows, self._failing_lately(vantage, rollups, fleet))
+        if not len(failing_rows):
+            failing_rows = self._failing_lately(vantage, rollups, fleet)
+        kind, scope = self._explanation(vantage, distinct(failing_rows // 2), rollups, fleet)
         if kind == "table":
             return [e for s in distinct(rows // 2) for e in self._one(vantage, int(s), rows, tick, fleet)]
-        widest = max(mine, key=lambda case: (WIDTH.index(case.kind), -case.since), default=None)
+        widest = max(alerts, key=lambda alert: (WIDTH.index(alert.kind), -alert.since), default=None)
         if widest is not None:
-            return self._grow(widest, (kind, scope), everything, tick, fleet)
-        self._begin(Case(vantage=vantage, kind=kind, scope=scope, rows=everything, since=float(tick.at)), tick, fleet)
+            return self._grow(widest, (kind, scope), failing_rows, tick, fleet)
+        self._begin(Case(vantage=vantage, kind=kind, scope=scope, rows=failing_rows, since=float(tick.at)), tick, fleet)
         return []
 
-    def _explanation(self, vantage: int, subjects: Rows, rolled: Rows, fleet: Fleet) -> tuple[str, dict[str, str]]:
-        """The narrowest scope of so many failing tables; a few tables are themselves, however the sums suffer from them."""
+    def _explanation(self, vantage: int, subjects: Rows, rollups: Rows, fleet: Fleet) -> tuple[str, dict[str, str]]:
+        """Return the kind and scope for these failing tables; a few stay separate even if their roll-ups fail too."""
         if len(subjects) <= TABLES_APART:
             return "table", {}
         region = {"region": self._region}
@@ -116,45 +125,56 @@ class TableIncidents:
             is_service = service_of(fleet.roster.tables[int(subjects[0])], "")
             return "group", {"service" if is_service else "group": name}
         is_large = len(subjects) >= max(SERVICE_TABLES_AT_LEAST, SERVICE_SHARE * active_tables(fleet, vantage))
-        if is_large or (rolled < SERVICE_ROWS).any():
+        if is_large or (rollups < SERVICE_ROWS).any():
             return "service", region
         return "tables", {**region, "tables": "many"}
 
-    def _failing_lately(self, vantage: int, rolled: Rows, fleet: Fleet) -> Rows:
-        """Rows that burn their budget: no table alone is beyond chance, but the service (else a group) is.
+    def _failing_lately(self, vantage: int, rollups: Rows, fleet: Fleet) -> Rows:
+        """Return the rows that burn their budget when the service or a group is significant but no single table is.
 
-        Where the others would be well without the worst few, it is these: two fail-overs within a minute are no outage of the service.
+        If the rest would be healthy without the worst few rows, return only those: two fail-overs within a minute are
+        not a service outage.
         """
         burning = np.flatnonzero(fleet.tables.assessment.burn[0, : fleet.tables.rows] > 1)
-        is_service = (rolled < SERVICE_ROWS).any()
+        is_service = (rollups < SERVICE_ROWS).any()
         inside = (
-            fleet.roster.vantage_of(burning) == vantage if is_service else np.isin(fleet.rollup_of(burning), rolled)
+            fleet.roster.vantage_of(burning) == vantage if is_service else np.isin(fleet.rollup_of(burning), rollups)
         )
-        found = burning[inside]
-        bad, every = fleet.tables.rings.window(0, found)[BAD], sum(fleet.rollups.rings.window(0, rolled)[:EXCLUDED])
+        candidates = burning[inside]
+        bad, requests = (
+            fleet.tables.rings.window(0, candidates)[BAD],
+            sum(fleet.rollups.rings.window(0, rollups)[:EXCLUDED]),
+        )
         worst = np.argsort(-bad, kind="stable")[:TABLES_APART]
         rest = int(bad.sum() - bad[worst].sum())
-        are_ill = verdict(int(np.max(every)) - rest, rest, fleet.rollups.allowed(rolled)) is Verdict.BREACH
-        return found if are_ill else np.sort(found[worst])
+        rest_unhealthy = verdict(int(np.max(requests)) - rest, rest, fleet.rollups.allowed(rollups)) is Verdict.BREACH
+        return candidates if rest_unhealthy else np.sort(candidates[worst])
 
     def _one(self, vantage: int, subject: int, rows: Rows, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
-        own = rows[rows // 2 == subject]
-        for case in self.open:
-            if case.vantage == vantage and (case.kind != "table" or within(own // 2, case.rows // 2).any()):
-                case.widen(own, fleet)
+        table_rows = rows[rows // 2 == subject]
+        for alert in self.open:
+            if alert.vantage == vantage and (alert.kind != "table" or within(table_rows // 2, alert.rows // 2).any()):
+                alert.widen(table_rows, fleet)
                 return []
         name = fleet.roster.tables[subject]
         scope = {"service": name[:-1]} if name.endswith("/") else {"table": name}
-        self._begin(Case(vantage=vantage, kind="table", scope=scope, rows=own, since=float(tick.at)), tick, fleet)
+        self._begin(
+            Case(vantage=vantage, kind="table", scope=scope, rows=table_rows, since=float(tick.at)), tick, fleet
+        )
         return []
 
     def _begin(self, case: Case, tick: Tick, fleet: Fleet) -> None:
         before = next(
-            (one for one in reversed(self.closed) if one.scope == case.scope and one.vantage == case.vantage), None
+            (
+                closed_alert
+                for closed_alert in reversed(self.closed)
+                if closed_alert.scope == case.scope and closed_alert.vantage == case.vantage
+            ),
+            None,
         )
         is_return = before is not None and tick.at - before.over_at <= RETURN_SECONDS
         case.returns = before.returns + 1 if before and is_return else 0
-        # Short failures, one soon after the other, are one, unless people know of them.
+        # Short failures in quick succession count as one, unless the earlier one was already reported.
         since = before.since if before and is_return and not before.is_known else None
         case.recount(fleet, after=before.over_at if before else 0.0, since=since)
         case.asked_at = float(tick.at)
@@ -163,26 +183,26 @@ class TableIncidents:
     def _grow(
         self, case: Case, what: tuple[str, dict[str, str]], rows: Rows, tick: Tick, fleet: Fleet
     ) -> list[IncidentEvent]:
-        """The case takes all in; what else is open becomes part of it."""
+        """Widen an alert to cover ``rows``, and fold the vantage's other open alerts into it."""
         before, (kind, scope) = case.scope, what
         case.widen(rows, fleet)
         if WIDTH.index(kind) > WIDTH.index(case.kind):
             case.kind, case.scope = kind, scope
-        others = [one for one in self.open if one is not case and one.vantage == case.vantage]
+        others = [other for other in self.open if other is not case and other.vantage == case.vantage]
         name = case.incident.id if case.incident else ""
-        events = [event for one in others for event in self._end(one, "folded", tick.at, fleet, into=name)]
-        case.children += [one.incident.id for one in others if one.incident is not None]
+        events = [event for other in others for event in self._end(other, "folded", tick.at, fleet, into=name)]
+        case.children += [other.incident.id for other in others if other.incident is not None]
         if case.incident is not None and case.scope != before:
             events += self._apply(case, Signal.NEWS, "rescoped", tick.at, fleet)
         return events
 
-    # --- how it goes on -------------------------------------------------------------------------------------------------------------
+    # --- Escalating and closing ---
 
-    def _judge(self, case: Case, had: tuple[int, int] | None, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
+    def _judge(self, case: Case, tick_counts: tuple[int, int] | None, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
         self._weigh(case, tick)
-        over = self._is_over(case, had, tick.at) if had else None
-        if over is not None:
-            return self._end(case, over, tick.at, fleet)
+        end_reason = self._is_over(case, tick_counts, tick.at) if tick_counts else None
+        if end_reason is not None:
+            return self._end(case, end_reason, tick.at, fleet)
         if case.failing_seconds < SUSTAINED_SECONDS or (case.incident is None and case.calm_since is not None):
             return []
         severity, reason = self._severity(case, fleet)
@@ -194,23 +214,24 @@ class TableIncidents:
         return self._refresh(case, case.incident, tick.at, fleet) if tick.at - case.told_at >= TOLD_SECONDS else []
 
     def _weigh(self, case: Case, tick: Tick) -> None:
-        """The strongest evidence among its rows."""
-        for weighed, rows in ((tick.tables, case.rows), (tick.rollups, _service_rows(case))):
-            inside = within(weighed.rows, rows)
+        """Record on the alert the strongest evidence among its rows."""
+        for evidence, rows in ((tick.tables, case.rows), (tick.rollups, _service_rows(case))):
+            inside = within(evidence.rows, rows)
             if inside.any():
-                best = int(np.argmax(np.where(inside, weighed.log_e, -np.inf)))
-                log_e = float(weighed.log_e[best])
+                best = int(np.argmax(np.where(inside, evidence.log_e, -np.inf)))
+                log_e = float(evidence.log_e[best])
                 if (case.incident is None and not case.log_a) or log_e > case.log_e:
-                    case.log_e, case.log_m, case.log_a = log_e, float(weighed.log_m[best]), float(weighed.log_a[best])
+                    case.log_e, case.log_m, case.log_a = log_e, float(evidence.log_m[best]), float(evidence.log_a[best])
 
     def _severity(self, case: Case, fleet: Fleet) -> tuple[Severity, str]:
-        found, ticket = severity_of(case, fleet), self._word(case).ticket
-        return ("ticket", ticket) if found[0] == "page" and ticket else found
+        decision, ticket = severity_of(case, fleet), self._word(case).ticket
+        return ("ticket", ticket) if decision[0] == "page" and ticket else decision
 
-    def _is_over(self, case: Case, had: tuple[int, int], at: int) -> str | None:
-        good, bad = had
-        pace = (case.asked_at - case.since) / max(1, case.good + case.bad)
-        if at - case.asked_at >= max(VANISHED_SECONDS, PAUSES_VANISHED * pace):
+    def _is_over(self, case: Case, tick_counts: tuple[int, int], at: int) -> str | None:
+        """Update the alert's quiet period with a tick's counts, and return the reason to close it or None."""
+        good, bad = tick_counts
+        request_gap = (case.asked_at - case.since) / max(1, case.good + case.bad)
+        if at - case.asked_at >= max(VANISHED_SECONDS, PAUSES_VANISHED * request_gap):
             return "attempts_vanished"
         if not is_calm(bad, good + bad, case.share):
             case.calm_good = case.calm_bad = 0
@@ -222,10 +243,17 @@ class TableIncidents:
         needed = QUIET_SECONDS[min(case.returns, len(QUIET_SECONDS) - 1)]
         return is_over(at - case.calm_since, needed, case.calm_bad, case.calm_good + case.calm_bad, case.share)
 
-    def resolve(self, identity: str, fleet: Fleet, reason: str = RESOLVED) -> list[IncidentEvent]:
-        """An operator says that it is over: the evidence is spent, and what fails after the last tick is weighed anew."""
-        case = next((one for one in self.open if one.incident is not None and one.incident.id == identity), None)
-        return [] if case is None or fleet.at is None else self._end(case, reason, fleet.at, fleet)
+    def resolve(self, incident_id: str, fleet: Fleet, reason: str = RESOLVED) -> list[IncidentEvent]:
+        """Close an incident on request and clear its evidence, so that only later failures can open another."""
+        alert = next(
+            (
+                candidate
+                for candidate in self.open
+                if candidate.incident is not None and candidate.incident.id == incident_id
+            ),
+            None,
+        )
+        return [] if alert is None or fleet.at is None else self._end(alert, reason, fleet.at, fleet)
 
     def _end(self, case: Case, reason: str, at: int, fleet: Fleet, into: str = "") -> list[IncidentEvent]:
         self.open.remove(case)
@@ -242,42 +270,42 @@ class TableIncidents:
         return self._apply(case, Signal.FOLD if into else Signal.CLEAR, reason, at, fleet)
 
     def _apply(self, case: Case, signal: Signal, reason: str, at: int, fleet: Fleet) -> list[IncidentEvent]:
-        """What becomes of a case by a signal."""
-        found = Detection(
+        """Apply a lifecycle signal to an alert and return the events; none if a new incident is already reported."""
+        detection = Detection(
             signal, reason, float(at), details_of(case, fleet, self._word(case)), key=str(VANTAGES[case.vantage])
         )
-        _, events = advanced(case.incident, State.OK if case.incident is None else State.ALARM, found)
+        _, events = advanced(case.incident, State.OK if case.incident is None else State.ALARM, detection)
         if case.incident is None and self._is_told(case, events[-1].incident, float(at)):
             return []
         case.incident, case.told_at = events[-1].incident, at
         return events
 
     def _refresh(self, case: Case, old: Incident, at: int, fleet: Fleet) -> list[IncidentEvent]:
-        """The figures as of now, for the record."""
+        """Record the incident's current statistics in an event that notifies nobody."""
         event = noted(described(old, details_of(case, fleet, self._word(case))), "updated", float(at), "figures")
         case.incident, case.told_at = event.incident, at
         return [event]
 
     def state(self) -> dict[str, Any]:
-        """For the checkpoint."""
-        return {"open": [kept(case) for case in self.open], "closed": [kept(case) for case in self.closed]}
+        """Return the state to store in a checkpoint."""
+        return {"open": [kept(alert) for alert in self.open], "closed": [kept(alert) for alert in self.closed]}
 
     def set_back(self, seconds: int) -> None:
-        """All that is remembered has happened so much earlier."""
+        """Shift all stored times ``seconds`` earlier after the clock was set back."""
         self.load(earlier(self.state(), seconds))
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
-        self.open, self.closed = ([restored(one) for one in state[name]] for name in ("open", "closed"))
+        """Restore the state returned by :meth:`state`."""
+        self.open, self.closed = ([restored(saved) for saved in state[name]] for name in ("open", "closed"))
 
 
 def severity_of(case: Case, fleet: Fleet) -> tuple[Severity, str]:
-    """Both gates: a page; evidence alone: a ticket."""
+    """Return the severity and its reason: a page if the failure is severe or endangers the budget, else a ticket."""
     if case.calm_since is not None:
         return "ticket", "evidence_not_sustained"
     few = case.attempts < SHARE_ENOUGH_ATTEMPTS
-    share = jeffreys(case.bad, case.attempts)[0] if few and case.attempts else case.share
-    if share >= (SERVICE_SHARE_PAGES if case.kind == "service" else SHARE_PAGES):
+    failure_ratio = jeffreys(case.bad, case.attempts)[0] if few and case.attempts else case.share
+    if failure_ratio >= (SERVICE_SHARE_PAGES if case.kind == "service" else SHARE_PAGES):
         return "page", "evidence_and_sustained_failure"
     if case.foreseen(fleet) >= BUDGET_SHARE_PAGES:
         return "page", "evidence_and_budget_at_risk"
@@ -285,7 +313,7 @@ def severity_of(case: Case, fleet: Fleet) -> tuple[Severity, str]:
 
 
 def active_tables(fleet: Fleet, vantage: int) -> int:
-    """Tables with traffic in the last hour, as a vantage sees them."""
+    """Return the number of tables for which a vantage counted requests in the last hour."""
     burn = fleet.tables.assessment.burn[HOUR, : fleet.tables.rows]
     idle = np.isnan(burn).reshape(-1, 2).all(axis=1)
     return int(np.count_nonzero(~idle & (fleet.roster.vantages == vantage)))

@@ -1,6 +1,7 @@
-"""What comes to the lane of tables from outside its feed, each at a tick, so that reading the feed again finds the same (pure).
+"""Define the bulk counter pipeline's inputs besides its feed: operator actions and related incidents (pure).
 
-Ticks are UTC seconds on the collector's clock.
+Each is stored with the tick (a ten-second evaluation) at which it took effect, so that a replay of the feed gives the
+same result. Ticks are UTC seconds on the collector's clock.
 """
 
 from dataclasses import dataclass
@@ -11,13 +12,17 @@ from cfa.incidents.incident import Incident
 from fivenines_core.wire.series import service_of
 
 BEFORE_SECONDS = 30.0
-"""Tables may seem to fail so much earlier than their cause: their times are those of ten-second slots, and canaries ask by turns."""
+"""The most that table failures may seem to precede their cause; they use 10 s slots, and canaries probe in turns."""
 SHARE_TIMES = 2.0
-"""Customers may suffer so many times what canaries found for everybody: they are not spread evenly over routers and partitions."""
+"""The factor by which customers' failure ratio may exceed the cause's; they use routers and partitions unevenly."""
 
 
 class Cause(msgspec.Struct, frozen=True, kw_only=True):
-    """An incident that people were paged for. ``share``: of all requests of the region it lets fail; ``table``: it is of this one, or of this service, alone."""
+    """An incident that has paged and may explain table failures.
+
+    ``share`` is the fraction of the region's requests that it fails. ``table`` is set if it affects only that table or
+    service.
+    """
 
     id: str
     began_at: float
@@ -26,26 +31,26 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
     table: str | None = None
 
     def explains(self, incident: Incident) -> bool:
-        """Whether an incident of tables is no more than this lets expect: not earlier, no other operations, no larger share."""
+        """Return whether a table incident fits this cause: no earlier, no other operations and no larger ratio."""
         table = incident.scope.get("table", "")
-        own = {None, table, service_of(table, ""), incident.scope.get("service")}
+        matching_names = {None, table, service_of(table, ""), incident.scope.get("service")}
         return (
             incident.first_failure_at >= self.began_at - BEFORE_SECONDS
             and set(incident.operations) <= set(self.operations)
-            and self.table in own
+            and self.table in matching_names
             and (self.table is not None or incident.evidence.share_low <= SHARE_TIMES * self.share)
         )
 
 
 Place = tuple[int, float]
-"""An operator's action by its number, and the tick that it comes after."""
+"""An operator action's number, and the tick after which it was applied."""
 Causes = tuple[float, tuple[Cause, ...]]
-"""A tick, and the causes that are known from then on."""
+"""A tick, and the causes known from that tick on."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TableInputs:
-    """What came at one tick or at several; ``reached`` is the last tick that was committed."""
+    """The action positions (``placed``) and causes of one or more ticks; ``reached`` is the last committed tick."""
 
     placed: tuple[Place, ...] = ()
     causes: tuple[Causes, ...] = ()

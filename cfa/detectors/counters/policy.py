@@ -1,20 +1,19 @@
-"""How tables are judged, as data, each figure with its source (pure).
+"""Constants of the counter detector: window layout, and the thresholds for opening and closing incidents (pure).
 
-Source: [alarms] = mixture detector, gates and hysteresis, measured by simulation.
+Values marked [alarms] come from simulating the mixture detector, its paging conditions and its hysteresis.
 """
 
 from dataclasses import dataclass
 
 TICK_SECONDS = 10
-"""Counts are gathered for so long, then judged together."""
+"""The length of a tick: counts are collected for this long and then evaluated together."""
 
 
 @dataclass(frozen=True, slots=True)
 class Segment:
-    """The part of the past between the window before and this one, in slots of ``width`` seconds.
+    """The time between the next shorter window's length and this window's, stored in slots of ``width`` seconds.
 
-    A window reaches back to the beginning of the slot that its length falls into: it is never shorter than its name and
-    longer by less than ``width``.
+    A window starts at a slot boundary, so it is never shorter than its name says, and longer by less than ``width``.
     """
 
     name: str
@@ -31,54 +30,57 @@ SEGMENTS: tuple[Segment, ...] = (
     Segment("7d", 604_800, 14_400),
     Segment("30d", 2_592_000, 43_200),
 )
-"""The windows of :data:`cfa.config.policy.WINDOWS`, each with its edge: 10 s, 1 min, 1 min, 6 min, 30 min, 4 h, 12 h."""
+"""The windows of :data:`cfa.config.policy.WINDOWS`, with slots of 10 s, 1 min, 1 min, 6 min, 30 min, 4 h and 12 h."""
 HOUR = [segment.name for segment in SEGMENTS].index("1h")
 
 FRESH_SECONDS = 60
-"""Counts of a second longer ago than this are for the windows only: nobody is paged for the past."""
+"""Counts older than this go into the windows but are not evidence, so that past failures page nobody."""
 
 COUNTED_RISES: tuple[float, ...] = (1.15, 1.5, 2.0, 2.6)
-"""u of the alternatives that need no order: each failure multiplies the evidence by u, wherever it stood. Below 1/c."""
+"""The factors u by which a failure multiplies the evidence of the order-independent alternatives; each is below 1/c."""
 
 HOT_LOG_E = -16.0
-"""Rows whose e-value is above this are weighed at every tick: so little counts when many fail together (ln of 2 million is 14.5)."""
+"""Rows whose log e-value exceeds this are "hot" and are updated at every tick.
+
+Even so little evidence matters when many rows fail together (ln of 2 million is 14.5).
+"""
 
 RATE_AT_LEAST = 1.0
-"""Updates a second that a row's threshold assumes at least: a quiet start must not lower it."""
+"""The minimum updates per second assumed for a row's threshold, so that a quiet start does not lower it."""
 
 
 SUSTAINED_SECONDS = 3 * TICK_SECONDS
-"""An incident is what fails for so long: a leader's fail-over takes 3 to 5 s, heals itself, and may fall into two ticks."""
+"""The minimum duration of an incident; a leader fail-over takes 3 to 5 s, heals itself and may span two ticks."""
 TICKET_SECONDS = 60.0
-"""A ticket has time: what becomes a page within a minute is told once."""
+"""The delay before a ticket opens, so that a failure that becomes a page within a minute is reported only once."""
 SERVICE_SHARE_PAGES = 0.1
-"""Everybody's requests: when a tenth of them fails it is an outage, whatever the budget says. Of less than everybody's: ``SHARE_PAGES``."""
+"""The service-wide failure ratio that pages regardless of the budget; narrower scopes use ``SHARE_PAGES``."""
 
 SERVICE_SHARE = 0.1
-"""When so many of the tables that have traffic fail together, the service fails."""
+"""The fraction of the tables with traffic that must fail together for the incident to be service-wide."""
 SERVICE_TABLES_AT_LEAST = 20
-"""… and at least so many do."""
+"""The minimum number of failing tables for that rule to apply."""
 TABLES_APART = 3
-"""So many tables at once may have incidents of their own; more are one incident."""
+"""The most failing tables that get an incident each; more than this share one incident."""
 GROUP_SHARE = 0.9
-"""A group is named when so many of the failing tables belong to it."""
+"""The fraction of the failing tables that must belong to one group for the incident to name that group."""
 
 CLEAR_CONFIDENCE = 0.01
-"""d: an incident is over when what came since would be so improbable if it went on at p_clear. [alarms]"""
+"""An incident is over once its recent counts are this improbable at the failure ratio p_clear. [alarms]"""
 CLEAR_SHARE = 0.1
-"""p_clear is this part of the share that failed …"""
+"""The ratio p_clear as a fraction of the incident's failure ratio."""
 CLEAR_FLOOR = 0.01
-"""… but at least this, or the share itself if that is less. [alarms]"""
+"""The lower limit of p_clear, unless the incident's failure ratio is itself lower. [alarms]"""
 QUIET_SECONDS: tuple[float, ...] = (20.0, 30.0, 60.0, 120.0)
-"""Calm before a close: longer with each return soon after a close."""
+"""The quiet time needed to close, which grows each time the failure returns soon after closing."""
 VANISHED_SECONDS = 300.0
-"""No requests at all for so long: nothing more can be said of them …"""
+"""An incident closes after this long without any request, because nothing more can be learned."""
 PAUSES_VANISHED = 5
-"""… where so many usual pauses between two requests are no longer."""
+"""With sparse traffic, that silence must also last this many average gaps between requests."""
 RETURN_SECONDS = 300.0
-"""The same scope failing again within this time after its close is a return."""
+"""A scope that fails again within this time after closing counts as a return."""
 TOLD_SECONDS = 60.0
-"""How often an open incident's figures are written down anew."""
+"""The interval at which an open incident's statistics are recorded again."""
 TABLES_NAMED = 50
-"""An incident names at most so many of its tables; how many there are it always says."""
+"""The most tables that an incident lists by name; it always gives their total number."""
 CLOSED_KEPT = 20

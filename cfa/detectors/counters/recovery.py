@@ -1,4 +1,8 @@
-"""Is it over? What a count of requests says of a failure that may have ended (pure)."""
+"""Decide from request counts whether a table's failure has ended (pure).
+
+``failure_ratio`` is the ratio seen during the incident. The test is whether the counts since then rule out even a much
+lower ratio, p_clear.
+"""
 
 from math import exp, lgamma, log
 
@@ -7,40 +11,44 @@ from cfa.detectors.counters.policy import CLEAR_CONFIDENCE, CLEAR_FLOOR, CLEAR_S
 
 
 def clear_share(share: float) -> float:
-    """p_clear: what an incident of this share would still have to show, if it went on."""
+    """Return p_clear, the lowest failure ratio at which the incident would still count as ongoing."""
     return max(share * CLEAR_SHARE, min(CLEAR_FLOOR, share), 1e-9)
 
 
 def speaks_for_recovery(failures: int, attempts: int, share: float) -> bool:
-    """Whether so few failures would be improbable (``CLEAR_CONFIDENCE``) if p_clear still failed: P(X ≤ failures) by Poisson."""
+    """Return whether, at p_clear, the Poisson probability of so few failures is at most ``CLEAR_CONFIDENCE``."""
     mean = attempts * clear_share(share)
     if failures >= mean:
         return False
     first = exp(max(-700.0, failures * log(mean) - mean - lgamma(failures + 1)))
-    # terms fall by at least failures / mean: a geometric bound of the sum below
+    # Each lower term shrinks by at least failures / mean, so a geometric series bounds their sum.
     return first / (1 - failures / mean) <= CLEAR_CONFIDENCE
 
 
 def is_over(seconds: float, needed: float, failures: int, attempts: int, share: float) -> str | None:
-    """Why so many calm seconds are the end of a failure, or None; ``needed``: calm seconds at least."""
+    """Return the reason to close after ``seconds`` of quiet, or None; ``needed`` is the minimum quiet time."""
     if seconds >= needed and speaks_for_recovery(failures, attempts, share):
         return "recovered"
     return "quiet" if attempts and not failures and seconds >= QUIET_MOST_SECONDS else None
 
 
 def is_calm(failures: int, attempts: int, share: float) -> bool:
-    """Whether a tick by itself looks more like recovery than like more of the same."""
+    """Return whether one tick's counts look more like a recovery than like continued failure."""
     return failures <= attempts * clear_share(share) / 2
 
 
 def last_spell(slots: list[tuple[int, int, int]]) -> int:
-    """The slot (begin, good, bad) that failures go on from without a pause that would have ended an incident."""
-    first, failed_at, good, bad, calm = 0, 0, 0, 0, 0
-    for i, (at, more, failed) in enumerate(slots):
+    """Return the index of the (start, good, bad) slot that follows the last pause long enough to end an incident."""
+    first, failed_at, good, bad, quiet_successes = 0, 0, 0, 0, 0
+    for i, (at, succeeded, failed) in enumerate(slots):
         if not failed:
-            calm += more
+            quiet_successes += succeeded
             continue
-        if bad and calm and is_over(at - failed_at - TICK_SECONDS, QUIET_SECONDS[0], 0, calm, bad / (good + bad)):
-            first, good, bad, calm = i, 0, 0, 0
-        failed_at, good, bad, calm = at, good + calm + more, bad + failed, 0
+        if (
+            bad
+            and quiet_successes
+            and is_over(at - failed_at - TICK_SECONDS, QUIET_SECONDS[0], 0, quiet_successes, bad / (good + bad))
+        ):
+            first, good, bad, quiet_successes = i, 0, 0, 0
+        failed_at, good, bad, quiet_successes = at, good + quiet_successes + succeeded, bad + failed, 0
     return first

@@ -1,8 +1,9 @@
-"""Rolling counts of every row over all windows: exact sums of packed columns that grow older from segment to segment (pure).
+"""Keep exact request counts for every row (a table's reads or writes) over rolling windows up to 30 days (pure).
 
-The past is kept once: the last 5 minutes by 10 seconds, what is before that up to 30 minutes by minutes, and so on
-(:data:`cfa.detectors.counters.policy.SEGMENTS`). A slot that is too old for its segment moves on into the wider slot of the next. A window
-is the sum of the segments up to its own, each of which has a running sum, so that a tick adds one column and moves one.
+Each count is stored once, in slots that get wider with age: 10 s slots for the last 5 minutes, 1 min slots up to 30
+minutes, and so on (:data:`cfa.detectors.counters.policy.SEGMENTS`). A slot that is too old for its segment moves into a
+wider slot of the next. Each segment has a running sum, and a window is the sum of the segments up to its own, so a tick
+only adds one packed column and moves one.
 """
 
 from collections.abc import Iterator
@@ -19,12 +20,12 @@ from cfa.statistics.packing import unpack
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)
 PARTS_MOST = 12
-"""A slot with more parts than this (late counts) is merged before its time."""
+"""A slot that late counts have given more parts than this is merged early."""
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """Counts of all kinds that belong to one slot. ``number`` tells parts apart, and never changes its meaning."""
+    """An immutable piece of one slot's counts, with a column each for good, bad and excluded; ``number`` is its id."""
 
     number: int
     columns: tuple[Column | None, ...]
@@ -39,7 +40,7 @@ Slots = dict[int, list[Part]]
 
 
 class Rings:
-    """``sums[kind][segment, row]``: the counts of one segment; a window's counts are :meth:`window`."""
+    """The slots of all segments, and their sums as ``sums[kind][segment, row]``; :meth:`window` adds up a window."""
 
     def __init__(self) -> None:
         self.capacity = 1024
@@ -51,12 +52,12 @@ class Rings:
         self._packed: dict[int, list[Any]] = {}
 
     def reserve(self, rows: int) -> None:
-        """Makes room for ``rows`` rows."""
+        """Grow the arrays to hold at least ``rows`` rows."""
         if rows <= self.capacity:
             return
         capacity = max(rows, self.capacity * 3 // 2)
         for kind, old in enumerate(self.sums):
-            # zeros that nobody writes to take no memory
+            # zeroed pages take no memory until they are written
             grown = np.zeros((len(SEGMENTS), capacity), np.int64)
             if old.any():
                 grown[:, : self.capacity] = old
@@ -65,7 +66,7 @@ class Rings:
         self._scratch = np.zeros(capacity, np.int64)
 
     def advance(self, now: int) -> None:
-        """It is ``now`` (UTC second): what is too old for its segment moves on. Time never goes back."""
+        """Advance to the UTC second ``now`` and move aged slots to the next segment; an earlier time is ignored."""
         self.now = max(self.now, now)
         for i, segment in enumerate(SEGMENTS):
             oldest = self._oldest(i)
@@ -77,7 +78,7 @@ class Rings:
             self._merge_complete(i)
 
     def set_back(self, seconds: int) -> None:
-        """The clock was set back: the same counts, so much earlier; a slot's edge moves by less than its width."""
+        """Shift all counts ``seconds`` earlier after the clock was set back, to within one slot width."""
         self.now -= seconds
         for i, segment in enumerate(SEGMENTS):
             self.slots[i] = {(slot * segment.width - seconds) // segment.width: p for slot, p in self.slots[i].items()}
@@ -87,11 +88,14 @@ class Rings:
         return self.now // width - SEGMENTS[segment].seconds // width
 
     def add(self, at: int, counts: tuple[Counts | None, ...]) -> None:
-        """Adds counts of the second ``at`` by kind; the future counts as now. What is before all windows is dropped."""
+        """Add (good, bad, excluded) counts for the second ``at``.
+
+        A future time counts as now, and counts older than every window are dropped.
+        """
         at = min(at, self.now)
         for i, segment in enumerate(SEGMENTS):
             if at // segment.width >= self._oldest(i):
-                columns = tuple(None if one is None else pack(one) for one in counts)
+                columns = tuple(None if values is None else pack(values) for values in counts)
                 if any(column is not None for column in columns):
                     self.parts_made += 1
                     self._put(i, at // segment.width, Part(self.parts_made, columns))
@@ -112,7 +116,7 @@ class Rings:
                 column.take_from(self.sums[kind][i])
 
     def _merge_complete(self, i: int) -> None:
-        """Slots that get nothing more from the segment before become one part each."""
+        """Merge the parts of each slot that will receive nothing more from the previous segment."""
         if not i:
             return
         before, width = SEGMENTS[i - 1].width, SEGMENTS[i].width
@@ -127,11 +131,11 @@ class Rings:
         parts[:] = [Part(self.parts_made, columns)]
 
     def window(self, window: int, rows: Rows | slice) -> tuple[Counts, ...]:
-        """Good, bad and excluded of some rows within the window."""
+        """Return the good, bad and excluded counts of ``rows`` in a window."""
         return tuple(sums[: window + 1, rows].sum(axis=0) for sums in self.sums)
 
     def lately(self, rows: Rows, segments: int) -> Iterator[tuple[int, int, int]]:
-        """What some rows (ascending) have together in each slot of the first segments, oldest first: begin of the slot, good, bad."""
+        """Yield (start, good, bad), summed over the sorted ``rows``, per slot of the first segments, oldest first."""
         for i in range(segments - 1, -1, -1):
             for slot in sorted(self.slots[i]):
                 sums = [0, 0]
@@ -142,36 +146,42 @@ class Rings:
                 yield slot * SEGMENTS[i].width, sums[GOOD], sums[BAD]
 
     def restore(self, now: int, slots: list[Slots], parts_made: int, rows: int) -> None:
-        """Takes slots back that were kept, and adds them up anew."""
+        """Restore saved slots and recompute their sums."""
         self.reserve(rows)
         self.now, self.parts_made = now, parts_made
-        for i, kept in enumerate(slots):
-            for slot, parts in kept.items():
+        for i, segment_slots in enumerate(slots):
+            for slot, parts in segment_slots.items():
                 for part in parts:
                     self._put(i, slot, part)
 
     def state(self) -> dict[str, Any]:
-        """For a snapshot. A part never changes, so it is packed once."""
+        """Return the state to store in a snapshot. Parts are immutable, so each is serialized only once."""
         before, self._packed = self._packed, {}
         for part in (part for slots in self.slots for parts in slots.values() for part in parts):
             self._packed[part.number] = before.get(part.number) or [_packed(column) for column in part.columns]
         slots = [
-            [[slot, [[part.number, self._packed[part.number]] for part in parts]] for slot, parts in of.items()]
-            for of in self.slots
+            [
+                [slot, [[part.number, self._packed[part.number]] for part in parts]]
+                for slot, parts in segment_slots.items()
+            ]
+            for segment_slots in self.slots
         ]
         return {"now": self.now, "made": self.parts_made, "slots": slots}
 
     def load(self, state: dict[str, Any], rows: int) -> None:
-        """Takes a :meth:`state` back."""
+        """Restore the state returned by :meth:`state`."""
         slots = [
-            {slot: [Part(number, tuple(map(_unpacked, columns))) for number, columns in parts] for slot, parts in of}
-            for of in state["slots"]
+            {
+                slot: [Part(number, tuple(map(_unpacked, columns))) for number, columns in parts]
+                for slot, parts in segment_slots
+            }
+            for segment_slots in state["slots"]
         ]
         self.restore(state["now"], slots, state["made"], rows)
 
     @property
     def nbytes(self) -> int:
-        """Memory of all parts."""
+        """The memory used by all parts, in bytes."""
         return sum(part.nbytes for slots in self.slots for parts in slots.values() for part in parts)
 
 

@@ -1,7 +1,8 @@
-"""Which row a series of the counters' feed belongs to: vantage × table × side; names, groups and objectives of tables (pure).
+"""Map the counter feed's series to array rows, and hold each table's name, group and objective (pure).
 
-What customers' SDKs count and what servers count of one table are two subjects, never added up. Whole calls (retries and all) are
-not counted, only attempts; canaries have their own judgement. A subject has two rows, ``2·subject + side``; neither ever moves.
+A *subject* is one table as counted by one vantage (customers or servers); the two vantages are never added together.
+Each subject has two fixed rows, ``2·subject + side``, for reads and writes. Only single attempts are counted, not whole
+calls with their retries. Canary series are ignored because the canary detector handles them.
 """
 
 import re
@@ -23,7 +24,7 @@ UNGROUPED = ""
 
 
 class Roster:
-    """Subjects by number, and the row of every series id."""
+    """The registry of subjects and groups by number, and the row of every series id."""
 
     def __init__(self, objective: Objective, group_pattern: str | None = None) -> None:
         self._objective = objective
@@ -32,7 +33,7 @@ class Roster:
         self.tables: list[str] = []
         self.vantage: list[int] = []
         self.groups: list[tuple[int, str]] = []
-        """Vantage and name of each group; those of :data:`UNGROUPED` too."""
+        """The vantage and name of each group, including :data:`UNGROUPED`."""
         self.group: list[int] = []
         self._group_of: dict[tuple[int, str], int] = {}
         self._row_of = np.zeros(1024, np.int64)
@@ -41,30 +42,30 @@ class Roster:
 
     @property
     def row_of_series(self) -> NDArray[np.int64]:
-        """The row of each series id; :data:`NO_ROW` for what is not judged here."""
+        """The row of each series id, or :data:`NO_ROW` for series that are not evaluated here."""
         return self._row_of[: self.series]
 
     def vantage_of(self, rows: NDArray[np.int64]) -> NDArray[np.int64]:
-        """The vantage of some rows."""
+        """Return the vantage index of each row."""
         return self.vantages[rows // 2]
 
     @property
     def vantages(self) -> NDArray[np.int64]:
-        """The vantage of every subject."""
+        """The vantage index of every subject."""
         if len(self._vantages) < len(self.vantage):
             self._vantages = np.array(self.vantage, np.int64)
         return self._vantages
 
     def subject(self, vantage: Vantage, table: str) -> int | None:
-        """The number of a table as a vantage sees it; None when it was never heard of."""
+        """Return the subject number of a table for a vantage, or None if it is unknown."""
         return self.number_of[VANTAGES.index(vantage)].get(table)
 
     def allowed(self, subject: int) -> float:
-        """p0 of its table."""
+        """Return the failure ratio that a subject's objective allows (p0)."""
         return self._objective.allowed(self.tables[subject])
 
     def learn(self, frame: Frame) -> None:
-        """A page of ``GET /v1/counters/series``; raises :class:`FrameError` when it is not the next."""
+        """Register a page of ``GET /v1/counters/series``; raise :class:`FrameError` if it is not the next page."""
         if not isinstance(frame.header, Names):
             raise FrameError("not a page of series")
         count = frame.header.count
@@ -74,10 +75,10 @@ class Roster:
         vantage = _codes(columns.get("vantage"), count, {str(v): n for n, v in enumerate(VANTAGES)})
         side = _codes(columns.get("operation"), count, {str(o): SIDES.index(o.side) for o in OperationClass})
         level = _codes(columns.get("level"), count, {str(Level.ATTEMPT): 0}, none=0)
-        judged = (vantage >= 0) & (side >= 0) & (level >= 0)
+        evaluated = (vantage >= 0) & (side >= 0) & (level >= 0)
         rows = np.full(count, NO_ROW, np.int64)
-        subjects = self._subjects(columns.get("table"), vantage, judged)
-        rows[judged] = 2 * subjects[judged] + side[judged]
+        subjects = self._subjects(columns.get("table"), vantage, evaluated)
+        rows[evaluated] = 2 * subjects[evaluated] + side[evaluated]
         self._keep(rows)
 
     def _keep(self, rows: NDArray[np.int64]) -> None:
@@ -95,19 +96,19 @@ class Roster:
         if column is None:
             raise FrameError("series without a table")
         codes = np.ones(len(vantage), np.int64) if column.codes is None else column.codes.astype(np.int64)
-        found = np.full(len(vantage), -1, np.int64)
+        subjects = np.full(len(vantage), -1, np.int64)
         for v in range(len(VANTAGES)):
-            mine = judged & (vantage == v)
-            if mine.any():
-                used, first = np.unique(codes[mine], return_index=True)
+            selected = judged & (vantage == v)
+            if selected.any():
+                used, first = np.unique(codes[selected], return_index=True)
                 numbers = np.zeros(len(column.texts) + 1, np.int64)
                 for code in used[np.argsort(first)].tolist():
                     numbers[code] = self.enrol(v, column.texts[code - 1])
-                found[mine] = numbers[codes[mine]]
-        return found
+                subjects[selected] = numbers[codes[selected]]
+        return subjects
 
     def enrol(self, vantage: int, table: str) -> int:
-        """The number of a subject, new or known."""
+        """Return a subject's number, registering it if it is new."""
         known = self.number_of[vantage]
         number = known.get(table)
         if number is None:
@@ -118,7 +119,7 @@ class Roster:
         return number
 
     def group_name(self, table: str) -> str:
-        """The group that a table of this name belongs to: a service, or what the pattern finds; else :data:`UNGROUPED`."""
+        """Return a table's group: its service, or else the group pattern's match, or else :data:`UNGROUPED`."""
         if service := service_of(table, ""):
             return service
         match = self._pattern.search(table) if self._pattern else None
@@ -133,18 +134,18 @@ class Roster:
         return number
 
     def forget_series(self) -> None:
-        """The collector numbers its series anew (another ledger): subjects stay, ids are asked for again."""
+        """Discard the series ids but keep the subjects, after the collector renumbered its series (a new ledger)."""
         self.series = 0
 
     def restore(self, tables: Sequence[str], vantages: Sequence[int], rows: NDArray[np.int64]) -> None:
-        """Takes back what was kept; only into a new roster."""
+        """Restore saved subjects and series rows into an empty index."""
         for table, vantage in zip(tables, vantages, strict=True):
             self.enrol(vantage, table)
         self._keep(rows)
 
 
 def _codes(column: Texts | None, count: int, known: Mapping[str, Any], none: int = -1) -> NDArray[np.int64]:
-    """Each row's text as a number; -1 for texts that are not known."""
+    """Map each row's text to a number through ``known``; unknown texts give -1, and missing ones ``none``."""
     if column is None:
         return np.full(count, none, np.int64)
     values = np.array([none, *(known.get(text, -1) for text in column.texts)], np.int64)

@@ -1,4 +1,7 @@
-"""Sets of rows as ascending arrays: of a million members in milliseconds, where ``numpy.unique`` needs seconds (pure)."""
+"""Set operations on sorted arrays of row numbers (pure).
+
+For a million rows they take milliseconds, where ``numpy.unique`` takes seconds.
+"""
 
 import numpy as np
 
@@ -6,7 +9,7 @@ from cfa.detectors.counters.columns import Rows
 
 
 def distinct(ascending: Rows) -> Rows:
-    """Each value once."""
+    """Return a sorted array without its duplicates."""
     if len(ascending) < 2:
         return ascending
     is_first = np.empty(len(ascending), np.bool_)
@@ -16,28 +19,28 @@ def distinct(ascending: Rows) -> Rows:
 
 
 def union(*sets: Rows) -> Rows:
-    """What is in any of them."""
-    there = [one for one in sets if len(one)]
-    if len(there) <= 1:
-        return there[0] if there else np.empty(0, np.int64)
-    # stable: runs that ascend already are merged, not sorted
-    return distinct(np.sort(np.concatenate(there), kind="stable"))
+    """Return the sorted union of sorted arrays."""
+    non_empty = [rows for rows in sets if len(rows)]
+    if len(non_empty) <= 1:
+        return non_empty[0] if non_empty else np.empty(0, np.int64)
+    # a stable sort merges runs that are already sorted
+    return distinct(np.sort(np.concatenate(non_empty), kind="stable"))
 
 
-def within(some: Rows, others: Rows) -> "np.ndarray[tuple[int], np.dtype[np.bool_]]":
-    """Which of ``some`` are in ``others``; both ascend."""
+def within(rows: Rows, others: Rows) -> "np.ndarray[tuple[int], np.dtype[np.bool_]]":
+    """Return a mask of the ``rows`` that occur in ``others``; both must be sorted."""
     if not len(others):
-        return np.zeros(len(some), np.bool_)
-    place = np.minimum(np.searchsorted(others, some), len(others) - 1)
-    return np.asarray(others[place] == some)
+        return np.zeros(len(rows), np.bool_)
+    position = np.minimum(np.searchsorted(others, rows), len(others) - 1)
+    return np.asarray(others[position] == rows)
 
 
-def minus(some: Rows, others: Rows) -> Rows:
-    """What is in ``some`` alone."""
-    return some[~within(some, others)]
+def minus(rows: Rows, others: Rows) -> Rows:
+    """Return the ``rows`` that are not in ``others``."""
+    return rows[~within(rows, others)]
 
 
 def sides(rows: Rows) -> list[int]:
-    """Which sides (0 reads, 1 writes) some rows are of."""
+    """Return the sides (0 for reads, 1 for writes) that occur among ``rows``."""
     writes = int(np.count_nonzero(rows & 1))
     return [side for side, count in enumerate((len(rows) - writes, writes)) if count]

@@ -1,6 +1,7 @@
-"""Answers that come later than promised: a fault of its own, with its own objective, which moves no availability (pure).
+"""Detect responses that are slower than their latency objective allows (pure).
 
-Canaries measure them, and so do customers' programs and servers that tell how long requests took.
+Slowness has its own objective and incidents, and does not affect availability. The latencies come from canaries, and
+from customers and servers that report request durations.
 """
 
 from collections.abc import Mapping
@@ -15,22 +16,25 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
 
 
 class SlowAnswers(Counters):
-    """Answers within the limit of their table or service are good here, later ones bad; what failed counts for nothing."""
+    """A counter detector that counts responses within the latency limit as good and slower ones as bad.
+
+    Failed requests are not counted.
+    """
 
     def __init__(
         self, region: str, slow: Mapping[str, SlowObjective], false_pages_per_year: float, triage: Triage
     ) -> None:
-        objectives = {table: one.objective for table, one in slow.items()}
+        objectives = {table: latency_objective.objective for table, latency_objective in slow.items()}
         super().__init__((region, Objective(max(objectives.values()), objectives), false_pages_per_year, None), triage)
         self._slow = slow
 
     def _limit(self, table: str) -> float | None:
-        """A part of a service keeps the service's."""
-        own = self._slow.get(table) or self._slow.get(table.partition("/")[0])
-        return None if own is None else own.limit_ms
+        """Return a table's latency limit in ms, or None; a service's routes inherit the service's limit."""
+        objective = self._slow.get(table) or self._slow.get(table.partition("/")[0])
+        return None if objective is None else objective.limit_ms
 
     def take(self, entry: FeedEntry) -> None:
-        """Counts what one witness measured."""
+        """Count the fast and slow responses in a feed entry's latency histograms."""
         for reading in entry.readings:
             limit = self._limit(reading.series.table)
             if limit is not None and reading.latency and self._is_new(reading.series):
@@ -38,8 +42,8 @@ class SlowAnswers(Counters):
                 self._count(reading, entry.received_at, (within, sum(reading.latency) - within, 0))
 
     def _word(self, case: Case) -> Word:
-        known, table = self._known(case), self.fleet.roster.tables[int(case.rows[0]) // 2]
-        hosts = tuple(sorted({**known.trusted, **known.customers}))
+        reports, table = self._known(case), self.fleet.roster.tables[int(case.rows[0]) // 2]
+        hosts = tuple(sorted({**reports.trusted, **reports.customers}))
         return Word(
-            hosts=hosts, finding="slow", ticket=ALONE if known.is_one_customer else "", limit_ms=self._limit(table)
+            hosts=hosts, finding="slow", ticket=ALONE if reports.is_one_customer else "", limit_ms=self._limit(table)
         )

@@ -1,4 +1,7 @@
-"""What ``GET /v1/tables`` shows of tables, groups and the service (pure)."""
+"""Build the JSON for ``GET /v1/tables``: the rolling windows of tables, groups and the whole service (pure).
+
+A row is a table's reads or writes, and a vantage is the source of its counts (customers or servers).
+"""
 
 import numpy as np
 from numpy.typing import NDArray
@@ -15,25 +18,25 @@ from cfa.statistics.objective import availability, budget_remaining, burn_rate, 
 from cfa.statistics.outage import DAY, seen_after, shown
 
 ORDERS = {"burned": len(SEGMENTS) - 1, **{segment.name: w for w, segment in enumerate(SEGMENTS)}}
-"""``burned``: by the 30-day budget; the others by the burn rate of a window."""
+"""The window index for each sort order: ``burned`` uses the 30-day budget, a window's name its burn rate."""
 LATE_SECONDS = 600.0
-"""An outage that is seen only after this is worth a word."""
+"""Tables whose outage would take longer than this to detect are listed in the status."""
 LATE_MOST = 20
-"""So many tables are named for it."""
+"""The most tables in that list."""
 
 
 def sides_view(block: Block, first: int) -> dict[str, object]:
-    """Windows of two rows, by side; what cannot be known is null."""
+    """Return the windows of the read row ``first`` and the write row after it; unknown values are null."""
     return {name: _windows(block, first + side) for side, name in enumerate(SIDES)}
 
 
 def _windows(block: Block, row: int) -> dict[str, object]:
     allowed = float(block.detector.allowed[block.detector.level[row]])
-    found: dict[str, object] = {}
+    windows: dict[str, object] = {}
     for w, segment in enumerate(SEGMENTS):
         counts = block.rings.window(w, np.array([row]))
         good, bad = int(counts[GOOD][0]), int(counts[BAD][0])
-        found[segment.name] = {
+        windows[segment.name] = {
             "good": good,
             "bad": bad,
             "excluded": int(counts[EXCLUDED][0]),
@@ -42,24 +45,24 @@ def _windows(block: Block, row: int) -> dict[str, object]:
             "budget_remaining": budget_remaining(good, bad, allowed),
             "verdict": str(verdict(good, bad, allowed)),
         }
-    return found
+    return windows
 
 
 def table_view(fleet: Fleet, subject: int) -> dict[str, object]:
-    """One table as one vantage sees it."""
-    roster, rows = fleet.roster, np.arange(2 * subject, 2 * subject + 2)
+    """Return the view of one table as counted by one vantage."""
+    table_index, rows = fleet.roster, np.arange(2 * subject, 2 * subject + 2)
     return {
-        "table": roster.tables[subject],
-        "vantage": str(VANTAGES[roster.vantage[subject]]),
-        "group": roster.groups[roster.group[subject]][1] or None,
-        "objective": 1 - roster.allowed(subject),
+        "table": table_index.tables[subject],
+        "vantage": str(VANTAGES[table_index.vantage[subject]]),
+        "group": table_index.groups[table_index.group[subject]][1] or None,
+        "objective": 1 - table_index.allowed(subject),
         "sides": sides_view(fleet.tables, 2 * subject),
         "outage_seen_after_seconds": dict(zip(SIDES, map(shown, outage_seen_after(fleet, rows)), strict=True)),
     }
 
 
 def outage_seen_after(fleet: Fleet, rows: Rows) -> NDArray[np.float64]:
-    """Seconds until an outage of tables' reads or writes is an incident, at their present traffic; NaN without any."""
+    """Return the seconds until a full outage of each row would be an incident at its current traffic; NaN if idle."""
     block = fleet.tables
     requests = sum(block.rings.sums[kind][:DAY, rows] for kind in (GOOD, BAD))
     needed = block.detector.outage_needs(rows, block.threshold(rows, fleet.sharers, fleet.false_pages))
@@ -67,31 +70,31 @@ def outage_seen_after(fleet: Fleet, rows: Rows) -> NDArray[np.float64]:
 
 
 def seen_late(fleet: Fleet) -> list[dict[str, object]]:
-    """Tables of which nobody who counts them would see an outage soon, the latest first: rows like those of the canaries."""
-    after, roster = outage_seen_after(fleet, np.arange(fleet.tables.rows)), fleet.roster
+    """List the tables whose outage no vantage would detect soon, slowest first, in the canaries' row format."""
+    delays, table_index = outage_seen_after(fleet, np.arange(fleet.tables.rows)), fleet.roster
 
     def soonest(row: int) -> float:
-        known = (roster.subject(vantage, roster.tables[row // 2]) for vantage in VANTAGES)
-        return float(np.nanmin([after[2 * subject + row % 2] for subject in known if subject is not None]))
+        subjects = (table_index.subject(vantage, table_index.tables[row // 2]) for vantage in VANTAGES)
+        return float(np.nanmin([delays[2 * subject + row % 2] for subject in subjects if subject is not None]))
 
-    late = [row for row in np.flatnonzero(after > LATE_SECONDS).tolist() if after[row] <= soonest(row)]
+    late = [row for row in np.flatnonzero(delays > LATE_SECONDS).tolist() if delays[row] <= soonest(row)]
     return [
         {
-            "scope": {"table": roster.tables[row // 2]},
+            "scope": {"table": table_index.tables[row // 2]},
             "side": SIDES[row % 2],
             "windows": _windows(fleet.tables, row),
-            "outage_seen_after_seconds": shown(after[row]),
+            "outage_seen_after_seconds": shown(delays[row]),
         }
-        for row in sorted(late, key=after.__getitem__, reverse=True)[:LATE_MOST]
+        for row in sorted(late, key=delays.__getitem__, reverse=True)[:LATE_MOST]
     ]
 
 
 def tables_view(fleet: Fleet, order: str, limit: int) -> dict[str, object]:
-    """The most burned tables first, and the roll-ups above them."""
-    window, every = ORDERS[order], slice(0, fleet.tables.rows)
-    rows = most(fleet.tables.assessment.burn[window, every], 2 * limit)
-    if len(rows) < 2 * limit:  # then those that have burned nothing, the busiest first
-        rows = np.append(rows, most(fleet.tables.rings.window(window, every)[GOOD], 2 * limit))
+    """Return the response body: the tables with the highest burn first, plus the service and group totals."""
+    window, all_rows = ORDERS[order], slice(0, fleet.tables.rows)
+    rows = most(fleet.tables.assessment.burn[window, all_rows], 2 * limit)
+    if len(rows) < 2 * limit:  # fill up with the busiest tables that burned nothing
+        rows = np.append(rows, most(fleet.tables.rings.window(window, all_rows)[GOOD], 2 * limit))
     subjects = list(dict.fromkeys((rows // 2).tolist()))[:limit]
     return {
         "at": fleet.at,

@@ -1,7 +1,8 @@
-"""What is stored is in danger though no customer notices: storage nodes whose log does not reach the archive (pure).
+"""Detect storage nodes whose log is not reaching the archive, which puts stored data at risk (pure).
 
-An archive that stalls is invisible to every canary for hours, until the log's budget is spent and writes fail. The nodes say
-how old their oldest unarchived entry is, and how much of the budget is spent: the first is a ticket, the second a page.
+Canaries cannot see a stalled archive for hours, until the log's space budget is used up and writes fail. Nodes report
+the age of their oldest unarchived entry and the fraction of that budget used. Too high an age opens a ticket, and too
+high a fraction pages.
 """
 
 from dataclasses import dataclass
@@ -19,17 +20,20 @@ AGE, BUDGET = DURABILITY_GAUGES
 KEY, REASON, BUDGET_REASON = "durability", "archive_stalled", "wal_budget_half_spent"
 
 SETTLE_SECONDS = 12.0
-"""Nodes tell their gauges every ten seconds and do not cross a threshold together: the scope waits until all have spoken."""
+"""The delay before opening, so that all nodes have reported; they do so every 10 s and cross a threshold unevenly."""
 OVER_SHARE = 0.5
-"""It is over when no node is above this share of either threshold: a stall that comes and goes is one incident."""
+"""The incident closes once no node exceeds this fraction of either threshold, so a flapping stall is one incident."""
 OVER_SECONDS = 15.0
 FORGET_SECONDS = 300.0
-"""A node that has not been heard of for so long says nothing any more."""
+"""The time after which a node that has stopped reporting is ignored."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Said:
-    """The last word of a node. ``since``: its entries wait longer than the threshold since then; None: they do not."""
+    """A node's latest archive gauges: the ``age`` of its oldest unarchived entry and the log budget ``spent``.
+
+    ``since`` is when the node exceeded a threshold, or None while it is healthy.
+    """
 
     node: str
     zone: str
@@ -40,7 +44,7 @@ class Said:
 
 
 class StalledArchive:
-    """The detector over what the nodes said last."""
+    """Opens, widens and closes the durability incident, based on each node's latest report."""
 
     key = KEY
 
@@ -49,73 +53,76 @@ class StalledArchive:
         self.said: dict[str, Said] = {}
         self.well_since: float | None = None
         self.answered: dict[str, Severity] = {}
-        """Nodes whose trouble an operator has declared over, and how grave it was; until they are well, or graver."""
+        """The nodes that an operator resolved, with their severity then; ignored until they recover or it changes."""
 
     def take(self, entry: FeedEntry) -> None:
-        """Takes the gauges of every node in an entry."""
+        """Record the archive gauges of every node in a feed entry."""
         for target in entry.targets:
             if not target.up or not target.gauges:
                 continue
             age, spent = target.gauges.get(AGE, 0.0), target.gauges.get(BUDGET, 0.0)
             before = self.said.get(target.target)
             since = (before.since if before else None) or entry.received_at
-            ill = age > self._config.unarchived_seconds or spent > self._config.wal_budget_ratio
+            unhealthy = age > self._config.unarchived_seconds or spent > self._config.wal_budget_ratio
             self.said[target.target] = Said(
                 node=target.target,
                 zone=target.zone,
                 at=entry.received_at,
                 age=age,
                 spent=spent,
-                since=since if ill else None,
+                since=since if unhealthy else None,
             )
 
     def evaluate(self, at: float, old: Incident | None) -> Detection | None:
-        """Whether it has begun, become wider or graver, or is over. ``old``: its open incident."""
-        self.said = {name: said for name, said in self.said.items() if at - said.at < FORGET_SECONDS}
-        ill = [said for said in self.said.values() if said.since is not None]
+        """Return a detection if the stall has begun, widened, worsened or ended; ``old`` is the open incident."""
+        self.said = {name: report for name, report in self.said.items() if at - report.at < FORGET_SECONDS}
+        unhealthy = [report for report in self.said.values() if report.since is not None]
         if self.answered:
-            ill = self._unanswered(ill)
+            unhealthy = self._unanswered(unhealthy)
         if old is not None:
             self.well_since = (self.well_since or at) if self._is_well() else None
             if self.well_since is None:
-                return self._worse(old, ill, at) if ill else None
+                return self._worse(old, unhealthy, at) if unhealthy else None
             is_over = at - self.well_since >= OVER_SECONDS
             return Detection(Signal.CLEAR, "recovered", at, key=KEY) if is_over else None
-        begun = min((said.since for said in ill if said.since is not None), default=at)
-        if not ill or at - begun < SETTLE_SECONDS:
+        began_at = min((report.since for report in unhealthy if report.since is not None), default=at)
+        if not unhealthy or at - began_at < SETTLE_SECONDS:
             return None
         self.well_since = None
-        severity, reason = self._severity(ill)
-        return Detection(Signal(severity), reason, at, self._details(ill, self._scope(ill)), KEY)
+        severity, reason = self._severity(unhealthy)
+        return Detection(Signal(severity), reason, at, self._details(unhealthy, self._scope(unhealthy)), KEY)
 
     def _is_well(self) -> bool:
         limits = self._config
         return all(
-            said.age <= OVER_SHARE * limits.unarchived_seconds and said.spent <= OVER_SHARE * limits.wal_budget_ratio
-            for said in self.said.values()
+            report.age <= OVER_SHARE * limits.unarchived_seconds
+            and report.spent <= OVER_SHARE * limits.wal_budget_ratio
+            for report in self.said.values()
         )
 
     def _unanswered(self, ill: list[Said]) -> list[Said]:
-        self.answered = {said.node: self.answered[said.node] for said in ill if said.node in self.answered}
-        return [said for said in ill if self.answered.get(said.node) not in ("page", self._severity([said])[0])]
+        self.answered = {report.node: self.answered[report.node] for report in ill if report.node in self.answered}
+        return [report for report in ill if self.answered.get(report.node) not in ("page", self._severity([report])[0])]
 
     def resolved(self) -> None:
-        """Over, until a node crosses a threshold anew."""
-        self.answered = {s.node: self._severity([s])[0] for s in self.said.values() if s.since is not None}
+        """Dismiss the currently unhealthy nodes after a manual close, until one crosses a threshold again."""
+        self.answered = {
+            report.node: self._severity([report])[0] for report in self.said.values() if report.since is not None
+        }
 
     def _worse(self, old: Incident, ill: list[Said], at: float) -> Detection | None:
-        """A ticket becomes a page when the budget is half spent, never the other way round; a wider scope is told."""
-        zone_of = {said.node: said.zone for said in self.said.values()}
+        """Return a detection if a ticket has become a page (never the reverse) or the scope has widened."""
+        zone_of = {report.node: report.zone for report in self.said.values()}
         scope = _wider(old.scope, self._scope(ill), zone_of, self._region)
         severity, reason = self._severity(ill)
-        is_graver = severity == "page" and old.severity != "page"
-        if scope == old.scope and not is_graver:
+        escalated = severity == "page" and old.severity != "page"
+        if scope == old.scope and not escalated:
             return None
-        signal, why = (Signal.PAGE, reason) if is_graver else (Signal.NEWS, "scope_wider")
-        return Detection(signal, why, at, self._details(ill, scope, old), KEY)
+        signal, signal_reason = (Signal.PAGE, reason) if escalated else (Signal.NEWS, "scope_wider")
+        return Detection(signal, signal_reason, at, self._details(ill, scope, old), KEY)
 
     def _details(self, ill: list[Said], scope: dict[str, str], old: Incident | None = None) -> Details:
-        began = [said.at - said.age for said in ill]
+        began = [report.at - report.age for report in ill]
         return Details(
             scope=scope,
             category="durability",
@@ -127,13 +134,13 @@ class StalledArchive:
         )
 
     def _severity(self, ill: list[Said]) -> tuple[Severity, str]:
-        if any(said.spent > self._config.wal_budget_ratio for said in ill):
+        if any(report.spent > self._config.wal_budget_ratio for report in ill):
             return "page", BUDGET_REASON
         return "ticket", REASON
 
     def _scope(self, ill: list[Said]) -> dict[str, str]:
-        """One node, one zone, or all of the region: the narrowest that holds them all."""
-        zones = {said.zone for said in ill}
+        """Return the narrowest scope that contains all unhealthy nodes: a node, a zone or the region."""
+        zones = {report.zone for report in ill}
         if len(zones) > 1:
             return {"region": self._region}
         if len(ill) > 1:
@@ -141,17 +148,17 @@ class StalledArchive:
         return {"node": ill[0].node}
 
     def _summary(self, ill: list[Said], scope: dict[str, str]) -> str:
-        worst = max(ill, key=lambda said: said.age)
+        worst = max(ill, key=lambda report: report.age)
         since = time_of_day(worst.at - worst.age)
         name = " ".join(f"{kind} {value}" for kind, value in scope.items())
-        spent = max(said.spent for said in ill)
+        spent = max(report.spent for report in ill)
         return (
             f"{name}: the log of {len(ill)} storage node{'s' if len(ill) > 1 else ''} has not reached the archive since "
             f"{since} UTC ({worst.age:.0f} s); {100 * spent:.0f} % of the log's budget is spent, at 95 % writes are refused"
         )
 
     def state(self) -> dict[str, Any]:
-        """For the snapshot."""
+        """Return the state to store in a snapshot."""
         return {
             "said": list(self.said.values()),
             "well_since": self.well_since,
@@ -159,14 +166,14 @@ class StalledArchive:
         }
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
-        self.said = {said.node: said for said in msgspec.convert(state["said"], list[Said])}
+        """Restore the state returned by :meth:`state`."""
+        self.said = {report.node: report for report in msgspec.convert(state["said"], list[Said])}
         self.well_since = state["well_since"]
         self.answered = state.get("answered", {})
 
 
 def _wider(old: dict[str, str], new: dict[str, str], zone_of: dict[str, str], region: str) -> dict[str, str]:
-    """The narrowest scope that holds both; a scope never becomes narrower while the incident lasts."""
+    """Return the narrowest scope that contains both, since an open incident's scope never narrows."""
     if old == new or "region" in old:
         return old
     zones = {zone_of.get(scope.get("node", ""), scope.get("zone", "")) for scope in (old, new)}

@@ -1,4 +1,7 @@
-"""One ticket about all endpoints of which canaries say the same, each until it is over or an operator has answered it (pure)."""
+"""Base class for detectors that keep one ticket for all endpoints with the same warning from canaries (pure).
+
+An endpoint stays in the ticket until it recovers, its warning expires or an operator resolves the ticket.
+"""
 
 from typing import Any, ClassVar, Generic, TypeVar
 
@@ -9,7 +12,7 @@ from cfa.incidents.lifecycle import Details, Detection, Signal
 
 
 class Said(msgspec.Struct):
-    """What is said of an endpoint: since when, and when last."""
+    """A warning about one endpoint, first reported at ``since`` and last updated at ``at``."""
 
     since: float
     at: float
@@ -19,7 +22,11 @@ T = TypeVar("T", bound=Said)
 
 
 class EndpointTicket(Generic[T]):
-    """:meth:`take` of a subclass keeps ``said`` by endpoint."""
+    """Turns warnings by endpoint into detections for one ticket; a subclass records them and builds the details.
+
+    ``reason`` and ``over`` are the reasons for opening and closing, and ``kind`` is the warning's type. A warning
+    counts once it has lasted ``settle_seconds``, and expires after ``forget_seconds`` without an update.
+    """
 
     key: ClassVar[str]
     reason: ClassVar[str]
@@ -32,23 +39,23 @@ class EndpointTicket(Generic[T]):
         self._region = region
         self.said: dict[str, T] = {}
         self.answered: set[str] = set()
-        """Endpoints that an operator has answered; until they are well."""
+        """The endpoints that an operator resolved by hand, which are ignored until they recover."""
 
     def _is_well(self, endpoint: str) -> None:
         del self.said[endpoint]
         self.answered.discard(endpoint)
 
     def evaluate(self, at: float, old: Incident | None) -> Detection | None:
-        """Whether it has begun, is about other endpoints, or is over. ``old``: its open incident."""
-        self.said = {name: one for name, one in self.said.items() if at - one.at < self.forget_seconds}
-        told = {
-            name: one
-            for name, one in sorted(self.said.items())
-            if at - one.since >= self.settle_seconds and name not in self.answered
+        """Return a detection if the ticket should open, change or close; ``old`` is the open incident."""
+        self.said = {name: warning for name, warning in self.said.items() if at - warning.at < self.forget_seconds}
+        active = {
+            name: warning
+            for name, warning in sorted(self.said.items())
+            if at - warning.since >= self.settle_seconds and name not in self.answered
         }
-        if not told:
+        if not active:
             return Detection(Signal.CLEAR, self.over, at, key=self.key) if old is not None else None
-        details = self._details(told)
+        details = self._details(active)
         if old is None:
             return Detection(Signal.TICKET, self.reason, at, details, self.key)
         is_news = details["summary"] != old.summary
@@ -58,15 +65,15 @@ class EndpointTicket(Generic[T]):
         raise NotImplementedError
 
     def resolved(self) -> None:
-        """Over, until one of them is well and it is said anew."""
+        """Dismiss the current warnings after a manual close, until an endpoint recovers and then warns again."""
         self.answered = set(self.said)
 
     def state(self) -> dict[str, Any]:
-        """For the snapshot."""
+        """Return the state to store in a snapshot."""
         return {"said": self.said, "answered": sorted(self.answered)}
 
     def load(self, state: dict[str, Any]) -> None:
-        """Takes a :meth:`state` back."""
-        said = state.get("said", state.get("refused", {}))  # as refusals were called until version 7
-        self.said = {name: msgspec.convert(one, self.kind) for name, one in said.items()}  # type: ignore[misc]
+        """Restore the state returned by :meth:`state`."""
+        saved = state.get("said", state.get("refused", {}))  # snapshots up to version 7 use the key "refused"
+        self.said = {name: msgspec.convert(warning, self.kind) for name, warning in saved.items()}  # type: ignore[misc]
         self.answered = set(state.get("answered", ()))

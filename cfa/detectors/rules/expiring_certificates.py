@@ -1,4 +1,4 @@
-"""A certificate ends soon: customers are served, so it is a ticket, while there is time to renew it (pure)."""
+"""Open a ticket when a check reports that a TLS certificate expires soon, while there is time to renew it (pure)."""
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicket, Said
 from cfa.incidents.incident import BlastRadius
@@ -7,26 +7,26 @@ from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
 RENEWED_SUCCESSES = 20
-"""So many attempts in a row without the warning: an address may be left that still shows the old certificate."""
+"""The consecutive successes without a warning needed to close; another address may still serve the old certificate."""
 
 
 class Expiring(Said):
-    """What a check says of a certificate: of whose, and when it ends."""
+    """A check's warning that the certificate of ``service`` expires soon; ``ends`` describes when."""
 
     service: str
     ends: str
     renewed: int = 0
-    """Successes without the warning since the last with it."""
+    """The successes without the warning since it was last reported."""
 
 
 class ExpiringCertificates(EndpointTicket[Expiring]):
-    """The detector over the warnings of checks that succeed."""
+    """Keeps one ticket for all checks that succeed but warn of an expiring certificate."""
 
     key, reason, over = "expiring_certificates", "certificate_expires_soon", "certificate_renewed"
     forget_seconds, kind = 86_400.0, Expiring
 
     def take(self, entry: FeedEntry) -> None:
-        """Warnings, and successes without one."""
+        """Record a feed entry's certificate warnings, and count successes without one."""
         for reading in entry.readings:
             if reading.failures or reading.series.endpoint in self.said:
                 self._hear(reading, entry.received_at)
@@ -34,7 +34,9 @@ class ExpiringCertificates(EndpointTicket[Expiring]):
     def _hear(self, reading: Reading, at: float) -> None:
         check = reading.series.endpoint or ""
         ends = [
-            one.detail or "" for one in reading.failures if one.reason == self.reason and one.outcome is Outcome.SUCCESS
+            result.detail or ""
+            for result in reading.failures
+            if result.reason == self.reason and result.outcome is Outcome.SUCCESS
         ]
         known = self.said.get(check)
         if ends:
@@ -46,14 +48,14 @@ class ExpiringCertificates(EndpointTicket[Expiring]):
                 self._is_well(check)
 
     def _details(self, told: dict[str, Expiring]) -> Details:
-        services = sorted({one.service for one in told.values()})
-        which = ", ".join(f"{one.service} (check {name}, {one.ends})" for name, one in told.items())
+        services = sorted({warning.service for warning in told.values()})
+        descriptions = ", ".join(f"{warning.service} (check {name}, {warning.ends})" for name, warning in told.items())
         return Details(
             scope={"service": services[0]} if len(services) == 1 else {"region": self._region},
             operations=(),
             side="server",
-            first_failure_at=min(one.since for one in told.values()),
-            summary=f"renew the certificate of {which}",
+            first_failure_at=min(warning.since for warning in told.values()),
+            summary=f"renew the certificate of {descriptions}",
             reasons={self.reason: len(told)},
             blast_radius=BlastRadius(
                 endpoints=tuple(told), operations=(OperationClass.CHECK.value,), tables=tuple(services)

@@ -1,6 +1,6 @@
-"""A destination that does not take pages is an incident of its own, told through the others (pure).
+"""Open an incident for a notification destination that accepts no pages, to be sent through the others (pure).
 
-It is no part of the judging (:mod:`cfa.delivery.commit`).
+This runs outside the evaluator; see :mod:`cfa.delivery.commit`.
 """
 
 from collections.abc import Iterable, Mapping
@@ -15,12 +15,12 @@ from cfa.incidents.notification import Standing
 BROKEN, WORKS, REMOVED = "destination_takes_no_pages", "destination_works_again", "destination_removed"
 
 
-def broken(standings: Mapping[str, Standing], configured: Mapping[str, Destination], now: float) -> dict[str, Standing]:
-    """The destinations that have not taken a page for longer than they may."""
+def broken(backlogs: Mapping[str, Standing], configured: Mapping[str, Destination], now: float) -> dict[str, Standing]:
+    """Return the configured destinations where a page has waited longer than their ``broken_after_seconds``."""
     return {
-        name: standing
-        for name, standing in standings.items()
-        if name in configured and now - standing.waits_since > configured[name].broken_after_seconds
+        name: backlog
+        for name, backlog in backlogs.items()
+        if name in configured and now - backlog.waits_since > configured[name].broken_after_seconds
     }
 
 
@@ -33,16 +33,25 @@ def evaluate(
     *,
     resolved: Mapping[str, float] = MappingProxyType({}),
 ) -> list[IncidentEvent]:
-    """Opens an incident for each broken destination; closes it when that one has taken something and nothing is overdue.
+    """Open an incident for each broken destination; close it once a delivery succeeds and nothing is overdue.
 
-    ``resolved``: when somebody resolved one by hand. It does not open again while a page waits that waited then already.
+    ``resolved`` holds when each destination's incident was last resolved by hand. It does not reopen for a page that
+    was already waiting then.
     """
-    known = {one.scope["destination"]: one for one in open_now if one.is_of_delivery and one.state == "open"}
+    open_by_name = {
+        incident.scope["destination"]: incident
+        for incident in open_now
+        if incident.is_of_delivery and incident.state == "open"
+    }
     never = float("-inf")
-    new = [name for name, one in ill.items() if name not in known and one.waits_since > resolved.get(name, never)]
+    new = [
+        name
+        for name, backlog in ill.items()
+        if name not in open_by_name and backlog.waits_since > resolved.get(name, never)
+    ]
     events = [event for name in new for event in _opened(name, ill[name], now)]
     names = set(configured)
-    for name, incident in known.items():
+    for name, incident in open_by_name.items():
         if name not in names:
             events.append(ended(incident, now, REMOVED))
         elif name not in ill and taken_at.get(name, 0.0) > incident.opened_at:
@@ -51,17 +60,17 @@ def evaluate(
 
 
 def resolved_by_hand(incidents: Iterable[Incident]) -> dict[str, float]:
-    """When somebody resolved the incident of a destination last."""
-    found: dict[str, float] = {}
-    for one in incidents:
-        if one.is_of_delivery and one.closed_reason == RESOLVED and one.closed_at is not None:
-            name = one.scope["destination"]
-            found[name] = max(found.get(name, 0.0), one.closed_at)
-    return found
+    """Return the time at which each destination's incident was last resolved by hand."""
+    resolved_at: dict[str, float] = {}
+    for incident in incidents:
+        if incident.is_of_delivery and incident.closed_reason == RESOLVED and incident.closed_at is not None:
+            name = incident.scope["destination"]
+            resolved_at[name] = max(resolved_at.get(name, 0.0), incident.closed_at)
+    return resolved_at
 
 
-def _opened(name: str, standing: Standing, now: float) -> list[IncidentEvent]:
-    waited = now - standing.waits_since
-    summary = f"pages do not get through to {name}: one has waited for {waited:.0f} s ({standing.error[:200]})"
-    details = machinery({"destination": name}, standing.waits_since, summary)
+def _opened(name: str, backlog: Standing, now: float) -> list[IncidentEvent]:
+    waited = now - backlog.waits_since
+    summary = f"pages do not get through to {name}: one has waited for {waited:.0f} s ({backlog.error[:200]})"
+    details = machinery({"destination": name}, backlog.waits_since, summary)
     return begun(Detection(Signal.PAGE, BROKEN, now, details, key="pager"))

@@ -1,7 +1,8 @@
-"""Nobody asks any more: no canary is heard (pure). A ticket for whoever looks after the monitoring, never a page of the store.
+"""Open a ticket when no canary reports any more (pure).
 
-It opens when a whole fleet of canaries is silent, or the collector is, and closes by itself when one is heard again. Its times
-follow from when a canary was last heard, not from when somebody noticed: a replay gives the same incident.
+This is a problem of the monitoring, not an outage, so it never pages. The ticket opens when all canaries or the
+collector go silent, and closes when a canary reports again. Its times derive from the last canary report rather than
+from when the silence was noticed, so a replay gives the same incident.
 """
 
 from cfa.config.policy import BLIND_SECONDS
@@ -11,11 +12,14 @@ from cfa.incidents.share import time_of_day
 
 KEY, REASON, OVER = "monitoring", "no_canary_heard", "canaries_heard_again"
 NOTICED_SECONDS = 5.0
-"""So much longer a clock waits than an entry would: what is on its way arrives first."""
+"""The extra wait when a timer rather than a feed entry triggers the check, so that in-flight results arrive first."""
 
 
 def silence(region: str, at: float, canary_at: float, servers: Servers) -> Detection:
-    """``canary_at``: when a canary was last heard; ``servers``: how they fare since."""
+    """Return a ticket if the last canary report (``canary_at``) is too old, or else a clear signal.
+
+    ``servers`` is the servers' status since that report.
+    """
     if at - canary_at <= BLIND_SECONDS:
         return Detection(Signal.CLEAR, OVER, at, key=KEY)
     since = time_of_day(canary_at)

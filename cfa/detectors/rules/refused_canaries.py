@@ -1,6 +1,6 @@
-"""Nobody watches a service, because its store refuses the canaries themselves: an expired key, a wrong clock (pure).
+"""Open a ticket when a store rejects the canaries themselves, as with an expired key or a wrong clock (pure).
 
-That is no outage, and a green console would be a lie. A ticket for whoever looks after the monitoring names the reason.
+That is not an outage, but the service is unmonitored and a green console would mislead. The ticket names the reason.
 """
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicket, Said
@@ -12,37 +12,40 @@ from fivenines_core.wire.series import FeedEntry
 
 
 class Refused(Said):
-    """An endpoint of which nothing but refusals is heard."""
+    """A warning that an endpoint rejects all canary requests, with the reason."""
 
     reason: str
 
 
 class RefusedCanaries(EndpointTicket[Refused]):
-    """The detector over what the canaries could not ask. A key may be refused for a moment while it is being changed."""
+    """Keeps one ticket for all endpoints that reject canaries, ignoring brief rejections during a key rotation."""
 
     key, reason, over = "refused_canaries", "canaries_refused", "canaries_accepted_again"
     settle_seconds, forget_seconds, kind = 10.0, 300.0, Refused
 
     def take(self, entry: FeedEntry) -> None:
-        """An attempt of any canary that came to anything says that the endpoint is watched; but tables are listed without the canaries' own."""
-        heard = {
+        """Record rejected probes, and clear the endpoints for which any canary got a result.
+
+        Control operations do not clear an endpoint, because listing tables works even without the canaries' own table.
+        """
+        responding = {
             reading.series.endpoint
             for reading in entry.readings
             if reading.series.level is Level.ATTEMPT and reading.series.operation is not OperationClass.CONTROL
         }
-        for one in entry.unobserved:
-            if one.reason in OWN_FAULTS and one.endpoint not in heard:
-                known = self.said.get(one.endpoint)
+        for unobserved in entry.unobserved:
+            if unobserved.reason in OWN_FAULTS and unobserved.endpoint not in responding:
+                known = self.said.get(unobserved.endpoint)
                 since = known.since if known else entry.received_at
-                self.said[one.endpoint] = Refused(since, entry.received_at, one.reason)
-        for endpoint in heard & self.said.keys():
+                self.said[unobserved.endpoint] = Refused(since, entry.received_at, unobserved.reason)
+        for endpoint in responding & self.said.keys():
             if endpoint is not None:
                 self._is_well(endpoint)
 
     def _details(self, told: dict[str, Refused]) -> Details:
-        since = min(one.since for one in told.values())
+        since = min(warning.since for warning in told.values())
         clock = time_of_day(since)
-        why = "; ".join(f"{name}: {OWN_FAULTS[one.reason]}" for name, one in told.items())
+        reasons = "; ".join(f"{name}: {OWN_FAULTS[warning.reason]}" for name, warning in told.items())
         return Details(
             scope={"endpoint": next(iter(told))} if len(told) == 1 else {"region": self._region},
             category="monitoring",
@@ -50,5 +53,5 @@ class RefusedCanaries(EndpointTicket[Refused]):
             operations=(),
             side="client",
             first_failure_at=since,
-            summary=f"nobody watches {', '.join(told)} since {clock} UTC: {why}",
+            summary=f"nobody watches {', '.join(told)} since {clock} UTC: {reasons}",
         )

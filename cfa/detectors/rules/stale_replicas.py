@@ -1,4 +1,7 @@
-"""Another region's writes do not arrive in a global table: this region serves its customers, so it is a ticket (pure)."""
+"""Open a ticket when another region's writes stop arriving in a global table (pure).
+
+It does not page, because this region still serves its customers.
+"""
 
 from cfa.detectors.rules.endpoint_ticket import EndpointTicket, Said
 from cfa.incidents.incident import BlastRadius
@@ -7,31 +10,31 @@ from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import FeedEntry, service_of
 
 FRESH_SECONDS = 6.0
-"""Canaries repeat their warning every two seconds. A success so long after the last one ends it; no data never does."""
+"""A success this long after the last warning clears it; canaries repeat it every 2 s. Missing data never does."""
 
 
 class Stale(Said):
-    """``sources``: the regions whose heartbeats are old."""
+    """A warning that a table's replica is stale; ``sources`` names the regions whose heartbeats are old."""
 
     sources: str
 
 
 class StaleReplicas(EndpointTicket[Stale]):
-    """The detector over the warnings of probes that succeed, by table."""
+    """Keeps one ticket for all tables whose probes succeed but warn of a stale replica."""
 
     key, reason, over = "stale_replicas", "replica_stale", "replica_fresh_again"
     settle_seconds = 15.0
-    """A region that has just started catches up first."""
+    """The delay before opening, which lets a region that has just started catch up."""
     forget_seconds, kind = 86_400.0, Stale
 
     def take(self, entry: FeedEntry) -> None:
-        """Warnings, and successes without one."""
+        """Record a feed entry's stale-replica warnings, and clear tables that succeed without one."""
         at = entry.received_at
         for reading in entry.readings:
-            for one in reading.failures:
-                if one.reason == self.reason:
-                    known = self.said.get(one.table)
-                    self.said[one.table] = Stale(known.since if known else at, at, one.detail or "another region")
+            for result in reading.failures:
+                if result.reason == self.reason:
+                    known = self.said.get(result.table)
+                    self.said[result.table] = Stale(known.since if known else at, at, result.detail or "another region")
         for reading in entry.readings if self.said else ():
             known = self.said.get(reading.series.table)
             is_good = reading.series.level is Level.ATTEMPT and reading.counts.get(Outcome.SUCCESS)
@@ -40,13 +43,13 @@ class StaleReplicas(EndpointTicket[Stale]):
 
     def _details(self, told: dict[str, Stale]) -> Details:
         service, *others = {service_of(table, "") for table in told}
-        which = ", ".join(f"from {one.sources} in {table}" for table, one in told.items())
+        descriptions = ", ".join(f"from {warning.sources} in {table}" for table, warning in told.items())
         return Details(
             scope={"service": service} if service and not others else {"region": self._region},
             operations=(),
             side="server",
-            first_failure_at=min(one.since for one in told.values()),
-            summary=f"no recent writes {which}; replication lags, or that region or its canaries are down",
+            first_failure_at=min(warning.since for warning in told.values()),
+            summary=f"no recent writes {descriptions}; replication lags, or that region or its canaries are down",
             reasons={self.reason: len(told)},
             blast_radius=BlastRadius(tables=tuple(told)),
         )

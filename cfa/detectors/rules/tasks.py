@@ -1,4 +1,4 @@
-"""How the tasks beside the judging stand, and the ticket for one that fails (pure)."""
+"""Track failures of the alarm engine's background tasks, and open a ticket for each failing task (pure)."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
@@ -10,13 +10,17 @@ from cfa.incidents.lifecycle import Detection, Signal, begun, ended, machinery
 
 FAILED, WORKS = "task_failed", "task_works_again"
 WELL_SECONDS = 600.0
-"""A task that has not failed for so long is well again: its ticket ends, and the next failure waits as the first did."""
+"""A task is healthy again after this long without a failure: its ticket closes and its restart backoff resets."""
 WAIT_FIRST_SECONDS, WAIT_MOST_SECONDS = 1.0, 60.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Task:
-    """One task. ``began_at``: its present run, or when that will begin; ``in_a_row``: failures without a calm between."""
+    """The failure history of one background task.
+
+    ``began_at`` is when its current run began or its next one will. ``in_a_row`` counts the failures since it was last
+    healthy.
+    """
 
     name: str
     began_at: float
@@ -26,9 +30,9 @@ class Task:
     error: str | None = None
 
     def failed(self, error: str, now: float) -> Self:
-        """It raised: when it begins again is :attr:`began_at`."""
-        calm = self.failed_at is None or now - self.failed_at > WELL_SECONDS
-        in_a_row = 1 if calm else self.in_a_row + 1
+        """Return the status after a failure, with :attr:`began_at` set to the restart time by exponential backoff."""
+        was_healthy = self.failed_at is None or now - self.failed_at > WELL_SECONDS
+        in_a_row = 1 if was_healthy else self.in_a_row + 1
         wait = min(WAIT_MOST_SECONDS, WAIT_FIRST_SECONDS * 2.0 ** min(in_a_row - 1, 16))
         return replace(
             self,
@@ -40,11 +44,11 @@ class Task:
         )
 
     def is_ill(self, now: float) -> bool:
-        """Whether it has failed lately."""
+        """Return whether the task failed within the last :data:`WELL_SECONDS`."""
         return self.failed_at is not None and now - self.failed_at <= WELL_SECONDS
 
     def view(self, now: float) -> dict[str, Any]:
-        """One of the ``tasks`` of the status."""
+        """Return this task's entry in the status API's ``tasks`` list."""
         return {
             "name": self.name,
             "failures": self.failures,
@@ -56,22 +60,27 @@ class Task:
 
 
 def is_of_task(incident: Incident) -> bool:
-    """Whether the ticket is one of these."""
+    """Return whether an incident is about a failing background task."""
     return incident.category == "monitoring" and "task" in incident.scope
 
 
 def evaluate(tasks: Mapping[str, Task], known: Iterable[Incident], now: float) -> list[IncidentEvent]:
-    """Opens a ticket for each task that failed lately, and ends it when the task has been well for :data:`WELL_SECONDS`.
+    """Open a ticket for each recently failed task, and close it once the task is healthy for :data:`WELL_SECONDS`.
 
-    ``known``: the incidents of that time, open and over. What somebody resolved by hand is opened again by a new failure only.
+    ``known`` holds the open and closed incidents of that period. A ticket resolved by hand reopens only after a new
+    failure.
     """
-    own = [one for one in known if is_of_task(one)]
-    open_now = {one.scope["task"]: one for one in own if one.state == "open"}
-    answered = {one.scope["task"]: one.closed_at or 0.0 for one in reversed(own) if one.closed_reason == RESOLVED}
+    tickets = [ticket for ticket in known if is_of_task(ticket)]
+    open_now = {ticket.scope["task"]: ticket for ticket in tickets if ticket.state == "open"}
+    resolved_at = {
+        ticket.scope["task"]: ticket.closed_at or 0.0
+        for ticket in reversed(tickets)
+        if ticket.closed_reason == RESOLVED
+    }
     events = [
         event
         for name, task in tasks.items()
-        if task.is_ill(now) and name not in open_now and (task.failed_at or 0.0) > answered.get(name, 0.0)
+        if task.is_ill(now) and name not in open_now and (task.failed_at or 0.0) > resolved_at.get(name, 0.0)
         for event in _opened(task, now)
     ]
     for name, incident in open_now.items():

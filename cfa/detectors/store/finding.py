@@ -1,14 +1,17 @@
 """Classify a canary incident (its "finding"), and hold the text shown for each finding (pure).
 
-| canaries | servers say              | requests                             | finding           |
+The finding combines what canaries saw, what the servers report and what became of the failed requests;
+``docs/reference/scope.md`` has the full table.
+
+| canaries | servers report           | requests                             | finding           |
 |----------|--------------------------|--------------------------------------|-------------------|
 | bad      | anything                 | answered, wrongly                    | correctness       |
 | bad      | silent                   |                                      | never_arrived     |
 | bad      | bad                      |                                      | outage            |
-| bad      | ok, or not heard yet     | not sent, or not seen by the router  | never_arrived     |
-| bad      | ok, or not heard yet     | answered with a server's error       | outage            |
+| bad      | ok, or no metrics yet    | not sent, or not seen by the router  | never_arrived     |
+| bad      | ok, or no metrics yet    | answered with a server's error       | outage            |
 | bad      | ok                       | seen, late, refused, or unknown      | gray_failure      |
-| bad      | not heard yet            | unknown                              | unknown           |
+| bad      | no metrics yet           | unknown                              | unknown           |
 """
 
 from collections import Counter

@@ -43,7 +43,7 @@ REFINEMENT_NATS = log(3) + 1.0
 """The penalty for each qualifier such as "only fresh" or "only writes": three choices, plus a bias against them."""
 
 OTHERS_LEAST, ONE_FAULT = 3, 0.05
-"""A storage node is healthy if its other partitions have this many attempts and at most this fraction of its failures."""
+"""A node is healthy if its other partitions have this many attempts and at most this fraction of its failures."""
 
 PATH_FAILURES = 10
 """The failures needed to blame the network path from a zone to a storage node, rather than the node or a partition."""
@@ -282,7 +282,7 @@ class Scan:
         return ratio - float(self._penalty[node, c, s]), f, n
 
     def _tables(self, left: Mask) -> tuple[Floats, Floats]:
-        """Return the remaining failures and attempts by node, connection (any, fresh, pooled) and side (any, read, write)."""
+        """Return remaining failures and attempts by node, connection (any/fresh/pooled) and side (any/read/write)."""
         removed = ~left
         if removed.any() and 2 * removed.sum() < len(removed):
             f, n = self._count(removed)

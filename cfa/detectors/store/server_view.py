@@ -4,7 +4,7 @@
 |----------|-------------|----------|------------------------------------------------|
 | bad      | ok          | client   | gray failure: DNS, TLS, path, deadline         |
 | bad      | bad, silent | both     | the service; silent: requests never arrive     |
-| ok       | bad         | server   | masked by retries, or nobody asks there        |
+| ok       | bad         | server   | masked by retries, or not probed by canaries   |
 | bad      | unknown     | by phase | DNS and TLS fail before a server can know      |
 """
 

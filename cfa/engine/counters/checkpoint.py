@@ -1,8 +1,9 @@
-"""The state of all tables on disk, as of one cursor of the feed: packed counts once each, evidence and incidents anew (shell).
+"""Save and restore the bulk counter pipeline's state on disk, as of one feed cursor (shell).
 
-A part of the counts never changes, so it is written once, as a file of its own; a checkpoint adds the new ones, the evidence and
-what is open, and last of all replaces ``manifest.bin``, which names every file. A death at any moment leaves the checkpoint
-before or this one, whole. What came after its cursor is read from the feed again.
+The window counts consist of immutable parts, so each is written once, to its own file. A checkpoint writes the new
+parts and the evidence, and finally replaces ``manifest.bin``, which holds the incidents and names every file. A crash
+at any point leaves either the previous checkpoint or this one intact. Entries after its cursor are read from the feed
+again.
 """
 
 import logging
@@ -25,23 +26,26 @@ from fivenines_core.io.durable_files import replace_durably
 logger = logging.getLogger("cfa.tables")
 
 VERSION = 2
-"""Version 1 has no maintenance that repeats, and is read as it is."""
+"""The format version. Version 1 only lacks repeating maintenance windows, and is read unchanged."""
 MANIFEST = "manifest.bin"
 BLOCKS = ("tables", "rollups")
 
 
 class Checkpoints:
-    """A folder with at most one checkpoint."""
+    """A folder that holds at most one checkpoint."""
 
     def __init__(self, folder: Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
         self._folder = folder
         self._written: set[str] = set()
 
-    # --- writing ------------------------------------------------------------------------------------------------------------------
+    # --- Writing ---
 
     def write(self, fleet: Fleet, incidents: dict[str, Any], notifications: bytes) -> None:
-        """Nothing may be in flight: between a tick and the next entry. Raises ``OSError``; the checkpoint before then holds."""
+        """Write a checkpoint; call it only between a tick and the next entry, when no counts are pending.
+
+        Raises ``OSError``, in which case the previous checkpoint remains valid.
+        """
         names, state = self._names(fleet), f"state-{fleet.cursor}-{fleet.at}.bin"
         manifest: dict[str, Any] = {
             "version": VERSION, "cursor": fleet.cursor, "received_at": fleet.received_at, "at": fleet.at,
@@ -57,26 +61,26 @@ class Checkpoints:
         self._forget({MANIFEST, names, state, *_parts_of(manifest)})
 
     def set_aside(self, folder: Path) -> None:
-        """Moves everything into ``folder`` and begins anew."""
+        """Move all files to ``folder`` and start again with an empty folder."""
         self._folder.rename(folder)
         self._folder.mkdir(parents=True)
         self._written = set()
 
     def _names(self, fleet: Fleet) -> str:
-        """A file for the names, anew when there are more (or the collector numbers them anew)."""
-        roster = fleet.roster
-        name = f"names-{len(roster.tables)}-{roster.series}.bin"
+        """Write the table names and series rows if their numbers have changed, and return the file's name."""
+        table_index = fleet.roster
+        name = f"names-{len(table_index.tables)}-{table_index.series}.bin"
         if name not in self._written:
-            write_arrays(self._folder / name, [roster.tables, roster.vantage], [roster.row_of_series])
+            write_arrays(self._folder / name, [table_index.tables, table_index.vantage], [table_index.row_of_series])
             self._written.add(name)
         return name
 
     def _block(self, name: str, block: Block) -> dict[str, Any]:
-        kept = [
+        slot_files = [
             {slot: [self._part(name, part) for part in parts] for slot, parts in slots.items() if parts}
             for slots in block.rings.slots
         ]
-        return {"rows": block.rows, "now": block.rings.now, "made": block.rings.parts_made, "slots": kept}
+        return {"rows": block.rows, "now": block.rings.now, "made": block.rings.parts_made, "slots": slot_files}
 
     def _part(self, block: str, part: Part) -> str:
         name = f"{block}-{part.number}.part"
@@ -92,12 +96,12 @@ class Checkpoints:
                 path.unlink(missing_ok=True)
         self._written &= needed
 
-    # --- reading ------------------------------------------------------------------------------------------------------------------
+    # --- Reading ---
 
     def read(self, fleet: Fleet) -> tuple[dict[str, Any], bytes] | None:
-        """Fills a new fleet; what was kept of incidents and notifications. None when there is no checkpoint.
+        """Load the checkpoint into a new counter set; return its incident and notification state, or None if absent.
 
-        Raises ``OSError``, or ``ValueError`` when it is damaged or of another version.
+        Raises ``OSError``, or ``ValueError`` if it is damaged or of an unsupported version.
         """
         if not (self._folder / MANIFEST).exists():
             return None
@@ -108,9 +112,9 @@ class Checkpoints:
         fleet.roster.restore(tables, vantages, rows)
         fleet.reserve()
         _, arrays = read_arrays(self._folder / manifest["state"])
-        waiting = iter(arrays)
+        remaining = iter(arrays)
         for name in BLOCKS:
-            self._restore(name, getattr(fleet, name), manifest[name], waiting)
+            self._restore(name, getattr(fleet, name), manifest[name], remaining)
         fleet.resume(manifest["cursor"], manifest["received_at"], manifest["at"])
         self._written = {manifest["names"], *_parts_of(manifest)}
         return manifest["incidents"], manifest["notices"]
@@ -121,14 +125,17 @@ class Checkpoints:
             raise ValueError(f"{rows} rows of {name} were kept, their names make {block.rows}")
         block.take_back(arrays)
         slots: list[Slots] = [
-            {slot: [self._read_part(part) for part in parts] for slot, parts in of.items()} for of in kept["slots"]
+            {slot: [self._read_part(part) for part in parts] for slot, parts in segment_slots.items()}
+            for segment_slots in kept["slots"]
         ]
         block.rings.restore(kept["now"], slots, kept["made"], rows)
 
     def _read_part(self, name: str) -> Part:
-        there, arrays = read_arrays(self._folder / name)
-        waiting = iter(arrays)
-        columns = tuple(Column(next(waiting), next(waiting), next(waiting)) if one else None for one in there)
+        has_column, arrays = read_arrays(self._folder / name)
+        remaining = iter(arrays)
+        columns = tuple(
+            Column(next(remaining), next(remaining), next(remaining)) if present else None for present in has_column
+        )
         return Part(int(name.rpartition("-")[2].partition(".")[0]), columns)
 
 
@@ -143,10 +150,10 @@ _MAGIC = b"5NT1"
 
 
 def write_arrays(path: Path, plain: Any, arrays: Sequence[NDArray[Any]]) -> None:
-    """``plain`` (of JSON types and bytes) and ``arrays``; durable on return. Raises ``OSError``."""
-    kept = [np.ascontiguousarray(array) for array in arrays]
-    header = msgspec.msgpack.encode([plain, [[array.dtype.str, list(array.shape)] for array in kept]])
-    parts: list[bytes | memoryview] = [header, *(array.data.cast("B") for array in kept if array.size)]
+    """Durably write ``plain`` (JSON types and bytes) and ``arrays`` to a checksummed file; may raise ``OSError``."""
+    contiguous = [np.ascontiguousarray(array) for array in arrays]
+    header = msgspec.msgpack.encode([plain, [[array.dtype.str, list(array.shape)] for array in contiguous]])
+    parts: list[bytes | memoryview] = [header, *(array.data.cast("B") for array in contiguous if array.size)]
     crc = 0
     for part in parts:
         crc = zlib.crc32(part, crc)
@@ -154,18 +161,21 @@ def write_arrays(path: Path, plain: Any, arrays: Sequence[NDArray[Any]]) -> None
 
 
 def read_arrays(path: Path) -> tuple[Any, list[NDArray[Any]]]:
-    """What :func:`write_arrays` wrote; the arrays are views. Raises ``OSError``, or ``ValueError`` when it is damaged."""
+    """Read a file written by :func:`write_arrays`; the arrays are views. Raise ``ValueError`` if it is damaged.
+
+    Raises ``OSError`` if it cannot be read.
+    """
     data = path.read_bytes()
     if len(data) < _HEAD.size:
         raise ValueError(f"{path} is cut off")
     magic, crc, length = _HEAD.unpack_from(data)
     if magic != _MAGIC or zlib.crc32(memoryview(data)[_HEAD.size :]) != crc:
         raise ValueError(f"{path} is damaged")
-    plain, told = msgspec.msgpack.decode(memoryview(data)[_HEAD.size : _HEAD.size + length])
-    at, arrays = _HEAD.size + length, []
-    for kind, shape in told:
+    plain, layouts = msgspec.msgpack.decode(memoryview(data)[_HEAD.size : _HEAD.size + length])
+    offset, arrays = _HEAD.size + length, []
+    for kind, shape in layouts:
         dtype = np.dtype(kind)
         count = int(np.prod(shape, dtype=np.int64))
-        arrays.append(np.frombuffer(data, dtype, count, at).reshape(shape))
-        at += count * dtype.itemsize
+        arrays.append(np.frombuffer(data, dtype, count, offset).reshape(shape))
+        offset += count * dtype.itemsize
     return plain, arrays

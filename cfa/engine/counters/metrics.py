@@ -1,4 +1,7 @@
-"""What the judging of tables costs and how far it has come (shell). Names of the metrics: ``docs/reference/metrics.md``."""
+"""Export Prometheus metrics on the bulk counter pipeline's cost and progress (shell).
+
+``docs/reference/metrics.md`` lists them.
+"""
 
 import time
 from collections.abc import Iterator
@@ -15,7 +18,7 @@ from cfa.statistics.metric_families import counter, gauge
 
 @dataclass(eq=False)
 class Figures(Collector):
-    """Counted by the lane."""
+    """The values that the pipeline records, exposed as a Prometheus collector."""
 
     ticks: int = 0
     tick_seconds: float = 0.0
@@ -27,19 +30,19 @@ class Figures(Collector):
     memory_bytes: int = 0
     hot_rows: int = 0
     fed_at: float | None = None
-    """Monotonic time of the newest entry."""
+    """The monotonic time at which the latest entry was counted."""
     feed_error: str | None = None
     checkpoint_seconds: float = 0.0
     checkpoint_failures: int = 0
     verdicts: tuple[tuple[int, ...], ...] = ()
 
     def took(self, counters: int) -> None:
-        """An entry was counted."""
+        """Record that a feed entry with ``counters`` increments was counted."""
         self.entries, self.counters = self.entries + 1, self.counters + counters
         self.fed_at = time.monotonic()
 
     def ticked(self, seconds: float, fleet: Fleet) -> None:
-        """A tick was judged."""
+        """Record a tick's CPU time, and the counter set's size and verdicts after it."""
         self.ticks, self.last_tick_seconds = self.ticks + 1, seconds
         self.tick_seconds += seconds
         self.tables = len(fleet.roster.tables)
@@ -48,7 +51,7 @@ class Figures(Collector):
         self.verdicts = tuple(map(tuple, fleet.tables.assessment.tally.tolist()))
 
     def collect(self) -> Iterator[Metric]:
-        """All families."""
+        """Yield all metric families."""
         yield counter("cfa_tables_ticks", "Ticks judged", self.ticks)
         yield counter("cfa_tables_tick_cpu_seconds", "CPU of judging ticks", self.tick_seconds)
         yield counter("cfa_tables_entries", "Entries of the counters' feed", self.entries)

@@ -1,8 +1,9 @@
-"""Carries the counters' feed to the fleet of tables, and its incidents to the store and the outbox (shell).
+"""Run the bulk counter pipeline: read per-table counts from a collector, evaluate them and commit incidents (shell).
 
-Order of a tick: judge, commit what people must be told (the same transaction as every other incident), then, once a minute, a
-checkpoint that belongs to the cursor before the tick's first entry. A death between any two of them is made up for from the feed:
-what was committed is planned again under the same identity and changes nothing. Judging is done in a thread; nothing waits for it.
+Every ten seconds a tick evaluates the counts in a worker thread, so nothing else waits for it. It then commits the
+incidents and their notifications in one transaction, as for any other incident. Once a minute it also writes a
+checkpoint for the cursor just before the tick's first entry. After a crash between any two steps the feed is replayed,
+and notifications already committed are planned again under the same identity, which changes nothing.
 """
 
 import asyncio
@@ -36,18 +37,18 @@ logger = logging.getLogger("cfa.tables")
 WAIT_SECONDS = 10.0
 CHECKPOINT_SECONDS = 60.0
 CHECKPOINT_SHARE = 0.05
-"""A checkpoint may cost at most this share of the time: large ones are made less often."""
+"""The most time that checkpoints may take, as a fraction; large ones are written less often."""
 BACKOFF_SECONDS = (0.2, 0.5, 1.0, 2.0, 5.0)
 ACT_SECONDS = 2.0
-"""How long whoever acts waits for the lane; after that it is done with the next tick."""
+"""The time that an operator's request waits for the pipeline; after that the action is applied in the background."""
 
 
 Judged = tuple[str, Objective, float, str | None]
-"""Region, objective, false pages a year, pattern of groups."""
+"""The region, objective, false pages per year and table group pattern."""
 
 
 class TableLane:
-    """Make it with :meth:`open`; hold :attr:`lock` to read the fleet."""
+    """The running pipeline. Create it with :meth:`open`, and hold :attr:`lock` while reading its counter set."""
 
     def __init__(self, folder: Path, store: StateStore, source: CountersSource, judged: Judged, routes: Routes) -> None:
         self.figures = Figures()
@@ -63,41 +64,43 @@ class TableLane:
     async def open(
         cls, folder: Path, store: StateStore, source: CountersSource, judged: Judged, routes: Routes
     ) -> Self:
-        """As the checkpoint says, or new."""
-        lane = cls(folder, store, source, judged, routes)
-        await lane._begin()
-        return lane
+        """Create a pipeline, restored from the last checkpoint if there is one."""
+        pipeline = cls(folder, store, source, judged, routes)
+        await pipeline._begin()
+        return pipeline
 
     async def _begin(self) -> None:
-        """At the last checkpoint; one that cannot be used is moved aside. Others see the old state until the new one is whole."""
+        """Load the last checkpoint, moving an unusable one aside. Readers see the old state until this completes."""
         store, self._checkpoints = self._store, Checkpoints(self._folder)
         try:
-            fleet, incidents, operated, planner = await asyncio.to_thread(self._read)
+            counter_set, incidents, counter_triage, planner = await asyncio.to_thread(self._read)
         except (ValueError, KeyError, TypeError, StopIteration, FileNotFoundError, msgspec.MsgspecError) as error:
             aside = self._folder.with_name(f"{self._folder.name}.unusable-{time.time():.0f}")
             await asyncio.to_thread(self._checkpoints.set_aside, aside)
             logger.error("the tables' windows begin anew, what was kept is in %s: %s", aside, error)  # noqa: TRY400
-            fleet, incidents, operated, planner = self._read()
-        applied, at = operated.triage.applied, float(fleet.at or 0)
+            counter_set, incidents, counter_triage, planner = self._read()
+        applied, at = counter_triage.triage.applied, float(counter_set.at or 0)
         inputs = await store.run(store.table_inputs, applied, at)
-        operated.follow(await store.run(store.actions_after, applied), inputs, at)
-        logger.info("judging %d tables from entry %d of the counters", len(fleet.roster.tables), fleet.cursor)
+        counter_triage.follow(await store.run(store.actions_after, applied), inputs, at)
+        logger.info(
+            "judging %d tables from entry %d of the counters", len(counter_set.roster.tables), counter_set.cursor
+        )
         self._told_before = tuple(filter(is_of_tables, await store.run(store.open_incidents)))
-        self.fleet, self.incidents, self.operated, self._planner = fleet, incidents, operated, planner
+        self.fleet, self.incidents, self.operated, self._planner = counter_set, incidents, counter_triage, planner
         self._committer.plan = planner.plan
 
     def _read(self) -> tuple[Fleet, TableIncidents, Operated, Planner]:
-        region, fleet = self._judged[0], Fleet(*self._judged[1:])
+        region, counter_set = self._judged[0], Fleet(*self._judged[1:])
         incidents = TableIncidents(region)
-        operated = Operated(region, incidents, fleet.roster.group_name)
-        if (found := self._checkpoints.read(fleet)) is None:
-            return fleet, incidents, operated, Planner(self._routes, region)
-        incidents.load(found[0])
-        operated.load(found[0].get("desk"))
-        return fleet, incidents, operated, Planner.restore(self._routes, region, found[1])
+        counter_triage = Operated(region, incidents, counter_set.roster.group_name)
+        if (saved := self._checkpoints.read(counter_set)) is None:
+            return counter_set, incidents, counter_triage, Planner(self._routes, region)
+        incidents.load(saved[0])
+        counter_triage.load(saved[0].get("desk"))
+        return counter_set, incidents, counter_triage, Planner.restore(self._routes, region, saved[1])
 
     async def live(self) -> None:
-        """Runs until cancelled or until it raises. Called again after that, it begins at the last checkpoint, as a new process would."""
+        """Run until cancelled or an error occurs. A later call restarts from the last checkpoint, like a new process."""
         if self._fails:
             async with self.lock:
                 await self._begin()
@@ -105,17 +108,27 @@ class TableLane:
         await self.run()
 
     def on_told(self, told: Callable[[], None]) -> None:
-        """Whom to wake when new notifications are in the store."""
+        """Set the callback to run when new notifications have been committed."""
         self._committer.wake = told
 
     def open_incidents(self) -> list[Incident]:
-        """What is open now, so that nobody else ends it: also what an earlier life opened at ticks that are still to be repeated."""
-        found = self.operated.open()
-        names, reached = {one.id for one in found}, self.fleet.at or 0
-        return [*found, *(o for o in self._told_before if o.opened_at > reached and o.id not in names)]
+        """Return the open incidents, so that no other component closes them.
+
+        This includes those that the previous process run opened at ticks that have not been replayed yet.
+        """
+        current = self.operated.open()
+        current_ids, reached = {incident.id for incident in current}, self.fleet.at or 0
+        return [
+            *current,
+            *(
+                incident
+                for incident in self._told_before
+                if incident.opened_at > reached and incident.id not in current_ids
+            ),
+        ]
 
     async def act(self) -> None:
-        """Takes what operators have done since, now if it can; what is in the journal is never lost."""
+        """Apply newly journaled operator actions, waiting only briefly; a journaled action is never lost."""
         task = asyncio.ensure_future(self._act_now())
         self._acting.add(task)
         task.add_done_callback(self._acting.discard)
@@ -126,16 +139,16 @@ class TableLane:
             await self._act()
 
     async def _act(self) -> None:
-        """Gives new actions their place: after the last tick."""
+        """Apply and commit the pending operator actions, positioned after the latest tick."""
         await self._commit(self.operated.replay(self.fleet))
         if not self.operated.may_take(self.fleet):
             return
         new = await self._store.run(self._store.actions_after, self.operated.triage.applied)
-        events = [event for one in new for event in self.operated.take(one, self.fleet)]
-        await self._commit(events, placed=tuple((one.number, float(self.fleet.at or 0)) for one in new))
+        events = [event for recorded in new for event in self.operated.take(recorded, self.fleet)]
+        await self._commit(events, placed=tuple((recorded.number, float(self.fleet.at or 0)) for recorded in new))
 
     async def run(self) -> None:
-        """Runs until cancelled."""
+        """Read and process the feed until cancelled, backing off while it is unavailable."""
         failures = 0
         while True:
             try:
@@ -153,19 +166,19 @@ class TableLane:
                 failures, self.figures.feed_error = 0, None
 
     async def _take(self, entry: Entry) -> None:
-        told, increments = entry
+        header, increments = entry
         while not self.fleet.knows(increments):
             await self._learn()
-        if back := self.fleet.was_set_back(told.received_at):
+        if back := self.fleet.was_set_back(header.received_at):
             async with self.lock:
                 self.operated.set_back(back, float(self.fleet.at or 0))
                 self.incidents.set_back(back)
                 self.fleet.set_back(back)
-        if self.fleet.due(told.received_at):
-            await self._tick(told.received_at)
+        if self.fleet.due(header.received_at):
+            await self._tick(header.received_at)
         async with self.lock:
-            await asyncio.to_thread(self.fleet.count, told, increments)
-        self.figures.took(sum(len(one.values) for one in increments))
+            await asyncio.to_thread(self.fleet.count, header, increments)
+        self.figures.took(sum(len(increment.values) for increment in increments))
 
     async def _learn(self) -> None:
         page = await self._source.series(self.fleet.roster.series)
@@ -179,22 +192,22 @@ class TableLane:
             await self._commit(self.operated.replay(self.fleet))
             events = await asyncio.to_thread(self._judge, received_at)
             at = float(self.fleet.at or 0)
-            found = await self._look_beside(at)
-            await self._commit(self.operated.triage.tell(events, at), causes=found)
+            new_causes = await self._look_beside(at)
+            await self._commit(self.operated.triage.tell(events, at), causes=new_causes)
             await self._act()
             if time.monotonic() - self._saved_at >= self._period:
                 await self._save()
 
     async def _look_beside(self, at: float) -> tuple[Causes, ...]:
-        """Finds out what people were paged for by the other alarm engine. What is new is written down with the tick that first knows it."""
+        """Look up the evaluator's incidents that have paged; return them, to be stored with this tick, if changed."""
         if self.operated.recall(at):
             return ()
         incidents = await self._store.run(self._store.incidents, at - AFTER_SECONDS)
-        found = causes_of((one for one in incidents if not is_of_tables(one)), at)
-        if found == self.operated.causes:
+        causes = causes_of((incident for incident in incidents if not is_of_tables(incident)), at)
+        if causes == self.operated.causes:
             return ()
-        self.operated.causes = found
-        return ((at, found),)
+        self.operated.causes = causes
+        return ((at, causes),)
 
     def _judge(self, received_at: float) -> list[IncidentEvent]:
         began = time.thread_time()
@@ -218,7 +231,7 @@ class TableLane:
                 {**self.incidents.state(), "desk": self.operated.state()},
                 self._planner.snapshot(),
             )
-        except OSError as error:  # the next is tried after the usual time; until then more has to be read again
+        except OSError as error:  # retried at the usual interval; until then a restart must replay more
             logger.error("no checkpoint of the tables: %s", error)  # noqa: TRY400
             self.figures.checkpoint_failures += 1
         self._saved_at = time.monotonic()
@@ -226,7 +239,7 @@ class TableLane:
         self._period = max(CHECKPOINT_SECONDS, self.figures.checkpoint_seconds / CHECKPOINT_SHARE)
 
     async def _jump(self, oldest: int) -> None:
-        """Goes on at the oldest entry there is: later than ours after a gap, earlier when the log is another one."""
+        """Continue at the collector's oldest entry, which is later after a gap or earlier if its log was replaced."""
         async with self.lock:
             if oldest <= self.fleet.cursor:
                 logger.warning("the collector has other counters: from entry %d back to %d", self.fleet.cursor, oldest)

@@ -1,4 +1,4 @@
-"""The counters' feed and names of a collector over HTTP (shell)."""
+"""Fetch a collector's bulk counter feed, and the names of its series, over HTTP (shell)."""
 
 from cfa.feeds.feed import CollectorClient
 from fivenines_core.wire.column_batch import Frame, Increments, Told, decode, decode_told
@@ -10,20 +10,20 @@ Entry = tuple[Told, tuple[Increments, ...]]
 
 
 class CountersSource:
-    """What one collector has of counters; both methods raise :class:`cfa.feeds.port.FeedUnavailable`."""
+    """A client for one collector's bulk counters; both methods can raise :class:`cfa.feeds.port.FeedUnavailable`."""
 
     def __init__(self, collector: CollectorClient) -> None:
         self._collector = collector
 
     async def read(self, after: int, wait_seconds: float) -> list[Entry]:
-        """Entries after the cursor; raises :class:`cfa.feeds.port.FeedGap`, too."""
+        """Long-poll for the entries after the cursor; this can also raise :class:`cfa.feeds.port.FeedGap`."""
         query = {"after": str(after), "wait": f"{wait_seconds:g}"}
         return await self._collector.ask(
             "/v1/counters/feed", query, wait_seconds + ANSWER_SECONDS, lambda body: list(decode_told(body))
         )
 
     async def series(self, first: int) -> Frame | None:
-        """A page of names from the series ``first`` on; None when there are none yet."""
+        """Return a page of series names starting at id ``first``, or None if there are none yet."""
         query = {"first": str(first), "limit": str(PAGE)}
         return await self._collector.ask(
             "/v1/counters/series", query, ANSWER_SECONDS, lambda body: decode(body) if body else None
