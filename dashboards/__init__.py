@@ -1,1 +1,1 @@
-"""SHOW: Grafana dashboards as code, and the built-in console."""
+"""Presentation: the built-in web console, Grafana dashboards as code, and generated Prometheus rules."""

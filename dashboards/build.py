@@ -1,4 +1,4 @@
-"""Writes the dashboards and their provisioning files (shell)."""
+"""Write the Grafana dashboards as JSON files, with their provisioning files (shell)."""
 
 import json
 from pathlib import Path
@@ -10,18 +10,21 @@ BOARDS: dict[str, Json] = {
     module.BOARD["uid"].removeprefix("fivenines-"): module.BOARD
     for module in (services, service, region_now, vantages, fleet, store, alarms)
 }
-"""File name without its ending → board."""
+"""The dashboards, by file name without the extension."""
 GENERATED = Path(__file__).parent / "generated"
 PROVISIONING = Path(__file__).parent / "provisioning"
 
 
 def to_text(board: Json) -> str:
-    """The file's content. The same board gives the same bytes."""
+    """Serialise a dashboard as JSON. The same dashboard always gives the same bytes."""
     return json.dumps(board, indent=2, sort_keys=True, ensure_ascii=False) + "\n"
 
 
 def build(out_dir: Path = GENERATED) -> list[Path]:
-    """Write every board as ``NAME.json``, and the provisioning files that are missing: users edit those. Raises OSError."""
+    """Write each dashboard as ``NAME.json``, and return the paths written. Raises ``OSError``.
+
+    Provisioning files are written only if they are missing, because users edit them.
+    """
     files = {out_dir / f"{name}.json": to_text(board) for name, board in BOARDS.items()}
     if out_dir.resolve() != GENERATED.resolve():
         for source in sorted(PROVISIONING.iterdir()):

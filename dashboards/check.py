@@ -1,4 +1,4 @@
-"""Are the dashboards well made and current? (shell)."""
+"""Check that the Grafana dashboards pass the lint rules and that their generated files are up to date (shell)."""
 
 import importlib
 from pathlib import Path
@@ -10,7 +10,7 @@ from dashboards.lint import lint
 
 
 def check(generated: Path = GENERATED) -> list[str]:
-    """Problems in words: rules broken, PromQL that does not parse (where promql-parser is installed), files that are stale."""
+    """Return a message for each lint violation, stale file and (if promql-parser is installed) invalid query."""
     problems = []
     for name, board in BOARDS.items():
         problems += [f"{name}: {problem}" for problem in [*lint(board), *_unparsable(board)]]
@@ -21,13 +21,13 @@ def check(generated: Path = GENERATED) -> list[str]:
 
 
 def expressions(dashboard: dict[str, Any]) -> list[tuple[str, str]]:
-    """Title and expression of every query of panels and annotations."""
+    """Return the title and PromQL expression of every panel query and annotation."""
     panels = [(panel["title"], target["expr"]) for panel in dashboard["panels"] for target in panel.get("targets", [])]
-    return panels + [(one["name"], one["expr"]) for one in dashboard["annotations"]["list"]]
+    return panels + [(annotation["name"], annotation["expr"]) for annotation in dashboard["annotations"]["list"]]
 
 
 def _unparsable(dashboard: dict[str, Any]) -> list[str]:
-    """Expressions that are not PromQL; none are looked at without the (development) parser."""
+    """Return the PromQL syntax errors, or none if the parser (a development dependency) is not installed."""
     try:
         parser = importlib.import_module("promql_parser")
     except ImportError:

@@ -1,7 +1,6 @@
-"""Pushes the dashboards to Grafana through ``grafana-api`` (shell).
+"""Push the dashboards to Grafana with the ``grafana-api`` client (shell).
 
-Anything of the shape of :class:`Face` will do, so that a maintained fork of the client can take its place. Pushing
-twice changes nothing the second time.
+Any client that satisfies :class:`Face` works, so a maintained fork can replace it. Pushing is idempotent.
 """
 
 import re
@@ -21,19 +20,19 @@ from fivenines_core.io.secret_file import token_in
 
 PATIENCE_SECONDS = 10.0
 GRAFANAS_OWN = ("id", "version")
-"""Keys that Grafana adds to a dashboard; they differ from one Grafana to the next."""
+"""The keys that Grafana adds to a dashboard. They differ between Grafana instances."""
 
 
 class GrafanaError(Exception):
-    """The push failed; the text says what to do."""
+    """The push failed. The message suggests a remedy."""
 
 
 class GrafanaUnreachable(GrafanaError):
-    """No answer, or not Grafana's."""
+    """Grafana did not respond, had a server error, or the response was not from Grafana."""
 
 
 class GrafanaRefused(GrafanaError):
-    """Grafana answered no."""
+    """Grafana rejected the request."""
 
 
 class TokenMissing(GrafanaError):
@@ -41,46 +40,46 @@ class TokenMissing(GrafanaError):
 
 
 class Folders(Protocol):
-    """Grafana's folders."""
+    """The client's methods for Grafana folders."""
 
     def get_folder(self, uid: str) -> Json:
-        """One, wherever it is; raises when there is none."""
+        """Return a folder at any depth. Raise if it does not exist."""
         ...
 
     def get_all_folders(self) -> list[Json]:
-        """All folders at the top that the token may see."""
+        """Return all top-level folders that the token may see."""
         ...
 
     def create_folder(self, title: str, uid: str | None = None) -> Json:
-        """Make one."""
+        """Create a folder."""
         ...
 
 
 class Dashboards(Protocol):
-    """Grafana's dashboards."""
+    """The client's methods for Grafana dashboards."""
 
     def get_dashboard(self, dashboard_uid: str) -> Json:
-        """``{"dashboard": …, "meta": …}``; raises when there is none."""
+        """Return ``{"dashboard": …, "meta": …}``. Raise if the dashboard does not exist."""
         ...
 
     def update_dashboard(self, dashboard: Json) -> Json:
-        """Create or replace one."""
+        """Create or replace a dashboard."""
         ...
 
 
 class Face(Protocol):
-    """As much of ``grafana_api.GrafanaFace`` as we use."""
+    """The subset of ``grafana_api.GrafanaFace`` that this module uses."""
 
     folder: Folders
     dashboard: Dashboards
 
 
-def push(config: GrafanaConfig, face: Face | None = None) -> list[str]:
-    """Send every board into the configured folder; one line per board says what happened. Raises :class:`GrafanaError`."""
+def push(config: GrafanaConfig, client: Face | None = None) -> list[str]:
+    """Push every dashboard to the configured folder, returning a status line each. Raises :class:`GrafanaError`."""
     try:
-        face = face or connect(config)
-        folder = _folder_uid(face, config.folder)
-        return [_upsert(face, config, folder, board) for board in BOARDS.values()]
+        client = client or connect(config)
+        folder = _folder_uid(client, config.folder)
+        return [_upsert(client, config, folder, board) for board in BOARDS.values()]
     except GrafanaUnauthorizedError as error:
         raise GrafanaRefused(f"{config.url} does not accept the token; is grafana.token_file current?") from error
     except GrafanaClientError as error:
@@ -95,13 +94,13 @@ def push(config: GrafanaConfig, face: Face | None = None) -> list[str]:
 
 
 def connect(config: GrafanaConfig) -> Face:
-    """A client with a timeout; without a token file it says nothing of who it is. Raises :class:`TokenMissing`."""
+    """Create a client with a timeout, anonymous if no token file is configured. Raises :class:`TokenMissing`."""
     parts = urlsplit(config.url)
     if parts.scheme not in ("http", "https") or not parts.hostname:
         raise GrafanaError(f"grafana.url must be http:// or https:// and a host, not {config.url!r}")
     path = parts.path.strip("/")
     token = _token(config.token_file)
-    face = GrafanaFace(
+    client = GrafanaFace(
         auth=token,
         host=f"[{parts.hostname}]" if ":" in parts.hostname else parts.hostname,
         port=parts.port,
@@ -110,12 +109,12 @@ def connect(config: GrafanaConfig) -> Face:
         timeout=PATIENCE_SECONDS,
     )
     if not token:
-        face.api.auth = None
-    return cast("Face", face)
+        client.api.auth = None
+    return cast("Face", client)
 
 
 def _token(path: Path | None) -> str:
-    """The token; empty when none is configured."""
+    """Read the token, or return "" if none is configured."""
     if path is None:
         return ""
     try:
@@ -124,30 +123,30 @@ def _token(path: Path | None) -> str:
         raise TokenMissing(f"grafana.token_file {error}") from error
 
 
-def _folder_uid(face: Face, title: str) -> str:
-    """Of the folder that an earlier push has made, whatever it is called since; else of one with this title; else of a new one."""
+def _folder_uid(client: Face, title: str) -> str:
+    """Return the uid of the folder from an earlier push (even if renamed), else one with this title, else a new one."""
     uid = re.sub(r"[^A-Za-z0-9_-]+", "-", title)[:40]
-    if _found(face.folder.get_folder, uid) is not None:
+    if _found(client.folder.get_folder, uid) is not None:
         return uid
-    for folder in face.folder.get_all_folders():
+    for folder in client.folder.get_all_folders():
         if folder["title"] == title:
             return str(folder["uid"])
-    return str(face.folder.create_folder(title, uid=uid)["uid"])
+    return str(client.folder.create_folder(title, uid=uid)["uid"])
 
 
-def _upsert(face: Face, config: GrafanaConfig, folder: str, dashboard: Json) -> str:
-    """Create, update or leave alone."""
-    known = _found(face.dashboard.get_dashboard, dashboard["uid"])
+def _upsert(client: Face, config: GrafanaConfig, folder: str, dashboard: Json) -> str:
+    """Create or update a dashboard unless it is unchanged, and return a status line."""
+    existing = _found(client.dashboard.get_dashboard, dashboard["uid"])
     address = f"{config.url.rstrip('/')}/d/{dashboard['uid']}"
-    if known is not None and _same(known, dashboard, folder):
+    if existing is not None and _same(existing, dashboard, folder):
         return f"{dashboard['title']}: unchanged, {address}"
     message = {"dashboard": dashboard, "folderUid": folder, "overwrite": True, "message": "pushed by fivenines"}
-    face.dashboard.update_dashboard(message)
-    return f"{dashboard['title']}: {'created' if known is None else 'updated'}, {address}"
+    client.dashboard.update_dashboard(message)
+    return f"{dashboard['title']}: {'created' if existing is None else 'updated'}, {address}"
 
 
 def _found(get: Callable[[str], Json], uid: str) -> Json | None:
-    """What Grafana holds under this uid."""
+    """Return the object with this uid, or None if Grafana responds with 404."""
     try:
         return get(uid)
     except GrafanaException as error:
@@ -157,14 +156,14 @@ def _found(get: Callable[[str], Json], uid: str) -> Json | None:
 
 
 def _same(known: Json, dashboard: Json, folder: str) -> bool:
-    """Would pushing change anything?"""
-    held: dict[str, Any] = {key: value for key, value in known["dashboard"].items() if key not in GRAFANAS_OWN}
+    """Return True if Grafana already has this dashboard in this folder."""
+    stored: dict[str, Any] = {key: value for key, value in known["dashboard"].items() if key not in GRAFANAS_OWN}
     wanted = {key: value for key, value in dashboard.items() if key not in GRAFANAS_OWN}
-    return held == wanted and known.get("meta", {}).get("folderUid") == folder
+    return stored == wanted and known.get("meta", {}).get("folderUid") == folder
 
 
 def _refusal(config: GrafanaConfig, error: GrafanaClientError) -> str:
-    """What Grafana's no means for the reader."""
+    """Explain a 4xx response from Grafana to the user."""
     if error.status_code == 403:
         return f"{config.url}: the token may not do this; it needs the Editor role ({error.message})"
     return f"{config.url} refused: {error.message}"

@@ -1,4 +1,4 @@
-"""What a good dashboard must have; after grafana/dashboard-linter's rules, for what we use (pure)."""
+"""Lint rules for the Grafana dashboards, modelled on the relevant rules of grafana/dashboard-linter (pure)."""
 
 import re
 from typing import Any, get_args
@@ -13,31 +13,33 @@ COUNTER = re.compile(r"\b[a-z_]+(?:_total|_bucket)\b")
 
 
 def lint(dashboard: Json) -> list[str]:
-    """Problems in words; none when it is well made."""
+    """Return a message for each rule that the dashboard violates."""
     panels = [panel for panel in dashboard["panels"] if panel["type"] != "row"]
     problems = [*_board(dashboard), *_layout(dashboard["panels"])]
     for panel in panels:
         problems += [f"{panel['title'] or 'a panel'}: {problem}" for problem in _panel(panel)]
     titles = [panel["title"] for panel in panels]
-    problems += [f"{title}: two panels have this title" for title in sorted({t for t in titles if titles.count(t) > 1})]
+    problems += [
+        f"{title}: two panels have this title" for title in sorted({name for name in titles if titles.count(name) > 1})
+    ]
     return problems
 
 
 def _board(dashboard: Json) -> list[str]:
-    """Rules for the whole."""
+    """Check the rules that apply to the dashboard as a whole."""
     variables = dashboard["templating"]["list"]
     rules = {
         "it has no uid": bool(dashboard.get("uid")),
         "it can be edited by hand": dashboard.get("editable") is False,
         "it has an id, which belongs to one Grafana only": dashboard.get("id") is None,
-        "it has no data source variable": any(v["type"] == "datasource" for v in variables),
-        "a variable is not read again when the time changes": all(v["refresh"] == 2 for v in variables if v["type"] == "query"),
+        "it has no data source variable": any(variable["type"] == "datasource" for variable in variables),
+        "a variable is not read again when the time changes": all(variable["refresh"] == 2 for variable in variables if variable["type"] == "query"),
     }  # fmt: skip
-    return [problem for problem, kept in rules.items() if not kept]
+    return [problem for problem, passed in rules.items() if not passed]
 
 
 def _panel(panel: Json) -> list[str]:
-    """Rules for one panel."""
+    """Check the rules that apply to one panel."""
     unit = panel["fieldConfig"]["defaults"].get("unit")
     rules = {
         "no title": bool(panel.get("title")),
@@ -47,14 +49,16 @@ def _panel(panel: Json) -> list[str]:
         "a data source is baked in": panel["datasource"]["uid"] == "${datasource}",
         "a missing value is not gray": panel["fieldConfig"]["defaults"]["thresholds"]["steps"][0]["color"] == GRAY,
     }
-    problems = [problem for problem, kept in rules.items() if not kept]
+    problems = [problem for problem, passed in rules.items() if not passed]
     return problems + [problem for target in panel.get("targets", []) for problem in expression(target["expr"])]
 
 
 def expression(promql: str) -> list[str]:
-    """Rules for one expression that need no parser."""
+    """Check the rules for a PromQL expression that need no parser."""
     problems = [
-        f"range [{r}] is not $__rate_interval" for r in COUNTER_RANGE.findall(promql) if r != "$__rate_interval"
+        f"range [{window}] is not $__rate_interval"
+        for window in COUNTER_RANGE.findall(promql)
+        if window != "$__rate_interval"
     ]
     if COUNTER.search(promql):
         if not any(reader in promql for reader in COUNTER_READERS):
@@ -67,15 +71,17 @@ def expression(promql: str) -> list[str]:
 
 
 def _layout(panels: list[Json]) -> list[str]:
-    """Unique ids, nothing overlaps, nothing sticks out."""
+    """Check that panel ids are unique and that no panel overlaps another or exceeds the page's width."""
     problems = [] if len({panel["id"] for panel in panels}) == len(panels) else ["panel ids are not unique"]
-    taken: set[tuple[int, int]] = set()
+    occupied: set[tuple[int, int]] = set()
     for panel in panels:
-        at = panel["gridPos"]
-        fields = {(x, y) for x in range(at["x"], at["x"] + at["w"]) for y in range(at["y"], at["y"] + at["h"])}
-        if taken & fields:
+        grid = panel["gridPos"]
+        squares = {
+            (x, y) for x in range(grid["x"], grid["x"] + grid["w"]) for y in range(grid["y"], grid["y"] + grid["h"])
+        }
+        if occupied & squares:
             problems.append(f"{panel['title']}: overlaps another panel")
-        if at["x"] + at["w"] > 24:
+        if grid["x"] + grid["w"] > 24:
             problems.append(f"{panel['title']}: wider than the page")
-        taken |= fields
+        occupied |= squares
     return problems

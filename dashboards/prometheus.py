@@ -1,4 +1,4 @@
-"""A Prometheus configuration that scrapes every part, with the labels that the dashboards filter by (pure)."""
+"""Generate a Prometheus configuration that scrapes every component and adds the labels the dashboards use (pure)."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -24,20 +24,20 @@ class ScrapeTarget:
 
 
 def default_targets() -> tuple[ScrapeTarget, ...]:
-    """Where everything listens by default: three zones of two routers and three storage nodes."""
-    found = []
+    """Return the default addresses of all components, with three zones of two routers and three storage nodes."""
+    targets = []
     for i in range(1, 4):
         zone = f"az{i}"
         routers = [("router", f"127.0.{i}.{j}:8000", f"{zone}-router-{j}") for j in (1, 2)]
         nodes = [("node", f"127.0.{i}.{10 + j}:9100", f"{zone}-node-{j}") for j in (1, 2, 3)]
         canary = [("canary", f"127.0.0.1:{8090 + i}", f"{zone}-canary-1")]
-        found += [
-            ScrapeTarget(job=job, address=at, component=name, zone=zone)
-            for job, at, name in [*routers, *nodes, *canary]
+        targets += [
+            ScrapeTarget(job=job, address=address, component=name, zone=zone)
+            for job, address, name in [*routers, *nodes, *canary]
         ]
-    rest = (("collector", 8081), ("cfa", 8082), ("console", 8080))
-    found += [ScrapeTarget(job=job, address=f"127.0.0.1:{port}", component=job) for job, port in rest]
-    return tuple(found)
+    regional = (("collector", 8081), ("cfa", 8082), ("console", 8080))
+    targets += [ScrapeTarget(job=job, address=f"127.0.0.1:{port}", component=job) for job, port in regional]
+    return tuple(targets)
 
 
 def prometheus_config(
@@ -47,7 +47,7 @@ def prometheus_config(
     scrape_interval: str = SCRAPE_INTERVAL,
     token_file: str = TOKEN_FILE,
 ) -> str:
-    """``prometheus.yml`` as text. Labels of our own pages win over those added here (``honor_labels``)."""
+    """Return the text of ``prometheus.yml``. A page's own labels override those added here (``honor_labels``)."""
     jobs: dict[str, list[ScrapeTarget]] = {}
     for target in targets:
         jobs.setdefault(target.job, []).append(target)
@@ -67,6 +67,6 @@ def prometheus_config(
 
 
 def _static(target: ScrapeTarget, region: str) -> dict[str, object]:
-    """One target with its labels; a part that stands in no zone has no zone label."""
+    """Return the static config of one target. A component that is in no zone gets no zone label."""
     labels = {"region": region, "component": target.component} | ({"zone": target.zone} if target.zone else {})
     return {"targets": [target.address], "labels": labels}

@@ -1,1 +1,1 @@
-"""The SLA report: a week's (or a month's) figures from the ledger, for people and for machines."""
+"""The availability (SLA) report: computed from the ledger for a week, month or day, written to files and delivered."""

@@ -1,4 +1,4 @@
-"""How the report counts, in sentences that it ends with (pure)."""
+"""The explanatory notes at the end of the report, which state how availability is counted (pure)."""
 
 _SLA = (
     "SLA view: for each five-minute interval (UTC), 1 − errors/requests, where errors are answers with 500 or 503 and "
@@ -32,5 +32,5 @@ _ALWAYS: tuple[str, ...] = (
 
 
 def accounting(sla: str | None) -> tuple[str, ...]:
-    """What a reader must know about the figures; ``sla``: the agreement by whose letter some of them are."""
+    """Return the report's closing notes, with the note on the SLA view if ``sla`` names an agreement."""
     return (_SLA, *_ALWAYS) if sla else _ALWAYS

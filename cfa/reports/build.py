@@ -1,4 +1,8 @@
-"""From folded counts to the report's figures (pure)."""
+"""Build a :class:`Report` from aggregated ledger counts (pure).
+
+Availability is computed per scope (the region, a service, a table, a zone …) and per vantage (who counted: canaries,
+customers or servers). :mod:`cfa.reports.compute` reads the ledger and calls this module.
+"""
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -28,18 +32,19 @@ from fivenines_core.wire.totals import of_rows
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 
 CUSTOMERS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
-"""Why customers' counts are missing: no canary was meant to watch there, so that no minutes are missing."""
+"""Reasons for missing customer counts. No canary was meant to probe there, so they add no unobserved minutes."""
 NAMES_MOST = 200
-"""So many services, and so many tables, have figures interval by interval: those with most failures."""
+"""The number of services, and of tables, that get per-interval statistics. Those with the most failures are chosen."""
 SERVICE_KINDS = {"service": "service", "check": "endpoint", "part": "table"}
-"""Kinds of scope that belong to services → what programs know them as."""
+"""Internal scope kinds of services, mapped to the ``scope_kind`` that the report's JSON and tables use."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Terms:
-    """What the report is measured against.
+    """The objectives that the report measures against.
 
-    ``tables``: objectives of single tables and services; ``slow``: those of their latencies. ``sla``: an agreement whose letter is followed as well.
+    ``tables`` holds the availability objectives of individual tables and services, and ``slow`` their latency
+    objectives. ``sla`` names an agreement whose literal calculation is reported as well.
     """
 
     region: str
@@ -48,10 +53,10 @@ class Terms:
     sla: str | None = None
     slow: Mapping[str, SlowObjective] = field(default_factory=dict)
     services: tuple[str, ...] = ()
-    """These are listed even when the ledger has nothing of them."""
+    """Services that are listed even if the ledger has no counts for them."""
 
     def objective_of(self, kind: str, scope: str) -> float:
-        """The objective that holds for a scope; a service's parts have the service's unless they have their own."""
+        """Return a scope's objective. A component of a service inherits the service's unless it has its own."""
         if kind not in ("table", "service", "part"):
             return self.objective
         return self.tables.get(scope, self.tables.get(scope.partition("/")[0], self.objective))
@@ -67,7 +72,7 @@ def build(
     now: float,
     excluded: frozenset[int] = frozenset(),
 ) -> Report:
-    """The report of a week or month; raises ``ValueError`` on an unknown form of ``week``."""
+    """Build the report of a week or month from ledger rows. Raise ``ValueError`` if ``week`` cannot be parsed."""
     period = week if isinstance(week, Period) else Period.parse(week)
     fold = Fold(period.starts_until(now), excluded)
     rows = tuple(intervals)
@@ -81,7 +86,7 @@ def build(
 
 
 def report_of(terms: Terms, fold: Fold, sums: Sums, incidents: Sequence[Interruption] | None, *, now: float) -> Report:
-    """The report of what was folded."""
+    """Assemble the report from counts that have already been aggregated."""
     fold.take_named(NAMES_MOST)
     period = sums.period
     until = period.start + len(fold.starts) * INTERVAL_SECONDS
@@ -102,7 +107,7 @@ def report_of(terms: Terms, fold: Fold, sums: Sums, incidents: Sequence[Interrup
         worst=worst(lines),
         coverage=tuple(_coverage(fold)),
         unwatched_minutes=_unwatched(fold) * INTERVAL_SECONDS // 60,
-        incidents=tuple(sorted(incidents or (), key=lambda one: one.began_at)),
+        incidents=tuple(sorted(incidents or (), key=lambda incident: incident.began_at)),
         incidents_known=incidents is not None,
         provenance=_provenance(fold),
         accounting=accounting(terms.sla),
@@ -117,7 +122,10 @@ def report_of(terms: Terms, fold: Fold, sums: Sums, incidents: Sequence[Interrup
 
 
 def _figures(terms: Terms, fold: Fold) -> Iterable[Figure]:
-    """Of each scope first what counts: by an agreement's letter where one was asked for, else what customers had."""
+    """Yield each scope's availability in every view.
+
+    The main view comes first: the SLA view if an agreement is configured, otherwise the customer view.
+    """
     for key in sorted(fold.scopes, key=_figure_order):
         objective = terms.objective_of(key[1], key[2])
         figures = [_sla_figure(key, fold, objective, terms.sla), _counted_figure(key, fold, objective, "requests")]
@@ -133,29 +141,29 @@ def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
 
 def _sla_figure(key: ScopeKey, fold: Fold, objective: float, sla: str | None) -> Figure:
     by_start = fold.scopes[key]
-    seen = uptime({start: counts.tally for start, counts in by_start.items()}, fold.starts, fold.excluded_of(key))
+    measured = uptime({start: counts.tally for start, counts in by_start.items()}, fold.starts, fold.excluded_of(key))
     target = Fraction(str(objective))
     agreement = next((name for name, bound in OBJECTIVES.items() if sla and bound == target), None)
-    judged: Verdict = "unobserved" if not seen.requests else "ok" if seen.ratio >= target else "breach"
+    sla_verdict: Verdict = "unobserved" if not measured.requests else "ok" if measured.ratio >= target else "breach"
     return Figure(
         vantage=key[0],
         level=key[3],
         scope_kind=SERVICE_KINDS.get(key[1], key[1]),
         scope=key[2],
         view="sla",
-        n=seen.requests,
-        bad=seen.errors,
+        n=measured.requests,
+        bad=measured.errors,
         excluded=0,
-        ratio=float(seen.ratio),
+        ratio=float(measured.ratio),
         objective=objective,
-        verdict=judged,
-        intervals=seen.intervals,
-        empty_intervals=seen.empty,
-        failing_intervals=seen.failing,
-        lost_seconds=seen.lost_seconds,
-        credit_percent=credit_percent(seen.ratio, agreement) if agreement and key[1] == "region" else None,
-        note=_letter_note(seen.empty, asked=bool(sla) and key[1] not in SERVICE_KINDS),
-        coverage=_share(seen.intervals - seen.empty, seen.intervals),
+        verdict=sla_verdict,
+        intervals=measured.intervals,
+        empty_intervals=measured.empty,
+        failing_intervals=measured.failing,
+        lost_seconds=measured.lost_seconds,
+        credit_percent=credit_percent(measured.ratio, agreement) if agreement and key[1] == "region" else None,
+        note=_letter_note(measured.empty, asked=bool(sla) and key[1] not in SERVICE_KINDS),
+        coverage=_share(measured.intervals - measured.empty, measured.intervals),
         of_service=key[1] in SERVICE_KINDS,
     )
 
@@ -167,9 +175,9 @@ def _letter_note(empty: int, *, asked: bool) -> str:
 
 def _counted_figure(key: ScopeKey, fold: Fold, objective: float, view: View) -> Figure:
     rows = [counts for start, counts in fold.scopes[key].items() if start not in fold.excluded]
-    bad = sum(one.bad - (one.unanswered if view == "requests" else 0) for one in rows)
-    seen = request_availability(sum(one.good for one in rows), bad)
-    judged = verdict(seen, objective)
+    bad = sum(counts.bad - (counts.unanswered if view == "requests" else 0) for counts in rows)
+    measured = request_availability(sum(counts.good for counts in rows), bad)
+    scope_verdict = verdict(measured, objective)
     intervals = len(fold.starts) - len(fold.excluded_of(key).intersection(fold.starts))
     return Figure(
         vantage=key[0],
@@ -177,18 +185,20 @@ def _counted_figure(key: ScopeKey, fold: Fold, objective: float, view: View) -> 
         scope_kind=SERVICE_KINDS.get(key[1], key[1]),
         scope=key[2],
         view=view,
-        n=seen.good + seen.bad,
-        bad=seen.bad,
-        excluded=sum(one.excluded for one in rows),
-        ratio=seen.ratio,
-        low=seen.low,
-        high=seen.high,
+        n=measured.good + measured.bad,
+        bad=measured.bad,
+        excluded=sum(counts.excluded for counts in rows),
+        ratio=measured.ratio,
+        low=measured.low,
+        high=measured.high,
         objective=objective,
-        verdict=judged,
+        verdict=scope_verdict,
         intervals=intervals,
         empty_intervals=intervals - len(rows),
-        failing_intervals=sum(_is_failing(one, view) for one in rows),
-        note=_resolvable_note(seen.good + seen.bad, objective) if judged == "not_enough_evidence" else "",
+        failing_intervals=sum(_is_failing(counts, view) for counts in rows),
+        note=_resolvable_note(measured.good + measured.bad, objective)
+        if scope_verdict == "not_enough_evidence"
+        else "",
         coverage=_share(len(rows), intervals),
         of_service=key[1] in SERVICE_KINDS,
     )
@@ -213,10 +223,10 @@ def _share(part: int, whole: int) -> float:
 
 def _coverage(fold: Fold) -> Iterable[CoverageLine]:
     for cell in sorted(set(fold.cells) | set(fold.unobserved)):
-        asked = fold.cells.get(cell, {})
-        observed = sum(operations >= fold.operations[cell[1]] for operations in asked.values())
+        probed = fold.cells.get(cell, {})
+        observed = sum(operations >= fold.operations[cell[1]] for operations in probed.values())
         reasons: dict[str, int] = dict(fold.unobserved.get(cell, {}))
-        is_customers = not asked and bool(reasons) and reasons.keys() <= CUSTOMERS_REASONS
+        is_customers = not probed and bool(reasons) and reasons.keys() <= CUSTOMERS_REASONS
         yield CoverageLine(
             zone=cell[0],
             endpoint=cell[1],
@@ -230,9 +240,9 @@ def _coverage(fold: Fold) -> Iterable[CoverageLine]:
 
 
 def _unwatched(fold: Fold) -> int:
-    """Intervals in which no canary asked anything at all."""
-    seen = {start for by_start in fold.cells.values() for start in by_start}
-    return len(fold.starts) - len(seen)
+    """Count the intervals in which no canary sent any probe."""
+    watched_starts = {start for by_start in fold.cells.values() for start in by_start}
+    return len(fold.starts) - len(watched_starts)
 
 
 def _provenance(fold: Fold) -> Provenance:

@@ -1,4 +1,4 @@
-"""Reads a period out of the collector's ledger piece by piece and has its report computed (shell)."""
+"""Read a period from the collector's ledger, one day at a time, and compute its report (shell)."""
 
 import asyncio
 from collections.abc import Sequence
@@ -19,32 +19,35 @@ PIECE_SECONDS = 86400
 
 
 class ReportSource(Protocol):
-    """One collector's ledger, or several, or a history."""
+    """A source of ledger counts: one collector, several collectors, or a folder of history files."""
 
     async def totals(self, kind: str, start: float, end: float) -> Totals:
-        """Sums of the intervals that begin in ``[start, end)``, of a kind that :data:`~fivenines_core.wire.totals.KINDS` has; raises ``FeedUnavailable``."""
+        """Return the sums of the intervals that begin in ``[start, end)``.
+
+        ``kind`` is one of :data:`~fivenines_core.wire.totals.KINDS`. Raises ``FeedUnavailable``.
+        """
         ...
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
-        """What was not asked in ``[start, end)``; raises ``FeedUnavailable``."""
+        """Return the planned probes in ``[start, end)`` that were not made. Raises ``FeedUnavailable``."""
         ...
 
 
 class Several:
-    """Several ledgers as one: sums are added up, and any order gives the same. One that does not answer leaves no report."""
+    """Several ledgers read as one. Their sums are added, in any order; if one does not respond, there is no report."""
 
     def __init__(self, sources: Sequence[ReportSource]) -> None:
         self._sources = tuple(sources)
 
     async def totals(self, kind: str, start: float, end: float) -> Totals:
-        """The sum of all."""
-        found = await asyncio.gather(*(one.totals(kind, start, end) for one in self._sources))
-        return await asyncio.to_thread(merged, found)
+        """Return the sums of all ledgers, added together."""
+        per_ledger = await asyncio.gather(*(source.totals(kind, start, end) for source in self._sources))
+        return await asyncio.to_thread(merged, per_ledger)
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
-        """What was not asked, from all."""
-        found = await asyncio.gather(*(one.unobserved(start, end) for one in self._sources))
-        return [row for rows in found for row in rows]
+        """Return the unobserved probes of all ledgers."""
+        per_ledger = await asyncio.gather(*(source.unobserved(start, end) for source in self._sources))
+        return [row for rows in per_ledger for row in rows]
 
 
 async def week_report(
@@ -56,18 +59,19 @@ async def week_report(
     *,
     counters: Totals | None = None,
 ) -> Report:
-    """The report of a period; raises ``FeedUnavailable`` when the ledger cannot be read. It blocks: never call it beside the judging.
+    """Compute the report of a period. Raise ``FeedUnavailable`` if the ledger cannot be read.
 
-    ``incidents``: None when they are not known. ``counters``: the sums of tables that are counted in columns.
+    This blocks the event loop, so never call it in the process that evaluates alarms. ``incidents`` is None if they are
+    unknown. ``counters`` holds the sums of the tables that report columnar counters.
     """
-    fold, its = Fold(period.starts_until(now)), config.objectives
+    fold, objectives = Fold(period.starts_until(now)), config.objectives
     sums = Sums(period, fold.starts.stop)
     for start, end in _pieces(period.start, fold.starts.stop):
         cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
         fold.add_totals(cells, tables)
         fold.add_unobserved(await ledger.unobserved(start, end))
         sums.add(cells, tables)
-        if its.slow or sums.has_services:
+        if objectives.slow or sums.has_services:
             latency = await ledger.totals("latency", start, end)
             fold.add_latency(latency)
             sums.add(latency)
@@ -78,10 +82,10 @@ async def week_report(
         sums.whole.add(counters)
     terms = Terms(
         region=config.region,
-        objective=its.default,
-        tables=its.tables,
+        objective=objectives.default,
+        tables=objectives.tables,
         sla=config.sla,
-        slow=its.slow,
+        slow=objectives.slow,
         services=config.report.services if config.report else (),
     )
     report = report_of(terms, fold, sums, incidents, now=now)
@@ -89,6 +93,6 @@ async def week_report(
 
 
 def _pieces(start: int, end: int) -> list[tuple[int, int]]:
-    """Cut at midnight UTC, as the history's files are."""
+    """Split ``[start, end)`` at midnight UTC, where the history files are split too."""
     midnights = range(start - start % PIECE_SECONDS + PIECE_SECONDS, end, PIECE_SECONDS)
     return list(pairwise((start, *midnights, end))) if start < end else []

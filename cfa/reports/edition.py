@@ -1,4 +1,8 @@
-"""A finished report on disk: a folder with its files and a description of them (shell)."""
+"""Find finished reports on disk (shell).
+
+An edition is one period's report: a folder with the report's files, the mail bodies and ``edition.json``, which
+describes them.
+"""
 
 from pathlib import Path
 
@@ -8,7 +12,7 @@ DESCRIPTION, MAIL_TEXT, MAIL_HTML = "edition.json", "mail.txt", "mail.html"
 
 
 class Edition(msgspec.Struct, frozen=True, kw_only=True):
-    """An entry of ``GET /v1/reports``."""
+    """The description of one finished report; also an entry of ``GET /v1/reports``."""
 
     period: str
     made_at: float
@@ -17,21 +21,21 @@ class Edition(msgspec.Struct, frozen=True, kw_only=True):
 
 
 def edition_in(folder: Path) -> Edition | None:
-    """None unless the report is whole: its description is written last."""
+    """Return the edition in ``folder``, or None if it is incomplete. The description file is written last."""
     try:
-        found = msgspec.json.decode((folder / DESCRIPTION).read_bytes(), type=Edition)
+        edition = msgspec.json.decode((folder / DESCRIPTION).read_bytes(), type=Edition)
     except (OSError, msgspec.DecodeError):
         return None
-    return found if all((folder / name).is_file() for name in (*found.files, MAIL_TEXT, MAIL_HTML)) else None
+    return edition if all((folder / name).is_file() for name in (*edition.files, MAIL_TEXT, MAIL_HTML)) else None
 
 
 def editions(root: Path) -> list[Edition]:
-    """All below ``root``, newest first."""
-    return [found for folder in sorted(root.glob("*"), reverse=True) if (found := edition_in(folder))]
+    """Return all complete editions under ``root``, newest first."""
+    return [edition for folder in sorted(root.glob("*"), reverse=True) if (edition := edition_in(folder))]
 
 
 def media_type(name: str) -> str:
-    """Of one of the files; a slim machine has no table of media types."""
+    """Return the media type of a report file. A minimal system may have no table of media types."""
     return {
         ".html": "text/html",
         ".csv": "text/csv",

@@ -1,4 +1,8 @@
-"""What the report says, as values; also the JSON of ``GET /v1/report`` (pure)."""
+"""The report's data model, which is also the JSON schema of ``GET /v1/report`` (pure).
+
+A scope is the thing measured (the region, a service, a table, a zone …), a vantage is who counted (canary, customer or
+server), and an interval is five minutes.
+"""
 
 from dataclasses import dataclass, field
 from typing import Literal
@@ -8,46 +12,52 @@ from cfa.reports.period import Period
 from cfa.reports.sla import Verdict
 
 View = Literal["sla", "requests", "customer"]
-"""``sla``: the mean of five-minute intervals over processed requests, errors are 500 and 503.
-``requests``: good over valid of what was processed, by count.
-``customer``: good over valid of what was attempted: timeouts, refused connections and names that do not resolve count."""
+"""The ways of calculating availability.
+
+* ``sla``: the mean over five-minute intervals of processed requests; errors are HTTP 500 and 503.
+* ``requests``: good / (good + bad) over the requests that were processed.
+* ``customer``: good / (good + bad) over all attempts, so timeouts, refused connections and DNS failures count.
+"""
 
 WITNESSES = ("canary", "customer", "server", "canary_call", "customer_call")
-"""The first of these sources that saw anything gives the headline."""
+"""Sources in order of preference: the first that has any data supplies the headline availability."""
 
 
 def rank_of(source: str) -> int:
-    """Its place among :data:`WITNESSES`; any other source comes last."""
+    """Return the source's index in :data:`SOURCE_PRIORITY`. Any other source ranks last."""
     return (*WITNESSES, source).index(source)
 
 
 def source_of(vantage: str, level: str) -> str:
-    """``customer`` for attempts, ``customer_call`` for calls."""
+    """Return the name of a source, such as ``customer`` for attempts and ``customer_call`` for calls."""
     return vantage if level == "attempt" else f"{vantage}_{level}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Seen:
-    """By whom. ``level``: ``attempt`` (each request by itself) or ``call`` (what an SDK's call came to, retries and all)."""
+    """Base class of report rows: the vantage that counted, and the level at which it counted.
+
+    ``level`` is ``attempt`` (each request separately) or ``call`` (the final result of an SDK call, after retries).
+    """
 
     vantage: str
     level: str
 
     @property
     def source(self) -> str:
-        """Whose figure it is: the vantage, and the level when it is not that of attempts."""
+        """The name of the source: the vantage, plus the level unless that is ``attempt``."""
         return source_of(self.vantage, self.level)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Figure(Seen):
-    """One availability of one scope, in one view, from one vantage; figures of different vantages or levels are never added.
+    """The availability of one scope, in one view, from one vantage. Different vantages or levels are never added.
 
-    ``n`` is the number of requests it rests on, ``bad`` those against it, ``excluded`` throttles and customers' mistakes.
-    ``low`` and ``high`` are the 95 % Jeffreys interval of the counted views; the SLA view is a census and has none.
-    ``lost_seconds`` (SLA view) is the loss as seconds of a full outage. ``note`` is for people.
-    ``coverage`` is the share of the intervals in which anything was seen. ``of_service``: a service of one's own, one of its
-    checks (an ``endpoint``) or parts (a ``table``), and nothing of a store.
+    ``n`` is the number of requests counted, ``bad`` the failed ones, and ``excluded`` throttles and customer errors.
+    ``low`` and ``high`` bound the 95 % Jeffreys interval of the count-based views; the SLA view is exact and has none.
+    ``lost_seconds`` (SLA view) expresses the loss as seconds of full outage. ``note`` is human-readable text.
+    ``coverage`` is the fraction of intervals that have any data. ``of_service`` is true for a user's own service, one
+    of its checks (kind ``endpoint``) or one of its components (kind ``table``), and false for anything in a store.
     """
 
     level: str = "attempt"
@@ -74,7 +84,7 @@ class Figure(Seen):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IntervalLine(Seen):
-    """The region in one five-minute interval from one vantage; only intervals in which something was seen."""
+    """The region's counts in one five-minute interval from one vantage. Intervals without data have no line."""
 
     level: str = "attempt"
     start: int
@@ -89,7 +99,7 @@ class IntervalLine(Seen):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DayLine(Seen):
-    """One day of the region or of a service: what its customers had, and None when nobody looked."""
+    """One day's availability of the region or a service, in the customer view. ``ratio`` is None without data."""
 
     scope_kind: str
     scope: str
@@ -102,7 +112,10 @@ class DayLine(Seen):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LatencyLine(Seen):
-    """How many of a service's or table's ``n`` good answers came within its limit; ``ratio`` None: nobody measured any."""
+    """The fraction of a service's or table's ``n`` good responses that met its latency limit.
+
+    ``ratio`` is None if no latency was measured.
+    """
 
     scope: str
     limit_ms: int
@@ -117,9 +130,10 @@ class LatencyLine(Seen):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CoverageLine:
-    """How much of the period one zone watched one endpoint: intervals with an attempt of each operation class asked there.
+    """The coverage of one endpoint from one zone over the period.
 
-    ``unobserved`` counts intended probes that were not asked or not believable.
+    An interval counts as observed if it has an attempt of every operation class that is probed on that endpoint.
+    ``unobserved`` counts planned probes that were not sent or whose results were untrusted.
     """
 
     zone: str
@@ -148,9 +162,9 @@ class Interruption:
     duration_seconds: float | None
     summary: str
     episodes: tuple[tuple[float, float | None], ...] = ()
-    """Begin and end of each; one that goes on has no end."""
+    """The start and end of each episode. An ongoing episode has no end."""
     failing_seconds: float | None = None
-    """From the first failure to the last; ``duration_seconds`` also has the wait for proof of the recovery."""
+    """The time from the first failure to the last. ``duration_seconds`` also includes the wait to confirm recovery."""
     tables: tuple[str, ...] = ()
     failures: int = 0
     attempts: int = 0
@@ -160,39 +174,43 @@ class Interruption:
 
     @classmethod
     def of(cls, incident: Incident) -> "Interruption":
-        """What the report needs of an incident: all its episodes, each from its first failed attempt on."""
+        """Summarise an incident for the report, with all its episodes, each starting at its first failed attempt."""
         episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
-        paged = [one.paged_at for one in episodes if one.paged_at is not None]
-        lasted = [one.closed_at - one.first_failure_at for one in episodes if one.closed_at is not None]
+        page_times = [episode.paged_at for episode in episodes if episode.paged_at is not None]
+        durations = [
+            episode.closed_at - episode.first_failure_at for episode in episodes if episode.closed_at is not None
+        ]
         last_failure = incident.recovery and max(incident.recovery.last_failure_at, incident.first_failure_at)
-        proving = max(0.0, incident.closed_at - last_failure) if incident.closed_at and last_failure else 0.0
-        named = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
+        confirmation_seconds = (
+            max(0.0, incident.closed_at - last_failure) if incident.closed_at and last_failure else 0.0
+        )
+        scope_names = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
         return cls(
             id=incident.id,
-            severity="page" if paged else incident.severity,
+            severity="page" if page_times else incident.severity,
             state=incident.state,
             scope=incident.scope,
             operations=incident.operations,
             side=incident.side,
             began_at=episodes[0].first_failure_at,
-            paged_at=min(paged, default=None),
+            paged_at=min(page_times, default=None),
             closed_at=incident.closed_at,
-            duration_seconds=None if incident.closed_at is None else sum(lasted),
+            duration_seconds=None if incident.closed_at is None else sum(durations),
             summary=incident.summary,
-            episodes=tuple((one.first_failure_at, one.closed_at) for one in episodes),
-            failing_seconds=None if incident.closed_at is None else sum(lasted) - proving,
-            tables=tuple(dict.fromkeys((*named, *incident.blast_radius.tables))),
+            episodes=tuple((episode.first_failure_at, episode.closed_at) for episode in episodes),
+            failing_seconds=None if incident.closed_at is None else sum(durations) - confirmation_seconds,
+            tables=tuple(dict.fromkeys((*scope_names, *incident.blast_radius.tables))),
             failures=incident.evidence.failures,
             attempts=incident.evidence.attempts,
             category=incident.category,
             folded_into=incident.folded_into,
-            notes=tuple(f"{one.note} ({one.by})" for one in incident.timeline if one.by and one.note),
+            notes=tuple(f"{entry.note} ({entry.by})" for entry in incident.timeline if entry.by and entry.note),
         )
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TotalLine(Seen):
-    """The whole period of one service, part or table. Each has such a line, however many there are."""
+    """The totals of one service, component or table over the period. Each gets a line, however many there are."""
 
     scope_kind: str
     scope: str
@@ -205,7 +223,7 @@ class TotalLine(Seen):
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """Neighbouring intervals that look alike. ``shade``: see :data:`cfa.reports.strip.SHADES`."""
+    """Consecutive intervals with the same shade (see :data:`cfa.reports.strip.SHADES`)."""
 
     start: int
     end: int
@@ -215,16 +233,17 @@ class Run:
 
     @property
     def seconds(self) -> int:
-        """Its length."""
+        """The length of the run."""
         return self.end - self.start
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Summary(Seen):
-    """What the page of a service, or of the region, shows beside its figure.
+    """The statistics that the page of a service or of the region shows beside its availability.
 
-    ``budget_left``: the share of the 30 days' error budget, negative when overspent. ``weeks``: name → availability.
-    Percentiles are upper bounds of histogram buckets; None: beyond the last bound, or (no ``slowest_hour``) not measured.
+    ``budget_left`` is the remaining fraction of the 30-day error budget, negative if overspent. ``weeks`` maps week
+    names to availability. Percentiles are upper bounds of histogram buckets; None means above the last bound or, if
+    there is no ``slowest_hour``, not measured.
     """
 
     scope_kind: str
@@ -238,16 +257,16 @@ class Summary(Seen):
 
     @property
     def gaps(self) -> list[Run]:
-        """When nobody watched."""
-        return [one for one in self.runs if one.shade == "none"]
+        """The runs of intervals that have no data."""
+        return [run for run in self.runs if run.shade == "none"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Provenance:
-    """What the figures were computed from: the same rows give the same digest, in whatever order they came.
+    """A description of the ledger rows behind the report. The same rows give the same digest in any order.
 
-    ``rows_by_version`` counts ledger rows by their version; 0 is an interval that was not sealed yet, so a report with
-    such rows is provisional.
+    ``rows_by_version`` counts ledger rows by version. Version 0 is an interval that was not yet sealed (final), so a
+    report with such rows is provisional. ``recused_rows`` counts rows from untrusted canary hosts.
     """
 
     rows: int
@@ -255,15 +274,17 @@ class Provenance:
     recused_rows: int
     digest: str
     excluded_attempts: dict[str, int] = field(default_factory=dict)
-    """By source: attempts that ``fivenines ledger exclude`` took out; they are in no figure."""
+    """Attempts removed by ``fivenines ledger exclude``, by source. They count in no statistic."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Report:
-    """One period of one region. ``until`` is where the last judged interval ends; before ``end`` it is provisional.
+    """The availability report of one region for one period.
 
-    ``sla``: the agreement by whose letter the page shows the ``sla`` view and credits, too. ``left_out``: how many services
-    and tables beyond those with most failures are in ``totals`` only. ``incidents_known`` false: nobody was asked for incidents.
+    ``until`` is the end of the last evaluated interval; if it is before ``end``, the report is provisional. ``sla``
+    names the agreement for which the page also shows the ``sla`` view and service credits. ``left_out`` counts the
+    services and tables that appear only in ``totals`` because others had more failures. ``incidents_known`` is false if
+    incidents were not fetched.
     """
 
     region: str
@@ -295,10 +316,14 @@ class Report:
 
     @property
     def span(self) -> Period:
-        """Its period, with the time zone."""
+        """The report's period, with its time zone."""
         return Period(self.period, self.start, self.end, self.time_zone)
 
     def pick(self, *, vantage: str, view: View, scope_kind: str = "region", level: str = "attempt") -> list[Figure]:
-        """The figures of one kind, in the order of their scopes."""
+        """Return the figures that match the arguments, ordered by scope."""
         wanted = (vantage, level, view, scope_kind)
-        return [one for one in self.figures if (one.vantage, one.level, one.view, one.scope_kind) == wanted]
+        return [
+            figure
+            for figure in self.figures
+            if (figure.vantage, figure.level, figure.view, figure.scope_kind) == wanted
+        ]

@@ -1,4 +1,4 @@
-"""The finished report: fetched from the alarm engine, and written as files (shell)."""
+"""Fetch a report from the alarm engine, and write a report to files in the requested formats (shell)."""
 
 import contextlib
 import io
@@ -20,26 +20,26 @@ PDF_ROWS = 40
 
 
 class ReportUnavailable(OSError):
-    """The alarm engine did not give a report; the text says why and what to do."""
+    """The alarm engine did not return a report. The message gives the cause and a remedy."""
 
 
 async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None = None) -> Report:
-    """``GET /v1/report``; raises ``ValueError`` for an unknown week and :class:`ReportUnavailable`."""
+    """Fetch ``GET /v1/report``. Raises ``ValueError`` for an invalid week, or :class:`ReportUnavailable`."""
     period = Period.parse(week)
     timeout = aiohttp.ClientTimeout(total=REPORT_SECONDS, connect=3.0)
     try:
         async with (
             aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
-            session.get(f"{cfa_url.rstrip('/')}/v1/report", params={"week": period.name}) as answer,
+            session.get(f"{cfa_url.rstrip('/')}/v1/report", params={"week": period.name}) as response,
         ):
-            body = await answer.read()
+            body = await response.read()
     except (aiohttp.ClientError, OSError, TimeoutError) as error:
         raise ReportUnavailable(
             f"no alarm engine at {cfa_url} ({error or 'no answer'}): start it with `fivenines up` or `fivenines cfa run`, set"
             " cfa.host and cfa.port, or read the ledger's files with --history"
         ) from error
-    if answer.status != 200:
-        raise ReportUnavailable(f"the alarm engine at {cfa_url} answered HTTP {answer.status}: {_reason(body)}")
+    if response.status != 200:
+        raise ReportUnavailable(f"the alarm engine at {cfa_url} answered HTTP {response.status}: {_reason(body)}")
     try:
         return msgspec.json.decode(body, type=Report)
     except msgspec.DecodeError as error:
@@ -49,7 +49,7 @@ async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None =
 
 
 def _reason(body: bytes) -> str:
-    """What went wrong, of a JSON answer or any other."""
+    """Extract the error message from a response body, JSON or not."""
     try:
         return str(msgspec.json.decode(body, type=dict[str, Any])["error"])
     except (msgspec.DecodeError, KeyError):
@@ -57,19 +57,19 @@ def _reason(body: bytes) -> str:
 
 
 def write_report(report: Report, formats: Sequence[str], out_dir: Path) -> list[Path]:
-    """Writes the report in each format; the paths. Raises ``ValueError`` for an unknown format, ``OSError``."""
+    """Write the report in each format and return the paths. Raise ``ValueError`` (unknown format) or ``OSError``."""
     check_formats(formats)
     out_dir.mkdir(parents=True, exist_ok=True)
     stem = out_dir / f"fivenines-{report.period}"
-    tables = {"csv": write_csv, "xlsx": write_xlsx, "parquet": write_parquet}
-    whole = {"html": lambda one: render(one).encode(), "json": _json, "pdf": _pdf}
+    table_writers = {"csv": write_csv, "xlsx": write_xlsx, "parquet": write_parquet}
+    encoders = {"html": lambda content: render(content).encode(), "json": _json, "pdf": _pdf}
     paths: list[Path] = []
-    for name in (one for one in FORMATS if one in formats):
-        if name in tables:
-            paths += tables[name](report, stem)
+    for name in (known for known in FORMATS if known in formats):
+        if name in table_writers:
+            paths += table_writers[name](report, stem)
         else:
             paths.append(Path(f"{stem}.{name}"))
-            paths[-1].write_bytes(whole[name](report))
+            paths[-1].write_bytes(encoders[name](report))
         if name == "csv":
             paths.append(Path(f"{stem}-provenance.json"))
             paths[-1].write_bytes(_json(report.provenance))
@@ -77,8 +77,8 @@ def write_report(report: Report, formats: Sequence[str], out_dir: Path) -> list[
 
 
 def check_formats(formats: Sequence[str]) -> None:
-    """Raises ``ValueError`` that names the formats there are, or what to install."""
-    unknown = [one for one in formats if one not in FORMATS]
+    """Raise ``ValueError`` if a format is unknown or unavailable, listing the known formats or what to install."""
+    unknown = [name for name in formats if name not in FORMATS]
     if unknown or not formats:
         raise ValueError(f"unknown format {', '.join(unknown) or '(none)'}: there are {', '.join(FORMATS)}")
     if "pdf" in formats and not has_pdf():
@@ -86,10 +86,10 @@ def check_formats(formats: Sequence[str]) -> None:
 
 
 def has_pdf() -> bool:
-    """Whether PDF can be written here."""
+    """Return True if the libraries for writing PDF are installed."""
     try:
         with contextlib.redirect_stdout(io.StringIO()):  # without Pango it prints advice there
-            import weasyprint  # noqa: F401, PLC0415 -- an extra
+            import weasyprint  # noqa: F401, PLC0415 -- an optional dependency
     except (ImportError, OSError):
         return False
     return True
@@ -100,6 +100,6 @@ def _json(value: object) -> bytes:
 
 
 def _pdf(report: Report) -> bytes:
-    import weasyprint  # noqa: PLC0415 -- an extra
+    import weasyprint  # noqa: PLC0415 -- an optional dependency
 
     return bytes(weasyprint.HTML(string=render(report, PDF_ROWS)).write_pdf())

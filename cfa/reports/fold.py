@@ -1,4 +1,8 @@
-"""The ledger's sums, in any order and any number of pieces, folded into integer counts per scope and interval (pure)."""
+"""Aggregate the ledger's sums into integer counts per scope and five-minute interval (pure).
+
+The sums may arrive in any order and in any number of chunks. A scope is the thing measured, such as the region, a zone,
+a service or a table. :mod:`cfa.reports.build` turns the counts into availability figures.
+"""
 
 import hashlib
 from collections import Counter, defaultdict
@@ -17,14 +21,18 @@ from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.codec import UnobservedRow
 
 ScopeKey = tuple[str, str, str, str]
-"""Vantage, kind of scope, scope, level: attempts and calls are never added up. Kinds: ``region``, ``side``, ``zone``; of a store
-``table`` and ``endpoint``; of services ``service``, ``part`` (all counts under one name, as ``shop/orders``) and ``check``."""
+"""A tuple of vantage, scope kind, scope and level. Attempts and calls (the levels) are never added together.
+
+The kinds are ``region``, ``side`` (read or write) and ``zone``; for a store ``table`` and ``endpoint``; and for
+services ``service``, ``check`` and ``part`` (a component: all counts under one name, such as ``shop/orders``).
+"""
 
 
 class Counts:
-    """Integers of one scope in one interval. ``processed`` and ``errors`` are the SLA's; ``good`` and ``bad`` the customer's.
+    """The request counts of one scope in one interval.
 
-    ``unanswered`` is the part of ``bad`` that has no answer: timeouts and the unreachable.
+    ``processed`` and ``errors`` follow the SLA's definitions, ``good`` and ``bad`` the customer view. ``unanswered`` is
+    the subset of ``bad`` that got no response: timeouts and unreachable servers.
     """
 
     __slots__ = ("bad", "errors", "excluded", "good", "processed", "unanswered")
@@ -33,7 +41,7 @@ class Counts:
         self.processed = self.errors = self.good = self.bad = self.unanswered = self.excluded = 0
 
     def add(self, counts: dict[Outcome, int]) -> None:
-        """Adds one row's outcomes."""
+        """Add one ledger row's counts by outcome."""
         for outcome, count in counts.items():
             self.processed += count if outcome in PROCESSED else 0
             self.errors += count if outcome in ERRORS else 0
@@ -44,20 +52,21 @@ class Counts:
 
     @property
     def tally(self) -> Tally:
-        """The SLA's view."""
+        """The counts that the SLA view uses."""
         return Tally(self.processed, self.errors)
 
     @property
     def attempted(self) -> int:
-        """Every attempt, whatever came of it."""
+        """The number of attempts, whatever their outcome."""
         return self.good + self.bad + self.excluded
 
 
 class Fold:
-    """Feed it with :meth:`add_totals` in pieces; what it holds grows with scopes × intervals, not with rows.
+    """Accumulates counts per scope and interval from chunks passed to :meth:`add_totals`.
 
-    A recused witness's rows are counted and left out, and so is what an exclusion took out. Servers are counted at the
-    routers only: a router's request and the nodes' share in it are one request.
+    Memory grows with scopes × intervals, not with rows. Rows from untrusted (``recused``) observers and rows removed by
+    an operator's exclusion are counted separately and left out. Server counts are taken from routers only, because a
+    router's request and the storage nodes' work for it are the same request.
     """
 
     def __init__(self, starts: range, excluded: frozenset[int] = frozenset()) -> None:
@@ -74,29 +83,29 @@ class Fold:
         self.recused_rows = 0
         self.excluded_attempts: Counter[str] = Counter()
         self.taken_out: dict[ScopeKey, set[int]] = defaultdict(set)
-        """Intervals of which an exclusion took all or a part."""
+        """The intervals that an exclusion removed entirely or in part, by scope."""
         self.left_out: dict[str, int] = {}
         self.latency: dict[TotalKey, Ints] = {}
-        """Good answers by bucket, as far as they were measured."""
+        """Good responses by latency bucket, where latency was measured."""
         self._sums: dict[str, NamedSums] = defaultdict(NamedSums)
         self._taken: dict[str, NamedSums] = defaultdict(partial(NamedSums, excluded=True))
         self._digest = 0
 
     def add_totals(self, cells: Totals, tables: Totals) -> None:
-        """Takes in the same attempts added up twice: by zone and endpoint, and by table."""
+        """Add two groupings of the same attempts: ``cells`` by zone and endpoint, and ``tables`` by table."""
         for kind, names in _names(tables.keys).items():
             self._sums[kind].add(tables, names)
             self._taken[kind].add(tables, names)
         outcomes = tuple(Outcome)
         columns = np.concatenate([[cells.key, cells.start, cells.version], cells.counts]).T.tolist()
-        for number, start, version, *counts in columns:
+        for key_index, start, version, *counts in columns:
             if start in self.starts:
-                key = cells.keys[number]
-                given = {outcome: count for outcome, count in zip(outcomes, counts, strict=True) if count}
-                self._add_cell(key, start, version, given)
+                key = cells.keys[key_index]
+                by_outcome = {outcome: count for outcome, count in zip(outcomes, counts, strict=True) if count}
+                self._add_cell(key, start, version, by_outcome)
 
     def add_latency(self, totals: Totals) -> None:
-        """Takes in how long good answers took."""
+        """Add the latency histograms of good responses."""
         sums = np.zeros((len(totals.keys), len(totals.counts)), dtype=np.int64)
         np.add.at(sums, totals.key, totals.counts.T)
         for key, buckets in zip(totals.keys, sums, strict=True):
@@ -121,11 +130,11 @@ class Fold:
             self.taken_out[key.vantage.value, kind, scope, key.level.value].add(start)
 
     def take_named(self, most: int) -> None:
-        """Of services, their parts and tables, the ``most`` worst of each become scopes like the others."""
+        """Add the ``limit`` services, components and tables with the most failures, of each kind, to ``scopes``."""
         outcomes = tuple(Outcome)
         for kind, sums in self._sums.items():
-            keys, known = sums.worst(most)
-            self.left_out[kind] = max(0, known - most)
+            keys, name_count = sums.worst(most)
+            self.left_out[kind] = max(0, name_count - most)
             for (vantage, level, name), start, counts in sums.rows(keys):
                 if start in self.starts and level != Level.CONFIRM.value:
                     by_start = self.scopes[vantage, kind, name, level]
@@ -135,17 +144,17 @@ class Fold:
                 self.taken_out[vantage, kind, name, level].add(start)
 
     def excluded_starts(self) -> frozenset[int]:
-        """The intervals of which nothing is left in the region's figures."""
+        """Return the intervals for which exclusions leave no counts in the region's figures."""
         regions = [key for key in {**self.scopes, **self.taken_out} if key[1] == "region"]
         counted = {start for key in regions for start in self.scopes.get(key, {})}
         return self.excluded | ({start for key in regions for start in self.taken_out.get(key, ())} - counted)
 
     def excluded_of(self, key: ScopeKey) -> frozenset[int]:
-        """The intervals that are in no figure of a scope: of which nothing is left after exclusions."""
+        """Return the intervals for which exclusions leave no counts in one scope."""
         return self.excluded | (self.taken_out.get(key, set()) - self.scopes.get(key, {}).keys())
 
     def add_unobserved(self, rows: Iterable[UnobservedRow]) -> None:
-        """Takes in what was not asked, or not believable."""
+        """Add the planned probes that were not sent or whose results were untrusted."""
         for row in rows:
             if row.start in self.starts:
                 self.unobserved[row.zone, row.endpoint][row.reason] += row.count
@@ -158,18 +167,18 @@ class Fold:
 
     @property
     def digest(self) -> str:
-        """The sum of the rows' SHA-256, so that the order of the rows does not matter."""
+        """The sum of the rows' SHA-256 hashes, which does not depend on the order of the rows."""
         return f"{self._digest:064x}"
 
     def _count_cell(self, key: TotalKey, start: int, version: int, counts: dict[Outcome, int]) -> None:
         vantage = key.vantage.value
         for kind, scope in _scopes(key):
             self.scopes[vantage, kind, scope, key.level.value].setdefault(start, Counts()).add(counts)
-        known = self.versions.get((vantage, start), version)
-        self.versions[vantage, start] = max(known, version) if known and version else 0
+        previous_version = self.versions.get((vantage, start), version)
+        self.versions[vantage, start] = max(previous_version, version) if previous_version and version else 0
 
     def _note_asked(self, key: TotalKey, start: int, counts: dict[Outcome, int]) -> None:
-        """What was looked at, also where an exclusion took out what was seen."""
+        """Record canary attempts for the coverage table, even if an exclusion removed their results."""
         attempts = sum(counts.values())
         is_attempt = key.vantage is Vantage.CANARY and key.level is Level.ATTEMPT
         if is_attempt and key.endpoint is not None and attempts:
@@ -191,16 +200,16 @@ def _scopes(key: TotalKey) -> Iterator[tuple[str, str]]:
 
 Ints = NDArray[np.int64]
 NameKey = tuple[str, str, str]
-"""Vantage, level, name."""
+"""A tuple of vantage, level and name."""
 
 
 def _names(keys: Iterable[TotalKey]) -> dict[str, list[str | None]]:
-    """By kind of scope: under which name it adds up each key's counts, if they are its."""
-    known = [(key.table, service_of(key.table or "", key.operation)) for key in keys]
+    """Return, for each scope kind, the name under which each key is counted, or None if it is of another kind."""
+    tables_and_services = [(key.table, service_of(key.table or "", key.operation)) for key in keys]
     return {
-        "service": [service for _, service in known],
-        "part": [table if service else None for table, service in known],
-        "table": [None if service else table for table, service in known],
+        "service": [service for _, service in tables_and_services],
+        "part": [table if service else None for table, service in tables_and_services],
+        "table": [None if service else table for table, service in tables_and_services],
     }
 
 
@@ -208,10 +217,10 @@ _BAD = np.array([outcome in BAD for outcome in Outcome])
 
 
 class NamedSums:
-    """Tables or services by the thousand, added up under their names: kept as arrays until the report knows which of them it will show.
+    """Counts by table or service name, held in arrays until the report knows which of thousands of names to show.
 
-    Feed it with :meth:`add` in pieces of time; what is recused or counted at a storage node is left out, and so is what was
-    excluded, or (``excluded``) all else.
+    Pass chunks of time to :meth:`add`. Counts that are untrusted or were taken at a storage node are skipped. So are
+    counts removed by an exclusion, unless ``excluded`` is set, in which case only those are kept.
     """
 
     def __init__(self, *, excluded: bool = False) -> None:
@@ -220,7 +229,7 @@ class NamedSums:
         self._pieces: list[tuple[NDArray[np.int32], Ints, NDArray[np.int32 | np.int64]]] = []
 
     def add(self, totals: Totals, names: Sequence[str | None]) -> None:
-        """Takes sums by table in, each key's under its name; None: it is left out."""
+        """Add per-table sums, each key under its entry in ``names``. Keys whose name is None are skipped."""
         numbers = np.array(
             [self._number(key, name) for key, name in zip(totals.keys, names, strict=True)], dtype=np.int64
         )
@@ -241,7 +250,10 @@ class NamedSums:
         return self._numbers.setdefault((key.vantage.value, key.level.value, name), len(self._numbers))
 
     def worst(self, most: int) -> tuple[list[NameKey], int]:
-        """The names to show: those with most bad attempts, whoever counted them, then in their order; and how many names there are."""
+        """Return the keys of the ``limit`` names with the most bad attempts, and the total number of names.
+
+        A name is ranked by its highest count from any source. Ties are broken alphabetically.
+        """
         bad = np.zeros(len(self._numbers), dtype=np.int64)
         for number, _, counts in self._pieces:
             bad += np.bincount(number, weights=counts[_BAD].sum(axis=0), minlength=len(bad)).astype(np.int64)
@@ -252,12 +264,12 @@ class NamedSums:
         return [key for key in self._numbers if key[2] in shown], len(by_name)
 
     def rows(self, keys: list[NameKey]) -> Iterator[tuple[NameKey, int, list[int]]]:
-        """Of these names: key, interval and the count of each outcome."""
+        """Yield the key, interval start and count per outcome of each row of these keys."""
         by_number = {self._numbers[key]: key for key in keys if key in self._numbers}
         wanted = np.zeros(len(self._numbers), dtype=np.bool_)
         wanted[list(by_number)] = True
         for number, start, counts in self._pieces:
             chosen = wanted[number]
             table = np.concatenate([[number[chosen]], [start[chosen]], counts[:, chosen]])
-            for place, at, *outcomes in table.T.tolist():
-                yield by_number[place], at, outcomes
+            for key_index, interval_start, *outcomes in table.T.tolist():
+                yield by_number[key_index], interval_start, outcomes

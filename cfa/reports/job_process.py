@@ -1,7 +1,7 @@
-"""Runs a job of :mod:`cfa.reports.jobs` in a process of its own (shell).
+"""Run a job from :mod:`cfa.reports.jobs` in a child process (shell).
 
-A report computes for seconds and loads large libraries. In the alarm engine it would hold the interpreter's lock against the
-judging, and its memory would stay.
+A report takes seconds of CPU and loads large libraries. Inside the alarm engine it would hold the GIL and delay alarm
+evaluation, and its memory would not be released.
 """
 
 import asyncio
@@ -15,11 +15,11 @@ JOB_SECONDS = 1800.0
 
 
 class ReportFailed(OSError):
-    """A report was not made or not delivered; the text says why."""
+    """A report could not be generated or delivered. The message gives the cause."""
 
 
 async def in_child(job: Literal["as_json", "publish", "copy"], *arguments: object) -> bytes:
-    """The job's output; raises :class:`ReportFailed`. Cancelling ends the process."""
+    """Run a job and return its standard output, or raise :class:`ReportFailed`. Cancelling kills the process."""
     command = (sys.executable, "-P", "-m", "cfa.reports.jobs", job)
     child = await asyncio.create_subprocess_exec(*command, stdin=PIPE, stdout=PIPE, stderr=PIPE)
     try:

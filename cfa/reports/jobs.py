@@ -1,4 +1,8 @@
-"""The heavy work of reports, as a program at low priority that :mod:`cfa.reports.job_process` starts (shell)."""
+"""The expensive report jobs (compute, publish, copy), run as a low-priority program (shell).
+
+:mod:`cfa.reports.job_process` starts it with the job's name as argument and the job's parameters pickled on standard
+input.
+"""
 
 import asyncio
 import os
@@ -34,11 +38,15 @@ async def _computed(config: CfaConfig, period: Period, incidents: list[Incident]
     async with AsyncExitStack() as stack:
 
         def client(url: str) -> CollectorClient:
-            its = config.collector_tls
-            tls = client_tls(its.ca_file, its.certificate_file, its.key_file) if url.startswith("https:") else None
-            found = CollectorClient(url, config.collector_token_file, tls)
-            stack.push_async_callback(found.close)
-            return found
+            tls_config = config.collector_tls
+            tls = (
+                client_tls(tls_config.ca_file, tls_config.certificate_file, tls_config.key_file)
+                if url.startswith("https:")
+                else None
+            )
+            collector = CollectorClient(url, config.collector_token_file, tls)
+            stack.push_async_callback(collector.close)
+            return collector
 
         counters = None
         if config.counters_feed and (starts := period.starts_until(now)):
@@ -46,28 +54,28 @@ async def _computed(config: CfaConfig, period: Period, incidents: list[Incident]
             counters = await client(config.counters_feed).ask(
                 "/v1/counters/totals", span, REPORT_SECONDS, Totals.decode
             )
-        suffered = [Interruption.of(one) for one in incidents if one.category != "monitoring"]
+        reported_incidents = [Interruption.of(incident) for incident in incidents if incident.category != "monitoring"]
         ledgers = Several([client(url) for url in config.ledger_urls])
-        return await week_report(config, period, ledgers, suffered, now, counters=counters)
+        return await week_report(config, period, ledgers, reported_incidents, now, counters=counters)
 
 
 def as_json(config: CfaConfig, period: Period, incidents: list[Incident], now: float, more: dict[str, object]) -> None:
-    """Prints the report, with ``more`` keys."""
+    """Print the report as JSON, with ``extra_fields`` added."""
     report = asyncio.run(_computed(config, period, incidents, now))
     sys.stdout.buffer.write(msgspec.json.encode(msgspec.to_builtins(report) | more))
 
 
 def publish(config: CfaConfig, period: Period, incidents: list[Incident], now: float, folder: Path) -> None:
-    """Makes the report, and keeps it in ``folder``."""
+    """Compute the report and save it in ``folder``."""
     tempfile.tempdir = str(folder)  # in a container only the data folder may be writable
     link = f"{config.console_url.rstrip('/')}/reports/{period.name}/fivenines-{period.name}.html"
     keep(config, asyncio.run(_computed(config, period, incidents, now)), folder, link)
 
 
 def keep(config: CfaConfig, report: Report, folder: Path, link: str = "") -> Edition:
-    """Writes the report's files and the body of its mail."""
-    wanted = config.report.formats if config.report else ()
-    formats = ["html", *(wanted or ["xlsx", "csv", "json", *["pdf"] * has_pdf()])]
+    """Write the report's files, its mail bodies and finally its description to ``folder``."""
+    configured_formats = config.report.formats if config.report else ()
+    formats = ["html", *(configured_formats or ["xlsx", "csv", "json", *["pdf"] * has_pdf()])]
     make_folder(folder)
     with tempfile.TemporaryDirectory() as drafts:
         files = [path.name for path in write_report(report, formats, Path(drafts))]
@@ -80,7 +88,7 @@ def keep(config: CfaConfig, report: Report, folder: Path, link: str = "") -> Edi
 
 
 def copy(source: Path, files: list[str], to: Receiver) -> None:
-    """To a folder or a bucket; each file appears whole, and a second copy changes nothing. Raises ``OSError``."""
+    """Copy files to a folder or an S3 bucket. Each appears atomically, and a repeat is harmless. Raises ``OSError``."""
     if to.folder is not None:
         make_folder(to.folder)
         for name in files:
@@ -93,13 +101,13 @@ def copy(source: Path, files: list[str], to: Receiver) -> None:
             region=region, endpoint_override=to.endpoint_url, connect_timeout=5, request_timeout=30
         )
         for name in files:
-            path, kind = f"{to.bucket.removeprefix('s3://').rstrip('/')}/{name}", {"Content-Type": media_type(name)}
-            with bucket.open_output_stream(path, metadata=kind) as stream:
+            path, metadata = f"{to.bucket.removeprefix('s3://').rstrip('/')}/{name}", {"Content-Type": media_type(name)}
+            with bucket.open_output_stream(path, metadata=metadata) as stream:
                 stream.write((source / name).read_bytes())
 
 
 def main(job: str) -> None:
-    """Runs one job with the arguments on standard input."""
+    """Run one job with the pickled arguments from standard input."""
     os.nice(NICENESS)
     jobs: dict[str, Callable[..., None]] = {"as_json": as_json, "publish": publish, "copy": copy}
     try:

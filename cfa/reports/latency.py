@@ -1,4 +1,7 @@
-"""How many good answers came within the limits of slow objectives: beside availability, and in no figure of it (pure)."""
+"""Evaluate latency objectives for the report: the fraction of good responses within each limit (pure).
+
+Latency is reported beside availability and does not affect it.
+"""
 
 from collections.abc import Iterable, Mapping
 
@@ -13,26 +16,26 @@ from fivenines_core.wire.totals import TotalKey
 
 
 def latencies(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowObjective]) -> Iterable[LatencyLine]:
-    """Of each service or table with a limit, by who measured it; ``sums``: good answers by bucket."""
-    for scope, its in sorted(objectives.items()):
+    """Yield a line per source for each service or table with a latency limit. ``sums`` holds latency histograms."""
+    for scope, slow_objective in sorted(objectives.items()):
         by_source: dict[tuple[str, str], Ints] = {}
         for key, buckets in sums.items():
             if scope in (key.table, service_of(key.table or "", key.operation)):
                 source = key.vantage.value, key.level.value
                 by_source[source] = by_source.get(source, np.int64(0)) + buckets
         for (vantage, level), buckets in sorted(by_source.items()) or [(("canary", "attempt"), np.zeros(1, np.int64))]:
-            fast = int(buckets[: LATENCY_BOUNDS_MS.index(its.limit_ms) + 1].sum())
-            seen = request_availability(fast, int(buckets.sum()) - fast)
+            fast = int(buckets[: LATENCY_BOUNDS_MS.index(slow_objective.limit_ms) + 1].sum())
+            measured = request_availability(fast, int(buckets.sum()) - fast)
             yield LatencyLine(
                 vantage=vantage,
                 level=level,
                 scope=scope,
-                limit_ms=int(its.limit_ms),
-                n=seen.good + seen.bad,
-                slow=seen.bad,
-                ratio=seen.ratio,
-                low=seen.low,
-                high=seen.high,
-                objective=its.objective,
-                verdict=verdict(seen, its.objective),
+                limit_ms=int(slow_objective.limit_ms),
+                n=measured.good + measured.bad,
+                slow=measured.bad,
+                ratio=measured.ratio,
+                low=measured.low,
+                high=measured.high,
+                objective=slow_objective.objective,
+                verdict=verdict(measured, slow_objective.objective),
             )

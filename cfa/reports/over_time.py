@@ -1,4 +1,4 @@
-"""The period interval by interval and day by day (pure)."""
+"""Build the report's time series: availability per five-minute interval and per day (pure)."""
 
 from collections.abc import Iterable
 
@@ -10,17 +10,17 @@ WORST_INTERVALS = 12
 
 
 def days(fold: Fold, period: Period) -> Iterable[DayLine]:
-    """Of the region and of each service: what its customers had, day by day."""
-    begun = [day for day in period.days() if day.start < fold.starts.stop]
+    """Yield the daily availability, in the customer view, of the region and of each service."""
+    started_days = [day for day in period.days() if day.start < fold.starts.stop]
     for key, by_start in sorted(fold.scopes.items()):
         vantage, kind, scope, level = key
         if kind not in ("region", "service"):
             continue
         excluded = fold.excluded_of(key)
-        for day in begun:
+        for day in started_days:
             counted = [start for start in day.starts_until(fold.starts.stop) if start not in excluded]
             rows = [by_start[start] for start in counted if start in by_start]
-            good, bad = sum(one.good for one in rows), sum(one.bad for one in rows)
+            good, bad = sum(counts.good for counts in rows), sum(counts.bad for counts in rows)
             yield DayLine(
                 vantage=vantage,
                 level=level,
@@ -35,7 +35,7 @@ def days(fold: Fold, period: Period) -> Iterable[DayLine]:
 
 
 def timeline(fold: Fold) -> Iterable[IntervalLine]:
-    """The region, interval by interval."""
+    """Yield the region's counts for each interval and source."""
     for (vantage, kind, _, level), by_start in sorted(fold.scopes.items()):
         if kind != "region":
             continue
@@ -55,7 +55,7 @@ def timeline(fold: Fold) -> Iterable[IntervalLine]:
 
 
 def worst(lines: tuple[IntervalLine, ...]) -> tuple[IntervalLine, ...]:
-    """The intervals in which the largest share failed."""
-    failing = [one for one in lines if one.bad]
-    failing.sort(key=lambda one: (-one.bad / (one.good + one.bad), -one.bad, one.start, one.vantage))
+    """Return the intervals with the highest failure ratio."""
+    failing = [line for line in lines if line.bad]
+    failing.sort(key=lambda line: (-line.bad / (line.good + line.bad), -line.bad, line.start, line.vantage))
     return tuple(failing[:WORST_INTERVALS])

@@ -1,4 +1,4 @@
-"""The report for people: one self-contained page, and the body of its mail (shell)."""
+"""Render the report as a self-contained HTML page and as a mail body, with Jinja templates (shell)."""
 
 import datetime as dt
 from pathlib import Path
@@ -13,11 +13,14 @@ from cfa.reports.strip import SHADES, runs, shade, strip
 
 PAGE_ROWS = 1000
 MAIL_ROWS = 10
-"""Gmail clips a long body."""
+"""The maximum number of rows per list in the mail, because Gmail clips long messages."""
 
 
 def render(report: Report, most: int = PAGE_ROWS) -> str:
-    """The page; it fetches nothing. A list ends after ``most`` rows, and says where the others are."""
+    """Render the HTML page, which loads no external resources.
+
+    Each list is cut after ``max_rows`` rows, with a note on where to find the rest.
+    """
     sources = layout.sources(report)
     return _filled(
         "report.html.j2",
@@ -33,7 +36,7 @@ def render(report: Report, most: int = PAGE_ROWS) -> str:
 
 
 def mail_body(report: Report, link: str) -> tuple[str, str]:
-    """As text and as HTML. Mail programs drop SVG and style sheets, so the HTML has tables with inline styles."""
+    """Render the mail as text and as HTML. Mail clients drop SVG and style sheets, so it uses inline-styled tables."""
     text, html = (_filled(f"mail.{kind}.j2", report, most=MAIL_ROWS, link=link) for kind in ("txt", "html"))
     return text, html
 
@@ -63,11 +66,11 @@ def _filled(template: str, report: Report, **values: Any) -> str:
         report=report,
         subject=layout.subject(report),
         headlines=layout.headlines(report),
-        lists={kind: found for kind in ("service", "table") if (found := layout.listed(report, kind))},
+        lists={kind: lines for kind in ("service", "table") if (lines := layout.listed(report, kind))},
         **values,
     )
 
 
 def _strip(report: Report, source: str) -> str:
-    counts = {one.start: (one.good, one.bad) for one in report.timeline if one.source == source}
+    counts = {line.start: (line.good, line.bad) for line in report.timeline if line.source == source}
     return strip(runs(counts, report.span.starts_until(report.until)), report.span)

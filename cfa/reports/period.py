@@ -1,4 +1,4 @@
-"""An ISO week, a calendar month or a day, in a time zone (pure)."""
+"""The period that a report covers: an ISO week, a calendar month or a day, in a time zone (pure)."""
 
 import datetime as dt
 import re
@@ -9,13 +9,13 @@ from zoneinfo import ZoneInfo
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 SEALED_SECONDS = 900.0
-"""So long after its end an interval is sealed, at the latest: ten minutes for late data, and up to five for the round."""
+"""The longest delay until an ended interval is sealed (final): 10 minutes for late data, up to 5 for the next pass."""
 _FORMS = "a week such as 2026-W47, a month such as 2026-11, or a day such as 2026-11-16"
 
 
 @dataclass(frozen=True, slots=True)
 class Period:
-    """``[start, end)`` in UTC epoch seconds; both are midnights of ``zone``, and lie on five-minute borders."""
+    """The span ``[start, end)`` in epoch seconds. Both are midnights in ``zone`` and lie on five-minute boundaries."""
 
     name: str
     start: int
@@ -24,7 +24,7 @@ class Period:
 
     @classmethod
     def parse(cls, text: str, zone: str = "UTC") -> Self:
-        """The period of that name; raises ``ValueError`` that says what would be right."""
+        """Parse the name of a week, month or day. Raise ``ValueError`` that lists the accepted forms."""
         name = re.sub(r"[-/\s]+", "-", text.strip().upper())
         try:
             if match := re.fullmatch(r"(\d{4})-?W-?(\d\d?)", name, flags=re.ASCII):
@@ -43,43 +43,43 @@ class Period:
 
     @classmethod
     def week_of(cls, at: float, zone: str = "UTC") -> Self:
-        """The week in which ``at`` lies."""
+        """Return the ISO week that contains ``at``."""
         return cls.parse(f"{dt.datetime.fromtimestamp(at, tz=ZoneInfo(zone)):%G-W%V}", zone)
 
     @classmethod
     def last_week(cls, now: float, zone: str = "UTC") -> Self:
-        """The last week of which every interval is sealed."""
+        """Return the latest week whose intervals are all sealed."""
         return cls.week_of(cls.week_of(now - SEALED_SECONDS, zone).start - 1, zone)
 
     def __str__(self) -> str:
-        """``2026-W47, Mon 16 Nov to Sun 22 Nov 2026 (UTC)``."""
+        """Return text such as ``2026-W47, Mon 16 Nov to Sun 22 Nov 2026 (UTC)``."""
         first, last = self.local(self.start), self.local(self.end - 1)
         begin = "" if first.date() == last.date() else f"{first:%a %d %b} to "
         return f"{self.name}, {begin}{last:%a %d %b %Y} ({self.zone})"
 
     def local(self, at: float) -> dt.datetime:
-        """A time as the zone's clocks show it."""
+        """Convert an epoch time to the period's time zone."""
         return dt.datetime.fromtimestamp(at, tz=ZoneInfo(self.zone))
 
     def when(self, at: float) -> str:
-        """``Thu 08:40``; with the date where the weekday does not tell it."""
-        is_clear = self.start <= at < self.end < self.start + 8 * 86400
-        return self.local(at).strftime("%a %H:%M" if is_clear else "%d %b %H:%M")
+        """Format a time as ``Thu 08:40``, or with the date if the weekday would be ambiguous."""
+        is_unambiguous = self.start <= at < self.end < self.start + 8 * 86400
+        return self.local(at).strftime("%a %H:%M" if is_unambiguous else "%d %b %H:%M")
 
     def days(self) -> list[Self]:
-        """Its days; a day on which the clocks change is longer or shorter than 24 hours."""
+        """Return the period's days. A day on which the clocks change is longer or shorter than 24 hours."""
         first, after = self.local(self.start).toordinal(), self.local(self.end).toordinal()
         return [self.parse(str(dt.date.fromordinal(day)), self.zone) for day in range(first, after)]
 
     def weeks(self, count: int) -> list[Self]:
-        """The ``count`` weeks up to the one in which it ends, oldest first."""
-        found = [self.week_of(self.end - 1, self.zone)]
-        while len(found) < count:
-            found.insert(0, self.week_of(found[0].start - 1, self.zone))
-        return found
+        """Return the last ``count`` weeks up to the one in which the period ends, oldest first."""
+        weeks = [self.week_of(self.end - 1, self.zone)]
+        while len(weeks) < count:
+            weeks.insert(0, self.week_of(weeks[0].start - 1, self.zone))
+        return weeks
 
     def starts_until(self, now: float) -> range:
-        """The starts of its intervals that are over at ``now``: the future is neither up nor down."""
+        """Return the start times of the period's intervals that have ended by ``now``. The future is not evaluated."""
         return range(self.start, max(self.start, min(self.end, interval_of(now))), INTERVAL_SECONDS)
 
 

@@ -1,4 +1,4 @@
-"""Who gets the report, and one attempt to hand it over (shell)."""
+"""List the configured receivers of the report, and deliver it to one by mail or by copying its files (shell)."""
 
 import asyncio
 from collections.abc import Iterator
@@ -13,26 +13,29 @@ from cfa.reports.job_process import in_child
 from cfa.reports.edition import MAIL_HTML, MAIL_TEXT, Edition, media_type
 
 ATTACHED_BYTES_MOST = 7_000_000
-"""In base64 this stays below Postfix's default ``message_size_limit`` of 10,240,000 bytes."""
+"""In base64, attachments of this size stay below Postfix's default ``message_size_limit`` of 10,240,000 bytes."""
 
 
 def receivers(config: CfaConfig) -> Iterator[tuple[Receiver, list[str]]]:
-    """Each place with the names under which its deliveries are remembered. All bare addresses share one mail."""
-    to = config.report.to if config.report else ()
-    for one in to:
-        if not one.addresses:
-            yield one, list(one.smtp.recipients) if one.smtp else [one.bucket or f"{one.folder}/"]
-    if addresses := tuple(dict.fromkeys(address for one in to for address in one.addresses)):
+    """Yield each receiver with the names under which its deliveries are recorded. Bare addresses share one mail."""
+    configured = config.report.to if config.report else ()
+    for receiver in configured:
+        if not receiver.addresses:
+            yield (
+                receiver,
+                list(receiver.smtp.recipients) if receiver.smtp else [receiver.bucket or f"{receiver.folder}/"],
+            )
+    if addresses := tuple(dict.fromkeys(address for receiver in configured for address in receiver.addresses)):
         sender = f"fivenines@{addresses[0].rpartition('@')[2]}"
         local = SmtpConfig(security="plain", sender=sender, recipients=addresses[:1])
-        server = next((one.smtp for one in config.destinations if one.smtp), local)
+        server = next((destination.smtp for destination in config.destinations if destination.smtp), local)
         yield Receiver(smtp=server.model_copy(update={"recipients": addresses})), list(addresses)
 
 
 async def deliver(
     edition: Edition, folder: Path, to: Receiver, names: list[str], now: float
 ) -> dict[str, DeliveryFailed]:
-    """One attempt for ``names``; those that it did not reach, and why."""
+    """Make one delivery attempt to ``names``, and return the error for each name that was not reached."""
     try:
         if to.smtp is None:
             await in_child("copy", folder, edition.files, to)
@@ -44,11 +47,13 @@ async def deliver(
         return dict.fromkeys(names, error)
     except OSError as error:
         return dict.fromkeys(names, DeliveryFailed(str(error)))
-    return {name: DeliveryFailed(f"SMTP {code} {said}", for_good=code >= 500) for name, (code, said) in refused.items()}
+    return {
+        name: DeliveryFailed(f"SMTP {code} {reply}", for_good=code >= 500) for name, (code, reply) in refused.items()
+    }
 
 
 def _mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
-    """The same report has the same id, so that a mailbox can drop a mail that was repeated after a crash."""
+    """Build the mail. The same report gets the same Message-ID, so a mailbox can drop a repeat sent after a crash."""
     from cfa.delivery.destinations.mail import headed, message_id, one_line  # noqa: PLC0415 -- not loaded at rest
 
     text, html = ((folder / name).read_text(encoding="utf-8") for name in (MAIL_TEXT, MAIL_HTML))
@@ -56,11 +61,11 @@ def _mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> Email
     mail["Subject"] = one_line(f"Availability {edition.period}: {edition.headline}")
     mail["Message-ID"] = message_id(smtp.sender, "\n".join((text, *smtp.recipients)))
     by_suffix = {Path(name).suffix: folder / name for name in edition.files}
-    attached, room = [], ATTACHED_BYTES_MOST
+    attached, bytes_left = [], ATTACHED_BYTES_MOST
     for path in filter(None, (by_suffix.get(".pdf", by_suffix[".html"]), by_suffix.get(".xlsx"))):
-        if (size := path.stat().st_size) <= room:
+        if (size := path.stat().st_size) <= bytes_left:
             attached.append(path)
-            room -= size
+            bytes_left -= size
         else:
             note = f"{path.name} is too large for a mail. The console has it."
             text, html = f"{text}\n{note}\n", html.replace("</body>", f'<p align="center">{note}</p></body>')

@@ -1,4 +1,4 @@
-"""When the report of a week is due (pure)."""
+"""Calculate when weekly reports are due (pure)."""
 
 import datetime as dt
 
@@ -9,9 +9,9 @@ CATCH_UP_WEEKS = 5
 
 
 def due_at(schedule: Schedule, week: Period) -> float:
-    """The wanted time in the week after, but not before the week is sealed.
+    """Return the scheduled time in the following week, but no earlier than when the week's counts are final.
 
-    A time that the clocks skip comes an hour later, and one that they repeat comes the first time (PEP 495).
+    With daylight saving, a skipped time becomes an hour later, and a repeated time is its first occurrence (PEP 495).
     """
     weekday, time = weekday_and_time(schedule.every)
     day = week.local(week.end) + dt.timedelta(days=weekday)
@@ -19,16 +19,16 @@ def due_at(schedule: Schedule, week: Period) -> float:
 
 
 def due_weeks(schedule: Schedule, now: float) -> list[Period]:
-    """The last weeks whose time has come, oldest first."""
+    """Return the latest weeks whose reports are due, at most ``CATCH_UP_WEEKS``, oldest first."""
     weeks = Period.week_of(now, schedule.time_zone).weeks(CATCH_UP_WEEKS + 2)
     return [week for week in weeks if due_at(schedule, week) <= now][-CATCH_UP_WEEKS:]
 
 
 def next_at(schedule: Schedule, now: float) -> float:
-    """When the next report is due."""
+    """Return the time at which the next report is due."""
     return due_at(schedule, Period.week_of(due_weeks(schedule, now)[-1].end, schedule.time_zone))
 
 
 def number_of(week: Period) -> int:
-    """202647 for 2026-W47: it stays the same when the schedule or the time zone changes."""
+    """Return 202647 for 2026-W47. The number does not depend on the schedule or the time zone."""
     return int(week.name.replace("-W", ""))

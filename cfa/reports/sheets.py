@@ -1,4 +1,4 @@
-"""The report's tables for spreadsheets and programs: CSV, XLSX and Parquet (shell)."""
+"""Write the report's tables as CSV, XLSX and Parquet files (shell)."""
 
 import csv
 import datetime as dt
@@ -20,22 +20,22 @@ TABLES = {
     "coverage": "coverage",
     "incidents": "incidents",
 }
-"""File name ending → attribute of the report."""
+"""File name suffixes, mapped to the attribute of the report that holds the rows."""
 TIMES = ("start", "began_at", "paged_at", "closed_at", "episodes")
-"""Columns in seconds since 1970: another column has the same as a date and time."""
+"""Columns in epoch seconds. Each gets a second column, ending in ``_utc``, with the date and time."""
 LAST = ("failing_seconds", "tables", "failures", "attempts", "category", "folded_into", "notes")
-"""Columns of incidents that follow those of the times: programs may read the earlier ones by position."""
+"""Incident columns that go after the ``_utc`` columns, because programs may read the earlier ones by position."""
 SHARES = ("ratio", "low", "high", "objective", "coverage")
 SHEET_ROWS = 1_048_575
-"""What a worksheet holds below its header; more rows continue on another sheet."""
+"""The number of rows that fit below a worksheet's header. Further rows continue on another sheet."""
 _MONTH = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
 NOT_TEXT = re.compile(rf"(?i)\s*[-=+@']|(true|false|(?=.*\d)([-+\d\s.,:/%$€£()et]|[ap]m|({_MONTH})[a-z]{{0,6}}+)++)$")
-"""What a spreadsheet would read as a formula, a number, a date or a truth value."""
+"""Matches text that a spreadsheet would read as a formula, a number, a date or a boolean."""
 
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """Values of one type, or None."""
+    """A named column whose values are of type ``kind`` or None."""
 
     name: str
     kind: type
@@ -43,21 +43,25 @@ class Column:
 
 
 def _tables(report: Report) -> Iterator[tuple[str, list[Column]]]:
-    """The columns are there even when there are no rows. Fields with a default follow the others."""
+    """Yield each table's name and columns, even if it has no rows. Fields with a default come after the others."""
     for table, attribute in TABLES.items():
         columns, times, last = [], [], []
         row_type = get_args(get_type_hints(Report)[attribute])[0]
-        for field in sorted(fields(row_type), key=lambda one: one.default is not MISSING):
+        for field in sorted(fields(row_type), key=lambda candidate: candidate.default is not MISSING):
             name, hint = field.name, field.type
             values = [getattr(row, name) for row in getattr(report, attribute)]
-            kind = next((one for one in (bool, int, float) if hint in (one, one | None)), str)
-            column = Column(name, kind, [_text(one) for one in values] if kind is str else values)
+            kind = next(
+                (number_type for number_type in (bool, int, float) if hint in (number_type, number_type | None)), str
+            )
+            column = Column(name, kind, [_text(value) for value in values] if kind is str else values)
             if table == "incidents" and name in LAST:
                 last.append(column)
             else:
                 columns.append(column)
             if name in TIMES:
-                times.append(Column(f"{name}_utc", str if kind is str else dt.datetime, [_utc(one) for one in values]))
+                times.append(
+                    Column(f"{name}_utc", str if kind is str else dt.datetime, [_utc(value) for value in values])
+                )
         yield table, columns + times + last
 
 
@@ -78,26 +82,26 @@ def _iso(at: dt.datetime | None) -> str:
 
 
 def write_csv(report: Report, stem: Path) -> Iterator[Path]:
-    """Writes ``STEM-TABLE.csv`` for every table; the paths."""
+    """Write ``STEM-TABLE.csv`` for every table, and yield the paths."""
     for name, columns in _tables(report):
         path = Path(f"{stem}-{name}.csv")
         with path.open("w", encoding="utf-8-sig", newline="") as file:
             lines = csv.writer(file, lineterminator="\n")
-            lines.writerow(one.name for one in columns)
+            lines.writerow(column.name for column in columns)
             lines.writerows(zip(*map(_for_csv, columns), strict=True))
         yield path
 
 
 def _for_csv(column: Column) -> list[Any]:
     if column.kind is dt.datetime:
-        return [_iso(one) for one in column.values]
+        return [_iso(value) for value in column.values]
     if column.kind is str and column.name not in ("day", "episodes", "episodes_utc"):
-        return [f"'{one}" if one and NOT_TEXT.match(one) else one for one in column.values]
+        return [f"'{value}" if value and NOT_TEXT.match(value) else value for value in column.values]
     return column.values
 
 
 def write_parquet(report: Report, stem: Path) -> Iterator[Path]:
-    """Writes ``STEM-TABLE.parquet`` for every table, with the same types every week; the paths."""
+    """Write ``STEM-TABLE.parquet`` for every table, and yield the paths. Column types are the same every week."""
     import pyarrow as pa  # noqa: PLC0415 -- slow to load
     import pyarrow.parquet as pq  # noqa: PLC0415
 
@@ -105,12 +109,14 @@ def write_parquet(report: Report, stem: Path) -> Iterator[Path]:
     for name, columns in _tables(report):
         path = Path(f"{stem}-{name}.parquet")
         with path.open("wb") as file:
-            pq.write_table(pa.table({one.name: pa.array(one.values, types[one.kind]) for one in columns}), file)
+            pq.write_table(
+                pa.table({column.name: pa.array(column.values, types[column.kind]) for column in columns}), file
+            )
         yield path
 
 
 def write_xlsx(report: Report, stem: Path) -> Iterator[Path]:
-    """Writes ``STEM.xlsx`` with a sheet for every table; its path. Each cell has its column's type, so text stays text."""
+    """Write ``STEM.xlsx`` with a sheet per table, and yield its path. Cells are typed by column, so text stays text."""
     import xlsxwriter  # noqa: PLC0415 -- slow to load
 
     data, path = io.BytesIO(), Path(f"{stem}.xlsx")
@@ -128,23 +134,28 @@ def write_xlsx(report: Report, stem: Path) -> Iterator[Path]:
 def _sheet(book: Any, title: str, columns: list[Column], rows: range) -> None:
     sheet = book.add_worksheet(title)
 
-    def text(row: int, place: int, value: str) -> None:
-        if value.startswith("<r>") and value.endswith("</r>"):  # XlsxWriter would take it for its own markup
+    def write_text(row: int, place: int, value: str) -> None:
+        if value.startswith("<r>") and value.endswith("</r>"):  # XlsxWriter would mistake it for its own markup
             sheet.write_rich_string(row, place, value[0], value[1], value[2:])
         else:
             sheet.write_string(row, place, value)
 
-    looks = {str: "@", int: "#,##0", float: "0.0", dt.datetime: "yyyy-mm-dd hh:mm:ss"}
-    for place, one in enumerate(columns):
-        look = book.add_format({"num_format": "0.00000%" if one.name in SHARES else looks.get(one.kind, "General")})
-        width = max([len(one.name) + 2, *(len(str(value)) for value in one.values[:100])])
-        sheet.set_column(place, place, 12 if one.name in SHARES else min(width + 4, 60), look)
-    sheet.write_row(0, 0, [one.name for one in columns], book.add_format({"bold": True, "bg_color": "#e9ecef"}))
+    number_formats = {str: "@", int: "#,##0", float: "0.0", dt.datetime: "yyyy-mm-dd hh:mm:ss"}
+    for position, column in enumerate(columns):
+        cell_format = book.add_format(
+            {"num_format": "0.00000%" if column.name in SHARES else number_formats.get(column.kind, "General")}
+        )
+        width = max([len(column.name) + 2, *(len(str(value)) for value in column.values[:100])])
+        sheet.set_column(position, position, 12 if column.name in SHARES else min(width + 4, 60), cell_format)
+    sheet.write_row(0, 0, [column.name for column in columns], book.add_format({"bold": True, "bg_color": "#e9ecef"}))
     sheet.freeze_panes(1, 0)
     sheet.autofilter(0, 0, len(rows), len(columns) - 1)
-    writers = {str: text, bool: sheet.write_boolean, dt.datetime: sheet.write_datetime}
-    cells = [(place, writers.get(one.kind, sheet.write_number), one.values) for place, one in enumerate(columns)]
+    writers = {str: write_text, bool: sheet.write_boolean, dt.datetime: sheet.write_datetime}
+    cells = [
+        (position, writers.get(column.kind, sheet.write_number), column.values)
+        for position, column in enumerate(columns)
+    ]
     for row, index in enumerate(rows, 1):
-        for place, write, values in cells:
+        for position, write, values in cells:
             if values[index] is not None:
-                write(row, place, values[index])
+                write(row, position, values[index])

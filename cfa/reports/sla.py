@@ -1,8 +1,8 @@
-"""DynamoDB's SLA arithmetic, exactly, and request availability with its interval (pure).
+"""Calculate uptime exactly as DynamoDB's SLA defines it, and request availability with a confidence interval (pure).
 
-By the SLA's letter: availability of a five-minute interval is the share of processed requests that did not end in a 500
-or 503; an interval without requests is 100 %; the uptime of a period is the mean over its intervals; excluded intervals
-leave both the sum and the number. Integers and fractions until the end, so that 99.99 % means 99.99 %.
+In the SLA, the availability of a five-minute interval is the fraction of processed requests that did not end in HTTP
+500 or 503. An interval without requests is 100 %. The uptime of a period is the mean over its intervals, not counting
+excluded ones. The arithmetic uses integers and fractions until the end, so rounding cannot cross a limit like 99.99 %.
 """
 
 from collections import Counter
@@ -23,9 +23,9 @@ Agreement = Literal["standard", "global"]
 PROCESSED: frozenset[Outcome] = frozenset(
     {Outcome.SUCCESS, Outcome.SERVER_FAULT, Outcome.WRONG_ANSWER, Outcome.THROTTLED, Outcome.CUSTOMER_FAULT}
 )
-"""The service answered. Throttles and customers' mistakes are HTTP 400 there: requests, and not errors."""
+"""Outcomes in which the service responded. Throttles and customer errors are HTTP 400: requests, but not errors."""
 ERRORS: frozenset[Outcome] = frozenset({Outcome.SERVER_FAULT})
-"""HTTP 500 and 503. A timeout or a name that does not resolve has no status: neither processed nor an error."""
+"""HTTP 500 and 503. A timeout or a DNS failure has no status, so it is neither processed nor an error."""
 
 OBJECTIVES: Mapping[Agreement, Fraction] = {"standard": Fraction(9999, 10_000), "global": Fraction(99_999, 100_000)}
 
@@ -37,7 +37,7 @@ CREDIT_TIERS: Mapping[Agreement, tuple[tuple[Fraction, int], ...]] = {
 Source: the DynamoDB SLA's two tables (standard; global tables)."""
 
 CONFIDENCE_FACTOR = 20.0
-"""ln 20 / (1 − T): so many clean requests prove the objective T with 95 % confidence."""
+"""The factor in ln 20 / (1 − T), the number of failure-free requests that proves objective T at 95 % confidence."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,9 +54,9 @@ class Tally:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Uptime:
-    """The mean over ``intervals`` intervals, of which ``empty`` had no requests (100 %) and ``failing`` had errors.
+    """The SLA uptime: a mean over ``intervals``, of which ``empty`` had no requests (100 %) and ``failing`` had errors.
 
-    ``excluded`` intervals are not among them. ``lost`` is the sum of the intervals' error shares: 0.864 is one month's
+    ``excluded`` intervals are not among them. ``lost`` is the sum of the intervals' error ratios; 0.864 is one month's
     budget at 99.99 %.
     """
 
@@ -75,36 +75,38 @@ class Uptime:
 
     @property
     def lost_seconds(self) -> float:
-        """The same loss as seconds of a full outage."""
+        """The loss, expressed as seconds of full outage."""
         return float(self.lost * INTERVAL_SECONDS)
 
 
 def tally(counts: Mapping[Outcome, int]) -> Tally:
-    """The SLA's view of counted outcomes."""
-    return Tally(sum(counts.get(one, 0) for one in PROCESSED), sum(counts.get(one, 0) for one in ERRORS))
+    """Reduce counts by outcome to the SLA's requests and errors."""
+    return Tally(
+        sum(counts.get(outcome, 0) for outcome in PROCESSED), sum(counts.get(outcome, 0) for outcome in ERRORS)
+    )
 
 
 def uptime(tallies: Mapping[int, Tally], starts: range, excluded: frozenset[int] = frozenset()) -> Uptime:
-    """Uptime over the intervals that begin at ``starts``; what ``tallies`` does not hold had no requests."""
+    """Compute the uptime over the intervals that begin at ``starts``. An interval without counts had no requests."""
     counted = [start for start in starts if start not in excluded]
-    seen = [tallies[start] for start in counted if start in tallies and tallies[start].requests]
+    with_requests = [tallies[start] for start in counted if start in tallies and tallies[start].requests]
     return Uptime(
         intervals=len(counted),
-        empty=len(counted) - len(seen),
-        failing=sum(one.errors > 0 for one in seen),
+        empty=len(counted) - len(with_requests),
+        failing=sum(counts.errors > 0 for counts in with_requests),
         excluded=len(starts) - len(counted),
-        requests=sum(one.requests for one in seen),
-        errors=sum(one.errors for one in seen),
-        lost=_sum_of_shares(seen),
+        requests=sum(counts.requests for counts in with_requests),
+        errors=sum(counts.errors for counts in with_requests),
+        lost=_sum_of_shares(with_requests),
     )
 
 
 def _sum_of_shares(tallies: Iterable[Tally]) -> Fraction:
-    """Σ errors/requests, exactly. Summed by denominator, then pairwise: one reduction at the end keeps it fast."""
+    """Return Σ errors/requests exactly. Summing by denominator, then pairwise, with one final reduction is fast."""
     errors: Counter[int] = Counter()
-    for one in tallies:
-        if one.errors:
-            errors[one.requests] += one.errors
+    for counts in tallies:
+        if counts.errors:
+            errors[counts.requests] += counts.errors
     terms = [(count, requests) for requests, count in errors.items()]
     while len(terms) > 1:
         pairs = zip(terms[::2], terms[1::2], strict=False)
@@ -114,13 +116,13 @@ def _sum_of_shares(tallies: Iterable[Tally]) -> Fraction:
 
 
 def credit_percent(ratio: Fraction, agreement: Agreement) -> int:
-    """The service credit that an uptime earns: 0, 10, 25 or 100."""
+    """Return the service credit in percent for an uptime: 0, 10, 25 or 100."""
     return next((credit for bound, credit in CREDIT_TIERS[agreement] if ratio < bound), 0)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RequestAvailability:
-    """Good over valid of ``good + bad`` requests, with its 95 % Jeffreys interval; None when nothing was seen."""
+    """The ratio good / (good + bad) with its 95 % Jeffreys interval. All three are None if there were no requests."""
 
     good: int
     bad: int
@@ -130,7 +132,7 @@ class RequestAvailability:
 
 
 def request_availability(good: int, bad: int) -> RequestAvailability:
-    """Availability by count."""
+    """Compute availability and its confidence interval from counts of good and bad requests."""
     if good + bad == 0:
         return RequestAvailability(good=0, bad=0, ratio=None, low=None, high=None)
     low, high = jeffreys(bad, good + bad)
@@ -138,20 +140,27 @@ def request_availability(good: int, bad: int) -> RequestAvailability:
 
 
 def requests_needed(objective: float) -> int:
-    """How many requests without a failure it takes to say that an objective was met."""
+    """Return the number of requests without a failure that is needed to show that an objective was met."""
     return ceil(log(CONFIDENCE_FACTOR) / (1.0 - objective))
 
 
 def verdict(seen: RequestAvailability, objective: float) -> Verdict:
-    """Whether the objective was met, as far as this many requests can say."""
+    """Decide if a measured availability met the objective, as far as its number of requests can show."""
     return verdict_of(seen.good, seen.bad, objective)
 
 
 def verdict_of(good: int, bad: int, objective: float) -> Verdict:
-    """On which side of the objective the 95 % Jeffreys interval lies. Its ends would cost ten times as much."""
+    """Decide on which side of the objective the 95 % Jeffreys interval lies.
+
+    This evaluates the distribution at the objective; computing the interval's bounds would cost ten times as much.
+    """
     if good + bad == 0:
         return "unobserved"
-    met = share_below(bad + 0.5, good + 0.5, 1 - objective) if objective < 1 else 0.0
-    if bad and met < 0.025:
+    probability_met = share_below(bad + 0.5, good + 0.5, 1 - objective) if objective < 1 else 0.0
+    if bad and probability_met < 0.025:
         return "breach"
-    return "ok" if good and met >= 0.975 and good + bad >= requests_needed(objective) else "not_enough_evidence"
+    return (
+        "ok"
+        if good and probability_met >= 0.975 and good + bad >= requests_needed(objective)
+        else "not_enough_evidence"
+    )

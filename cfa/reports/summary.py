@@ -1,4 +1,7 @@
-"""Sums beside the five-minute figures: every name's total, the last weeks, the error budget, the slowest hour (pure)."""
+"""Compute the report's longer-range statistics: totals per name, recent weeks, error budget, slowest hour (pure).
+
+These need coarser sums over a longer time than the five-minute counts of :mod:`cfa.reports.fold`.
+"""
 
 from collections.abc import Callable, Iterable, Iterator
 
@@ -23,25 +26,25 @@ ObjectiveOf = Callable[[str, str], float]
 
 
 class Bins:
-    """Counts of some kinds of scope, added up between points in time."""
+    """Counts for some kinds of scope, summed into time bins between the given ``edges``."""
 
     def __init__(self, edges: Iterable[int], *kinds: str) -> None:
         self.edges, self._kinds = sorted(set(edges)), kinds
         self.sums: dict[ScopeKey, Ints] = {}
 
     def add(self, totals: Totals) -> None:
-        """Takes in a piece of the ledger; it leaves out what :class:`Fold` leaves out."""
-        places = np.searchsorted(self.edges, totals.start, side="right") - 1
-        wanted = list(self._scopes(totals))
-        numbers = np.unique([number for number, _ in wanted])
-        rows = (places >= 0) & (places < len(self.edges) - 1) & np.isin(totals.key, numbers.astype(np.int64))
+        """Add a chunk of the ledger, skipping the same rows as :class:`Fold`."""
+        bin_indexes = np.searchsorted(self.edges, totals.start, side="right") - 1
+        keyed_scopes = list(self._scopes(totals))
+        numbers = np.unique([number for number, _ in keyed_scopes])
+        rows = (bin_indexes >= 0) & (bin_indexes < len(self.edges) - 1) & np.isin(totals.key, numbers.astype(np.int64))
         sums = np.zeros((len(totals.counts), len(numbers), len(self.edges) - 1), dtype=np.int64)
-        cells = np.searchsorted(numbers, totals.key[rows]) * sums.shape[2] + places[rows]
+        cells = np.searchsorted(numbers, totals.key[rows]) * sums.shape[2] + bin_indexes[rows]
         for column, counts in zip(sums, totals.counts, strict=True):
             np.add.at(column.reshape(-1), cells, counts[rows])
-        for number, scope in wanted:
-            if (its := sums[:, numbers.searchsorted(number)].T).any():
-                self.sums[scope] = self.sums.get(scope, 0) + its
+        for number, scope in keyed_scopes:
+            if (scope_sums := sums[:, numbers.searchsorted(number)].T).any():
+                self.sums[scope] = self.sums.get(scope, 0) + scope_sums
 
     def _scopes(self, totals: Totals) -> Iterator[tuple[int, ScopeKey]]:
         for number, key in enumerate(totals.keys):
@@ -56,16 +59,18 @@ class Bins:
                     yield number, (key.vantage.value, kind, name, key.level.value)
 
     def good_and_bad(self, key: ScopeKey, start: int, end: int) -> tuple[int, int]:
-        """Between two edges. Servers are judged by the requests that they answered."""
+        """Return the good and bad counts between two edges. For servers, only requests that they answered count."""
         if key not in self.sums:
             return 0, 0
         between = self.sums[key][self.edges.index(start) : self.edges.index(end)]
         counts = dict(zip(OUTCOMES, between.sum(axis=0).tolist(), strict=True))
-        return counts[Outcome.SUCCESS], sum(counts[one] for one in BAD if key[0] != "server" or one in PROCESSED)
+        return counts[Outcome.SUCCESS], sum(
+            counts[outcome] for outcome in BAD if key[0] != "server" or outcome in PROCESSED
+        )
 
 
 class Sums:
-    """All bins of one report. Feed it the ledger from ``since`` on."""
+    """All time bins of one report. It needs the ledger from ``since`` onwards."""
 
     def __init__(self, period: Period, until: int) -> None:
         self.period, self.until = period, until
@@ -75,26 +80,26 @@ class Sums:
         self.trend = Bins((self.since, *(week.start for week in self.weeks), until), "service", "region")
         self.hours = Bins((*range(period.start, until, 3600), until), "service")
 
-    def add(self, *pieces: Totals) -> None:
-        """Takes in sums of any kind."""
-        for piece in pieces:
-            for bins in (self.hours,) if piece.kind == "latency" else (self.whole, self.trend):
-                bins.add(piece)
+    def add(self, *chunks: Totals) -> None:
+        """Add ledger sums of any kind to the bins that use them."""
+        for chunk in chunks:
+            for bins in (self.hours,) if chunk.kind == "latency" else (self.whole, self.trend):
+                bins.add(chunk)
 
     @property
     def has_services(self) -> bool:
-        """Whether any service was seen so far."""
+        """True if counts of any service have been added."""
         return any(key[1] == "service" for key in self.whole.sums)
 
 
 def worst_first(line: Figure | TotalLine) -> tuple[int, float, str]:
-    """A key for sorting: broken promises, then what nobody watched, each by the share of its budget that it spent."""
+    """Return a sort key: missed objectives first, then unobserved ones, each by the fraction of error budget spent."""
     rank = ("breach", "unobserved", "not_enough_evidence", "ok").index(line.verdict)
     return rank, -line.bad / max(line.n, 1) / max(1 - line.objective, 1e-12), line.scope
 
 
 def totals(sums: Sums, objective_of: ObjectiveOf, services: Iterable[str]) -> tuple[TotalLine, ...]:
-    """A line for each name and source, worst first; ``services`` get one even without a request."""
+    """Return a line for each name and source, worst first. Each of ``services`` gets one even without requests."""
     unseen = set(services) - {key[2] for key in sums.whole.sums if key[1] == "service"}
     lines = []
     for key in (*sorted(sums.whole.sums), *(("canary", "service", name, "attempt") for name in unseen)):
@@ -117,15 +122,15 @@ def totals(sums: Sums, objective_of: ObjectiveOf, services: Iterable[str]) -> tu
 
 
 def summaries(fold: Fold, sums: Sums, objective_of: ObjectiveOf) -> Iterator[Summary]:
-    """Of the region and of each service that has a page, by the source of its headline."""
+    """Yield the summary of the region and of each service that has a page, using the source of its headline."""
     keys = [key for key in fold.scopes if key[1] in ("service", "region")]
     keys.sort(key=lambda key: -rank_of(source_of(key[0], key[3])))
     for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
-        weeks = {one.name: sums.trend.good_and_bad(key, one.start, min(one.end, sums.until)) for one in sums.weeks}
+        weeks = {week.name: sums.trend.good_and_bad(key, week.start, min(week.end, sums.until)) for week in sums.weeks}
         month, allowed = sums.trend.good_and_bad(key, sums.since, sums.until), 1 - objective_of(kind, scope)
         hours = sums.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
-        counts = {start: (one.good, one.bad) for start, one in fold.scopes[key].items()}
+        counts = {start: (interval.good, interval.bad) for start, interval in fold.scopes[key].items()}
         yield Summary(
             vantage=key[0],
             level=key[3],
@@ -141,5 +146,5 @@ def summaries(fold: Fold, sums: Sums, objective_of: ObjectiveOf) -> Iterator[Sum
 
 
 def _p99_ms(buckets: Ints) -> float | None:
-    place = int(np.searchsorted(buckets.cumsum() * 100, buckets.sum() * 99))
-    return (*LATENCY_BOUNDS_MS, None)[place] if buckets.any() else None
+    index = int(np.searchsorted(buckets.cumsum() * 100, buckets.sum() * 99))
+    return (*LATENCY_BOUNDS_MS, None)[index] if buckets.any() else None

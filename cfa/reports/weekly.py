@@ -1,7 +1,7 @@
-"""Makes each week's report when it is due, and hands it to each receiver once (shell).
+"""Generate each weekly report when it is due, and deliver it once to each receiver (shell).
 
-The alarm engine's state holds the last week that each receiver got, so a restart and the other engine of a pair know it. The
-files are not in the state: an engine that lacks them makes them again.
+The alarm engine's state records the last week that each receiver got, so this survives a restart or a failover to the
+other engine of a pair. The files are not part of the state: an engine that lacks them generates them again.
 """
 
 import asyncio
@@ -20,40 +20,40 @@ from cfa.reports.schedule import due_weeks, next_at, number_of
 logger = logging.getLogger("cfa.weekly")
 
 BEFORE_FIRST = "before_first"
-"""Remembered like a receiver: the last week that was due before there was a schedule."""
+"""A pseudo-receiver that records the last week that was due before the schedule existed."""
 START_SECONDS = 10.0
-"""The collector may start at the same time."""
+"""The delay before the first report, because the collector may be starting at the same time."""
 LOOK_SECONDS = 60.0
-"""A sleep does not notice that the machine was suspended, or that its clock was set."""
+"""The longest single sleep, because a sleep does not notice a suspended machine or a changed clock."""
 FINISH_SECONDS = 2.0
 
 
 class WeeklyReports:
-    """A background task: when it raises, the alarm engine opens a ticket and starts it again."""
+    """The background task that sends weekly reports. If it raises, the alarm engine opens a ticket and restarts it."""
 
     def __init__(
         self, config: CfaConfig, store: StateStore, clock: Callable[[], float], permit: Callable[[], float]
     ) -> None:
-        """``permit``: for how many seconds this engine is still the active one."""
+        """Create the task. ``permit`` returns the number of seconds for which this engine remains the active one."""
         self._config, self._store, self._clock, self._permit = config, store, clock, permit
 
     async def run(self, sleep: Callable[[float], Awaitable[None]] = asyncio.sleep) -> None:
-        """Runs until cancelled; returns at once without a schedule."""
+        """Send reports until cancelled. Return at once if no schedule is configured."""
         schedule, store = self._config.report, self._store
         if schedule is None:
             await store.run(store.expect_reports, [], 0)
             return
-        names = [BEFORE_FIRST, *(name for _, its in receivers(self._config) for name in its)]
+        names = [BEFORE_FIRST, *(name for _, receiver_names in receivers(self._config) for name in receiver_names)]
         await store.run(store.expect_reports, names, number_of(due_weeks(schedule, self._clock())[-1]))
         await sleep(START_SECONDS)
         while True:
-            then = next_at(schedule, self._clock())
+            due = next_at(schedule, self._clock())
             await self._catch_up(schedule)
-            while (left := then - self._clock()) > 0:
-                await sleep(min(LOOK_SECONDS, left))
+            while (remaining := due - self._clock()) > 0:
+                await sleep(min(LOOK_SECONDS, remaining))
 
     async def _catch_up(self, schedule: Schedule) -> None:
-        """A receiver that fails waits with its later weeks; the others go on."""
+        """Send every report that is due. If a receiver fails, its later weeks are held back; the others continue."""
         store, problems = self._store, dict[str, str]()
         before_first = (await store.run(store.reports_sent))[BEFORE_FIRST]
         for week in due_weeks(schedule, self._clock()):
@@ -69,12 +69,12 @@ class WeeklyReports:
 
     async def _edition(self, week: Period) -> Edition:
         folder = self._config.reports_dir / week.name
-        if (found := await asyncio.to_thread(edition_in, folder)) is None:
+        if (edition := await asyncio.to_thread(edition_in, folder)) is None:
             incidents = await self._store.run(self._store.incidents, week.start, week.end, ALL)
             await in_child("publish", self._config, week, incidents, self._clock(), folder)
-            if (found := await asyncio.to_thread(edition_in, folder)) is None:
+            if (edition := await asyncio.to_thread(edition_in, folder)) is None:
                 raise ReportFailed(f"the report in {folder} cannot be read")
-        return found
+        return edition
 
     async def _send(self, week: Period, edition: Edition, to: Receiver, names: list[str]) -> dict[str, str]:
         if self._permit() <= 0:
@@ -88,7 +88,10 @@ class WeeklyReports:
 
 
 async def _to_its_end(sending: Awaitable[dict[str, str]]) -> dict[str, str]:
-    """A reload between the server's answer and our note of it would send the mail twice: it waits a moment for both."""
+    """Await a delivery, giving it a moment to finish if cancelled.
+
+    Otherwise a reload between the mail server's response and our record of it would send the mail twice.
+    """
     task = asyncio.ensure_future(sending)
     try:
         return await asyncio.shield(task)

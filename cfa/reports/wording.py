@@ -1,4 +1,4 @@
-"""Figures as people read them (pure)."""
+"""Format the report's numbers as human-readable text; the templates use these functions as filters (pure)."""
 
 import re
 from collections import Counter
@@ -15,13 +15,16 @@ SOURCES = {
     "customer": "Customers' SDKs, attempts",
     "customer_call": "Customers' SDKs, calls with retries",
 }
-"""By :attr:`cfa.reports.figures.Figure.source`."""
+"""Display names for the values of :attr:`cfa.reports.figures.Figure.source`."""
 VIEWS = {"sla": "SLA view", "requests": "Request availability", "customer": "Customer view"}
 VERDICTS = {"ok": "met", "breach": "missed", "not_enough_evidence": "not enough evidence", "unobserved": "unobserved"}
 
 
 def availability(ratio: float | None, decimals: int = 5) -> str:
-    """Percent, rounded down: 99.999996 % is never shown as 100 %, and 0 % means that nothing worked."""
+    """Format a ratio as a percentage, rounded down so that 99.999996 % is never shown as 100 %.
+
+    Exactly 0 and 1 are shown without decimals.
+    """
     if ratio is None:
         return "–"
     if ratio in (0.0, 1.0):
@@ -31,48 +34,48 @@ def availability(ratio: float | None, decimals: int = 5) -> str:
 
 
 def coverage(share: float) -> str:
-    """How much of the time was looked at."""
+    """Describe the fraction of the time that was observed."""
     if share == 1.0:
         return "watched all the time"
     return f"watched {availability(share, 0) if share >= 0.01 else 'less than 1 %'} of the time"
 
 
 def interval(figure: Figure) -> str:
-    """``[99.98112 %, 99.99987 %]``, or nothing for a census."""
+    """Format the confidence interval as ``[99.98112 %, 99.99987 %]``. Empty for the SLA view, which has none."""
     if figure.low is None or figure.high is None:
         return ""
     return f"[{availability(figure.low)}, {availability(figure.high)}]"
 
 
 def duration(seconds: float | None) -> str:
-    """``58 s``, ``4 min 10 s``, ``2 h 03 min``."""
+    """Format a duration as ``58 s``, ``4 min 10 s`` or ``2 h 03 min``."""
     if seconds is None:
         return "still open"
-    whole = max(0, round(seconds))
-    if whole < 60:
-        return f"{seconds:.1f} s" if seconds < 10 else f"{whole} s"
-    if whole < 3600:
-        return f"{whole // 60} min {whole % 60:02d} s".removesuffix(" 00 s")
-    return f"{whole // 3600} h {whole % 3600 // 60:02d} min".removesuffix(" 00 min")
+    rounded = max(0, round(seconds))
+    if rounded < 60:
+        return f"{seconds:.1f} s" if seconds < 10 else f"{rounded} s"
+    if rounded < 3600:
+        return f"{rounded // 60} min {rounded % 60:02d} s".removesuffix(" 00 s")
+    return f"{rounded // 3600} h {rounded % 3600 // 60:02d} min".removesuffix(" 00 min")
 
 
 def percent(ratio: float) -> str:
-    """An objective, exactly."""
+    """Format an objective as a percentage, without rounding."""
     return f"{ratio * 100:.10g} %"
 
 
 def against(ratio: float | None, objective: float) -> str:
-    """With one decimal more than the objective needs, and two at least."""
+    """Format an availability with one more decimal than its objective has, and at least two."""
     return availability(ratio, max(2, ceil(round(-log10(max(1 - objective, 1e-6)), 6)) - 1))
 
 
 def counted(count: int, noun: str) -> str:
-    """``1 incident``, ``2 incidents``."""
+    """Format a count with its noun: ``1 incident``, ``2 incidents``."""
     return f"{count:,} {noun}{'s' * (count != 1)}"
 
 
 def failed(bad: int, n: int) -> str:
-    """How many requests failed, as a sentence."""
+    """Return a sentence that states how many of ``n`` requests failed."""
     if not bad:
         return f"None of {counted(n, 'request')} failed."
     if bad * 10 > n:
@@ -81,7 +84,7 @@ def failed(bad: int, n: int) -> str:
 
 
 def budget(left: float | None) -> str:
-    """``61 % left``, ``12 % over``, ``spent 3.4 times``."""
+    """Format the remaining error budget: ``61 % left``, ``12 % over``, ``spent 3.4 times``."""
     if left is None:
         return "–"
     if left <= -1:
@@ -90,35 +93,43 @@ def budget(left: float | None) -> str:
 
 
 def within(bound_ms: float | None) -> str:
-    """A 99th percentile, as exactly as the histogram knows it."""
+    """Describe a 99th percentile, given as the upper bound of its histogram bucket."""
     return f"99 % within {bound_ms:,.0f} ms" if bound_ms else f"over 1 % above {LATENCY_BOUNDS_MS[-1]:,.0f} ms"
 
 
 def in_time(line: LatencyLine) -> str:
-    """How many answers were fast enough, as a sentence."""
+    """Return a sentence that states how many responses met the latency limit."""
     return f"{against(line.ratio, line.objective)} of the answers came within {line.limit_ms:,} ms (promised {percent(line.objective)})."
 
 
 def what(incident: Interruption) -> str:
-    """Its summary without the evidence and the time in UTC; the annex has all of it."""
+    """Return an incident's summary without the evidence and the UTC time. The report's annex shows it in full."""
     return re.split(r", [\d.]+ % since \d\d:", incident.summary)[0]
 
 
 def felt(incident: Interruption) -> str:
-    """Who felt it: ``33 % of requests, zone az1``. Its counts include extra probes, which are in no figure."""
-    places = [f"{key} {value}" for key, value in incident.scope.items() if key != "service"]
+    """Describe an incident's impact, such as ``33 % of requests, zone az1``.
+
+    Its counts include confirmation probes, which no availability figure includes.
+    """
+    phrases = [f"{key} {value}" for key, value in incident.scope.items() if key != "service"]
     if incident.attempts:
-        places.insert(0, f"{incident.failures / incident.attempts * 100:.3g} % of requests")
-    return ", ".join(places) or "not known"
+        phrases.insert(0, f"{incident.failures / incident.attempts * 100:.3g} % of requests")
+    return ", ".join(phrases) or "not known"
 
 
 def outcome(kind: str, lines: Sequence[TotalLine]) -> str:
-    """``shop 99.94 %, promised 99.9 %: met``, or ``3 services: 1 missed (shop), 2 met``; ``lines``: worst first."""
-    first, verdicts = lines[0], Counter(one.verdict for one in lines)
+    """Summarise the verdicts of ``lines``, which are sorted worst first.
+
+    Examples: ``shop 99.94 %, promised 99.9 %: met`` and ``3 services: 1 missed (shop), 2 met``.
+    """
+    first, verdicts = lines[0], Counter(line.verdict for line in lines)
     if len(lines) == 1:
         figure = f" {against(first.ratio, first.objective)}" if first.n else ""
         return f"{first.scope}{figure}, promised {percent(first.objective)}: {VERDICTS[first.verdict]}"
-    words = VERDICTS | {"not_enough_evidence": "without enough evidence"}
+    labels = VERDICTS | {"not_enough_evidence": "without enough evidence"}
     if verdicts["breach"] <= 3:
-        words["breach"] += f" ({', '.join(one.scope for one in lines[: verdicts['breach']])})"
-    return f"{counted(len(lines), kind)}: " + ", ".join(f"{count:,} {words[one]}" for one, count in verdicts.items())
+        labels["breach"] += f" ({', '.join(line.scope for line in lines[: verdicts['breach']])})"
+    return f"{counted(len(lines), kind)}: " + ", ".join(
+        f"{count:,} {labels[verdict]}" for verdict, count in verdicts.items()
+    )

@@ -1,1 +1,1 @@
-"""What customers' own programs tell: SDK client-side monitoring, the botocore hook, OTLP metrics, Prometheus remote write."""
+"""Receive request counts from customers' programs: AWS SDK monitoring, a botocore hook, OTLP and remote write."""

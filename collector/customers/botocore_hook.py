@@ -1,10 +1,11 @@
-"""A botocore event hook: a program's own attempts and calls, by table, counted exactly (shell).
+"""A botocore event hook that counts a program's DynamoDB attempts and calls exactly, by table (shell).
 
     from collector.customers.botocore_hook import watch
     watch(boto3.client("dynamodb"), customer="orders-service", collector="http://127.0.0.1:8081")
 
-Unlike client-side monitoring it knows the table and the consistency asked for, and no datagram can be lost. It listens to
-the same events as botocore's own monitor (``botocore/monitoring.py``) and needs the standard library only.
+Unlike the SDK's client-side monitoring, it knows the table and the requested consistency, and has no datagrams to lose.
+It subscribes to the same events as botocore's own monitor (``botocore/monitoring.py``) and needs only the standard
+library.
 """
 
 import logging
@@ -21,7 +22,7 @@ _OURS = "fivenines_call"
 
 
 class _Call:
-    """One call on its way. ``status``, ``code``, ``exception``: of the attempt that ended last."""
+    """One SDK call in progress. ``status``, ``code`` and ``exception`` describe its latest finished attempt."""
 
     __slots__ = ("at", "attempt_at", "attempt_began", "began", "code", "exception", "operation", "status", "table")
 
@@ -36,14 +37,14 @@ class _Call:
 
 
 class Hook:
-    """Event handlers that count into a recorder. Nothing that goes wrong here reaches the program."""
+    """Botocore event handlers that count into a :class:`Recorder`. Their errors never reach the program."""
 
     def __init__(self, recorder: Recorder, endpoint: str | None = None) -> None:
         self._recorder = recorder
         self._endpoint = endpoint
 
     def register(self, events: Any) -> None:
-        """Listen to a client's or a session's events, for DynamoDB only."""
+        """Subscribe to the DynamoDB events of a client or session."""
         handlers = {
             "before-parameter-build.dynamodb": self._begin,
             "request-created.dynamodb": self._attempt_begins,
@@ -63,11 +64,11 @@ class Hook:
 
     def _attempt_ends(self, parsed_response: Any, context: Any, exception: Any, **_: Any) -> None:
         call: _Call = context[_OURS]
-        answer = parsed_response or {}
-        metadata, error = answer.get("ResponseMetadata", {}), answer.get("Error", {})
+        response = parsed_response or {}
+        metadata, error = response.get("ResponseMetadata", {}), response.get("Error", {})
         call.status = metadata.get("HTTPStatusCode")
         call.code = error.get("Code")
-        call.exception = None if exception is None or answer else type(exception).__name__
+        call.exception = None if exception is None or response else type(exception).__name__
         outcome, reason = outcome_of(call.status, call.code, call.exception)
         latency = (time.monotonic() - call.attempt_began) * 1000
         failure = None
@@ -79,7 +80,7 @@ class Hook:
         self._recorder.count(self._key(call, Level.ATTEMPT), call.attempt_at, outcome, latency, failure)
 
     def _end(self, context: Any, **_: Any) -> None:
-        """A call came back, or raised: it is what its last attempt was; one that was never sent is the program's own fault."""
+        """Count a finished call with the outcome of its last attempt. One that was never sent is a customer fault."""
         call: _Call = context.pop(_OURS)
         outcome, _reason = outcome_of(call.status, call.code, call.exception)
         self._recorder.count(self._key(call, Level.CALL), call.at, outcome, (time.monotonic() - call.began) * 1000)
@@ -121,9 +122,10 @@ def watch(
     zone: str = "",
     endpoint: str | None = None,
 ) -> Recorder:
-    """Count what a boto3 client, resource or session (or a botocore one) does from now on; the recorder, to :meth:`Recorder.close`.
+    """Start counting the requests of a boto3 client, resource or session, or of a botocore client or session.
 
-    ``endpoint``: the endpoint's name in figures, if it should be told apart. Raises ``ValueError`` when ``collector`` is no URL.
+    Returns the recorder, which :meth:`Recorder.close` stops. ``endpoint`` is the name under which the endpoint appears
+    in statistics, if it should be counted separately. Raises ``ValueError`` if ``collector`` is not a URL.
     """
     recorder = Recorder(customer, collector, token=token, zone=zone)
     Hook(recorder, endpoint).register(_events_of(client_or_session))
@@ -140,30 +142,30 @@ def _events_of(one: Any) -> Any:
 
 
 def table_in(params: dict[str, Any]) -> str:
-    """The table that a request is about; "" when it is about none, or about several."""
+    """Return the table that a request addresses, or "" if it addresses none or several."""
     name = params.get("TableName")
     if isinstance(name, str):
         return table_of(name)
     names = set()
     if isinstance(params.get("RequestItems"), dict):
-        names = {table_of(str(word)) for word in params["RequestItems"]}
+        names = {table_of(str(table)) for table in params["RequestItems"]}
     elif isinstance(params.get("TransactItems"), list):
         actions = (action for item in params["TransactItems"] if isinstance(item, dict) for action in item.values())
-        names = {table_of(str(a.get("TableName", ""))) for a in actions if isinstance(a, dict)}
+        names = {table_of(str(action.get("TableName", ""))) for action in actions if isinstance(action, dict)}
     return names.pop() if len(names) == 1 else ""
 
 
 def strong_in(params: dict[str, Any]) -> bool:
-    """Whether a read asks for consistency."""
+    """Return True if the request asks for a strongly consistent read."""
     return params.get("ConsistentRead") is True
 
 
 def _careful(handler: Any) -> Any:
-    """The handler, which keeps its troubles to itself and answers nothing (an answer would change the call)."""
+    """Wrap a handler so that it never raises and returns nothing, since a return value would change the call."""
 
-    def handle(**told: Any) -> None:
+    def handle(**event: Any) -> None:
         try:
-            handler(**told)
+            handler(**event)
         except Exception:
             logger.debug("an SDK event was not counted", exc_info=True)
 

@@ -1,4 +1,8 @@
-"""Counts of customers' attempts and calls, second by second, until they are handed on (pure)."""
+"""Buffer customers' attempt and call counts, per series and second, until they are written to the ledger (pure).
+
+A series is one combination of customer, zone, table, operation, level and endpoint. A reading is its counts in one
+second.
+"""
 
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -10,16 +14,16 @@ from fivenines_core.wire.observation import Connection, Level, Observation, Oper
 from fivenines_core.wire.series import Reading, Series, Unobserved
 
 FAILURES_KEPT = 200
-"""Whole failures that one customer may hand on at a time; their counts are complete all the same."""
+"""The number of failures per customer and flush that keep their details. Further ones are still counted."""
 METRICS = "metrics"
-"""As what the receivers of metrics tell what is unobserved."""
+"""The endpoint name under which the metric receivers report unobserved requests."""
 READINGS_MAX = 5_000
-"""Readings of one customer in a batch; more of them make another batch."""
+"""The maximum number of readings in one customer's batch. Further readings go into another batch."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Meaning:
-    """What a metric's point counts, and for whom. ``outcome`` None: a word that nobody has explained to us."""
+    """The customer, table, operation and outcome that a metric point counts. ``outcome`` is None if unrecognised."""
 
     customer: str
     zone: str
@@ -40,7 +44,7 @@ class _Cell:
 
 
 class Portion(NamedTuple):
-    """Counts of one customer for one batch, what is unobserved, and the last points of the metric streams that they came from."""
+    """One customer's readings and unobserved counts for one batch, with the last points of their metric streams."""
 
     customer: str
     zone: str
@@ -50,7 +54,7 @@ class Portion(NamedTuple):
 
 
 def series_of(who: Who, operation: OperationClass, level: Level, endpoint: str | None = None) -> Series:
-    """The series of a customer's count."""
+    """Return the ledger series for a customer's counts."""
     return Series(
         vantage=Vantage.CUSTOMER,
         host=who.name,
@@ -63,7 +67,7 @@ def series_of(who: Who, operation: OperationClass, level: Level, endpoint: str |
 
 
 class Counting:
-    """What was heard since the last :meth:`drain`. ``unkept`` counts failures whose details were let go."""
+    """The counts received since the last :meth:`drain`. ``unkept`` counts failures whose details were dropped."""
 
     def __init__(self) -> None:
         self._cells: dict[tuple[Series, int], _Cell] = {}
@@ -80,7 +84,7 @@ class Counting:
         bucket: int | None = None,
         failure: Observation | None = None,
     ) -> None:
-        """Count; ``bucket``: the place of a success's latency; ``failure``: the attempt, whole."""
+        """Count requests. ``bucket`` is a success's latency bucket, and ``failure`` the details of a failed attempt."""
         cell = self._cells.get((series, at))
         if cell is None:
             cell = self._cells[series, at] = _Cell()
@@ -91,42 +95,42 @@ class Counting:
             self._keep(cell, series.host, failure)
 
     def measure(self, series: Series, at: int, bucket: int, count: int) -> None:
-        """Latencies of ``count`` successes."""
+        """Add ``count`` successes to a latency bucket."""
         cell = self._cells.setdefault((series, at), _Cell())
         if cell.latency is None:
             cell.latency = [0] * BUCKETS
         cell.latency[bucket] += count
 
     def miss(self, series: Series, at: int, count: int) -> None:
-        """Requests of which nobody knows how they ended: neither good nor bad, but unobserved."""
+        """Count requests with an unknown outcome as unobserved, which is neither good nor bad."""
         self._cells.setdefault((series, at), _Cell()).unclear += count
 
     def remember(self, series: Series, at: int, point: LastPoint) -> None:
-        """The stream's point that was counted as ``series``; nothing when it added nothing."""
+        """Attach a metric stream's point to the counts that it produced. Do nothing if it produced none."""
         cell = self._cells.get((series, at))
         if cell is not None:
             cell.points.append(point)
 
     def _keep(self, cell: _Cell, host: str, failure: Observation) -> None:
-        kept = self._kept.get(host, 0)
-        if kept >= FAILURES_KEPT:
+        detail_count = self._kept.get(host, 0)
+        if detail_count >= FAILURES_KEPT:
             self.unkept += 1
             return
-        self._kept[host] = kept + 1
+        self._kept[host] = detail_count + 1
         cell.failures.append(failure)
 
     def __len__(self) -> int:
         return len(self._cells)
 
     def drain(self) -> list[Portion]:
-        """All that was counted, which is forgotten here."""
+        """Return all buffered counts as batches, and clear the buffer."""
         by_customer: dict[tuple[str, str], list[tuple[Series, int, _Cell]]] = {}
         for (series, at), cell in self._cells.items():
             by_customer.setdefault((series.host, series.zone), []).append((series, at, cell))
         self._cells, self._kept = {}, {}
         return [
-            _portion(who, counted[start : start + READINGS_MAX])
-            for who, counted in by_customer.items()
+            _portion(customer_and_zone, counted[start : start + READINGS_MAX])
+            for customer_and_zone, counted in by_customer.items()
             for start in range(0, len(counted), READINGS_MAX)
         ]
 

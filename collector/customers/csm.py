@@ -1,9 +1,9 @@
-"""One datagram of AWS SDK client-side monitoring (pure).
+"""Parse one datagram of AWS SDK client-side monitoring, or CSM (pure).
 
-An SDK that was told ``AWS_CSM_ENABLED=true`` sends a JSON object for each attempt (``ApiCallAttempt``) and one for each call
-(``ApiCall``). Source: ``botocore/monitoring.py``; other SDKs send the same names. An event names no table and no
-consistency: see :mod:`collector.customers.directory` and :func:`~collector.customers.vocabulary.operation_of`. Access keys
-and session tokens that are in it are not read.
+With ``AWS_CSM_ENABLED=true`` an SDK sends a JSON object for each attempt (``ApiCallAttempt``) and one for each call
+(``ApiCall``). Source: ``botocore/monitoring.py``; other SDKs use the same names. An event names neither the table nor
+the read consistency: see :mod:`collector.customers.directory` and :func:`~collector.customers.vocabulary.operation_of`.
+The access keys and session tokens in an event are not read.
 """
 
 from dataclasses import dataclass
@@ -17,11 +17,11 @@ from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase
 
 DATAGRAM_BYTES_MAX = 8 * 1024
-"""SDKs do not send more."""
+"""The largest datagram that SDKs send."""
 
 
 class Ignored(StrEnum):
-    """Why an event does not count (closed set: also the label of a metric)."""
+    """The reason for not counting an event. The set is closed, because the values are also metric labels."""
 
     OVERSIZED = "oversized"
     MALFORMED = "malformed"
@@ -35,7 +35,7 @@ class Ignored(StrEnum):
 
 
 class IgnoredError(ValueError):
-    """An event that does not count."""
+    """Raised for an event that is not counted."""
 
     def __init__(self, reason: Ignored) -> None:
         super().__init__(reason.value)
@@ -43,7 +43,7 @@ class IgnoredError(ValueError):
 
 
 class _Event(msgspec.Struct, frozen=True):
-    """The SDK for .NET writes ``AWSException`` (``CSMUtilities.cs``) where all others write ``AwsException``."""
+    """An event's JSON. The .NET SDK writes ``AWSException`` (``CSMUtilities.cs``), all others ``AwsException``."""
 
     Version: int
     Type: str
@@ -70,7 +70,7 @@ class _Event(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Event:
-    """What an SDK saw of one attempt, or of one call. ``at``: its start, UTC epoch seconds; ``host``: whom it asked."""
+    """An SDK's report of one attempt or call. ``at`` is its start in epoch seconds, ``host`` the server it went to."""
 
     client_id: str
     level: Level
@@ -87,11 +87,11 @@ class Event:
 
     @property
     def bucket(self) -> int | None:
-        """The place of a success's latency in the histogram."""
+        """The latency histogram bucket of a success; otherwise None."""
         return bucket_of(self.latency_ms) if self.outcome is Outcome.SUCCESS and self.latency_ms is not None else None
 
     def failure(self, table: str, endpoint: str) -> Observation | None:
-        """A failed attempt, whole; None for successes and for calls (their attempts are told by themselves)."""
+        """Return the details of a failed attempt. None for successes, and for calls, whose attempts have own events."""
         if self.level is Level.CALL or self.outcome is Outcome.SUCCESS:
             return None
         return Observation(
@@ -114,7 +114,7 @@ _DECODER = msgspec.json.Decoder(_Event, strict=False)
 
 
 def read(datagram: bytes, *, at: float, services: frozenset[str], late_seconds: float = LATE_SECONDS) -> Event:
-    """The event in a datagram that came ``at``; raises :class:`IgnoredError`."""
+    """Parse a datagram that arrived at time ``at``. Raise :class:`IgnoredError` if it is not to be counted."""
     if len(datagram) > DATAGRAM_BYTES_MAX:
         raise IgnoredError(Ignored.OVERSIZED)
     try:

@@ -1,7 +1,8 @@
-"""Listens for SDK events over UDP and hands their counts on every second (shell).
+"""Receive AWS SDK client-side monitoring (CSM) events over UDP, and flush their counts every second (shell).
 
-The kernel drops what the buffer does not hold; Linux says how many (``SO_MEMINFO``), and they are told as unobserved.
-A datagram has no identity: what the network doubles is counted twice, which on loopback does not happen.
+The kernel drops datagrams when the socket buffer is full. Linux reports how many (``SO_MEMINFO``), and they are
+recorded as unobserved. Datagrams carry no id, so one that the network duplicates counts twice; on loopback that does
+not happen.
 """
 
 import asyncio
@@ -28,13 +29,13 @@ logger = logging.getLogger("collector")
 
 FLUSH_SECONDS = 1.0
 AT_ONCE = 512
-"""Datagrams read before others on the loop have their turn."""
+"""The number of datagrams read before yielding to the event loop."""
 PENDING_MAX = 5_000
-"""Batches kept while the ledger cannot be written; the oldest goes first, counted and told as unobserved."""
+"""Batches held while the ledger is unwritable. Beyond this the oldest is dropped and reported as unobserved."""
 SERIES_MAX = 20_000
-"""Dimensions of events whose series is remembered."""
+"""The size of the cache that maps an event's dimensions to its series."""
 RECEIVER = "csm"
-"""Under this name the receiver tells of what it could not hear."""
+"""The host name under which this server reports the events that it lost."""
 
 _SO_MEMINFO = 55
 _MEMINFO = struct.Struct("9I")
@@ -42,10 +43,10 @@ _DROPS = 8
 
 
 class CsmServer:
-    """One UDP socket."""
+    """The UDP server for SDK events."""
 
     def __init__(self, reception: Reception, outlet: Outlet, before: Heard | None = None) -> None:
-        """``before``: whom an earlier life has heard, and until when."""
+        """Create the server. ``before`` says which customers an earlier process run received from, and until when."""
         self._reception = reception
         self._config = reception.config
         self._figures = reception.figures
@@ -63,11 +64,11 @@ class CsmServer:
         self.port: int | None = None
 
     async def run(self) -> None:
-        """Listen until cancelled; what was heard by then is handed on. When the address is taken it is said, and nothing heard."""
+        """Listen until cancelled, then flush. If the address cannot be bound, log an error and return."""
         try:
             sock = _socket(self._config)
         except OSError as error:
-            logger.error(  # noqa: TRY400 (the text says it all)
+            logger.error(  # noqa: TRY400 (no traceback is needed)
                 "SDK events are not heard: %s:%s (UDP): %s. Set collector.customers.csm_port to a free port, or to 0",
                 self._config.csm_host,
                 self._config.csm_port,
@@ -94,7 +95,7 @@ class CsmServer:
             sock.close()
             self._figures.listening.set(0)
 
-    # --- in -------------------------------------------------------------------------------------------------------------------
+    # --- receiving ---
 
     def _receive(self, sock: socket.socket) -> None:
         now = self._reception.clock()
@@ -104,17 +105,17 @@ class CsmServer:
             except (BlockingIOError, InterruptedError):
                 return
             except OSError:
-                continue  # an ICMP error of a peer that is gone: not about us
+                continue  # an ICMP error from a peer that has gone; irrelevant here
             self.take(datagram, now)
 
     def take(self, datagram: bytes, at: float) -> None:
-        """Count one datagram that came ``at``, or the reason why it does not count."""
+        """Count one datagram that arrived at time ``at``, or count the reason for ignoring it."""
         try:
             self._count(csm.read(datagram, at=at, services=self._services, late_seconds=self._reception.late_seconds))
         except IgnoredError as ignored:
             self._figures.ignored.labels(ignored.reason.value).inc()
-        except NobodyError as nobody:
-            self._figures.ignored.labels(Ignored(str(nobody)).value).inc()
+        except NobodyError as unknown:
+            self._figures.ignored.labels(Ignored(str(unknown)).value).inc()
 
     def _count(self, event: Event) -> None:
         key = (event.client_id, event.operation, event.level, event.host)
@@ -124,11 +125,11 @@ class CsmServer:
         self._events[event.level] += 1
 
     def _learn(self, key: tuple[str, OperationClass, Level, str]) -> Series:
-        """The series of an event's dimensions, for the next ones as well."""
+        """Return the series for an event's dimensions, and cache it."""
         client_id, operation, level, host = key
-        who = self._reception.directory.of_client_id(client_id)
-        series = series_of(who, operation, level, self._endpoint(host))
-        if OTHER not in (who.name, who.table):  # those beyond the bounds are counted each time
+        customer = self._reception.directory.of_client_id(client_id)
+        series = series_of(customer, operation, level, self._endpoint(host))
+        if OTHER not in (customer.name, customer.table):  # not cached, so that every overflow is counted
             if len(self._series) >= SERIES_MAX:
                 self._series.clear()
             self._series[key] = series
@@ -138,10 +139,10 @@ class CsmServer:
         names = self._config.endpoints
         return names.get(host) or names.get(host.rpartition(":")[0])
 
-    # --- out ------------------------------------------------------------------------------------------------------------------
+    # --- flushing ---
 
     async def flush(self, sock: socket.socket | None = None) -> None:
-        """Hand on what was counted since the last time. ``sock``: whose kernel says how much it has dropped."""
+        """Write the counts since the last flush to the ledger. If ``sock`` is given, also report its kernel drops."""
         if sock is not None:
             self._note_drops(sock)
         for level, count in self._events.items():
@@ -153,29 +154,29 @@ class CsmServer:
         missing = self._unobserved()
         if missing:
             todo.append(missing)
-        results = await asyncio.gather(*(self._hand_on(one) for one in todo), return_exceptions=True)
-        self._pending = [one for one, result in zip(todo, results, strict=True) if result is False] + self._pending
+        results = await asyncio.gather(*(self._hand_on(batch) for batch in todo), return_exceptions=True)
+        self._pending = [batch for batch, result in zip(todo, results, strict=True) if result is False] + self._pending
         self._figures.other.set(self._reception.directory.overflowed)
 
     async def _hand_on(self, one: Portion) -> bool:
         customer, zone, readings, *_ = one
-        unheard = told = self._unheard.told_by(customer, self._reception.clock())
+        downtime = unobserved = self._unheard.told_by(customer, self._reception.clock())
         if customer == RECEIVER and self._missing:
-            told = tuple(_unobserved(reason, count, readings[0].at) for reason, count in self._missing.items())
+            unobserved = tuple(_unobserved(reason, count, readings[0].at) for reason, count in self._missing.items())
         try:
-            await self._outlet.deliver(customer, zone, readings, told)
+            await self._outlet.deliver(customer, zone, readings, unobserved)
         except (BusyError, StorageUnavailableError):
-            if unheard:
+            if downtime:
                 self._unheard.give_back(customer)
-            return customer == RECEIVER  # its counts are kept in self._missing
+            return customer == RECEIVER  # its counts stay in self._missing
         except RefusedError as refused:
-            logger.error("counts of %s were refused: %s", customer, refused)  # noqa: TRY400 (no fault of the code)
+            logger.error("counts of %s were refused: %s", customer, refused)  # noqa: TRY400 (not a bug in this code)
         if customer == RECEIVER:
             self._missing = {}
         return True
 
     def _unobserved(self) -> Portion | None:
-        """A reading of nothing that carries what could not be heard."""
+        """Return a batch with one empty reading to carry the counts of lost events, or None if none were lost."""
         if not self._missing:
             return None
         series = Series(
@@ -220,14 +221,14 @@ def _unobserved(reason: str, count: int, at: int) -> Unobserved:
 
 
 def drops_of(sock: socket.socket) -> int:
-    """Datagrams that the kernel has dropped for want of room; 0 where it does not say."""
+    """Return the number of datagrams that the kernel dropped from a full buffer, or 0 if it does not report that."""
     if sys.platform != "linux":
         return 0
     try:
-        answer = sock.getsockopt(socket.SOL_SOCKET, _SO_MEMINFO, _MEMINFO.size)
+        meminfo = sock.getsockopt(socket.SOL_SOCKET, _SO_MEMINFO, _MEMINFO.size)
     except OSError:
         return 0
-    return int(_MEMINFO.unpack(answer)[_DROPS]) if len(answer) == _MEMINFO.size else 0
+    return int(_MEMINFO.unpack(meminfo)[_DROPS]) if len(meminfo) == _MEMINFO.size else 0
 
 
 def _socket(config: CustomersConfig) -> socket.socket:
@@ -243,7 +244,7 @@ def _socket(config: CustomersConfig) -> socket.socket:
 
 
 def _enlarge(sock: socket.socket, size: int) -> None:
-    """As much as may be had: by force where we are allowed to, else up to ``net.core.rmem_max``."""
+    """Set the receive buffer's size: with ``SO_RCVBUFFORCE`` if permitted, else up to ``net.core.rmem_max``."""
     force = getattr(socket, "SO_RCVBUFFORCE", 33) if sys.platform == "linux" else None
     for option in (force, socket.SO_RCVBUF):
         if option is not None:

@@ -1,19 +1,19 @@
-"""Who a program belongs to, by configuration, and a bound on how many there can be (pure)."""
+"""Map a program's reported identity to a configured customer, and limit the number of customers and tables (pure)."""
 
 from dataclasses import dataclass
 
 from collector.config.customers import CustomersConfig
 
 OTHER = "other"
-"""The customer, or the table, that stands for all beyond the bound."""
+"""The name that stands for all customers, or tables, beyond the limit."""
 UNNAMED = "unnamed"
-"""The customer of programs that do not say who they are."""
+"""The customer name for programs that do not identify themselves."""
 NAME_LENGTH_MAX = 255
 
 
 @dataclass(frozen=True, slots=True)
 class Who:
-    """A customer's name, its zone and the table meant; "" where it is not known."""
+    """A customer's name, zone and table. Unknown values are empty strings."""
 
     name: str
     zone: str
@@ -21,37 +21,37 @@ class Who:
 
 
 class NobodyError(ValueError):
-    """Not a customer of ours; the text is a short word why: ``unknown_customer`` or ``bad_name``."""
+    """The identity is not an accepted customer. The message is a code: ``unknown_customer`` or ``bad_name``."""
 
 
 class Directory:
-    """Learns names up to its bounds; ``overflowed`` counts what went to :data:`OTHER`."""
+    """Resolves identities and learns new names up to the limits. ``overflowed`` counts uses of :data:`OTHER`."""
 
     def __init__(self, config: CustomersConfig) -> None:
         self._config = config
-        self._known = {word: one for one in config.known for word in (one.name, *one.ids)}
-        self._tables: dict[str, set[str]] = {one.name: {one.table} for one in config.known}
+        self._known = {alias: customer for customer in config.known for alias in (customer.name, *customer.ids)}
+        self._tables: dict[str, set[str]] = {customer.name: {customer.table} for customer in config.known}
         self._cache: dict[tuple[str, str, str], Who] = {}
         self.overflowed = 0
 
     def of_client_id(self, client_id: str) -> Who:
-        """As :meth:`who`. A client id of SDK monitoring may carry a table: ``orders-service/orders``.
+        """Resolve an SDK monitoring client id, which may include a table: ``orders-service/orders``.
 
-        ``docker run --env-file`` leaves the quotes around it.
+        Surrounding quotes are stripped, because ``docker run --env-file`` leaves them in. See :meth:`who`.
         """
         identity = client_id.strip().strip("\"'")
         name, slash, table = identity.rpartition("/")
         return self.who(name, table) if slash and identity not in self._known else self.who(identity)
 
     def who(self, identity: str, table: str = "", zone: str = "") -> Who:
-        """The customer behind ``identity``, which may have slashes: ``namespace/name``. Raises :class:`NobodyError`."""
+        """Return the customer for ``identity``, which may contain slashes. Raises :class:`NobodyError`."""
         key = (identity, table, zone)
-        found = self._cache.get(key)
-        if found is None:
-            found = self._find(identity, table, zone)
-            if OTHER not in (found.name, found.table) and len(self._cache) < 100_000:
-                self._cache[key] = found
-        return found
+        customer = self._cache.get(key)
+        if customer is None:
+            customer = self._find(identity, table, zone)
+            if OTHER not in (customer.name, customer.table) and len(self._cache) < 100_000:
+                self._cache[key] = customer
+        return customer
 
     def _find(self, identity: str, table: str, zone: str) -> Who:
         _check(identity, table, zone)
@@ -69,17 +69,17 @@ class Directory:
         return Who(name, zone, self._table(name, table))
 
     def _table(self, name: str, table: str) -> str:
-        seen = self._tables[name]
-        if table in seen or not table:
+        tables = self._tables[name]
+        if table in tables or not table:
             return table
-        if len(seen) >= self._config.tables_max:
+        if len(tables) >= self._config.tables_max:
             self.overflowed += 1
             return OTHER
-        seen.add(table)
+        tables.add(table)
         return table
 
 
 def _check(*words: str) -> None:
-    for word in words:
-        if len(word) > NAME_LENGTH_MAX or not word.isprintable():
+    for name in words:
+        if len(name) > NAME_LENGTH_MAX or not name.isprintable():
             raise NobodyError("bad_name")

@@ -1,8 +1,8 @@
-"""OTLP metrics and Prometheus remote write, in over HTTP (shell).
+"""The HTTP endpoints that receive customers' OTLP metrics and Prometheus remote write (shell).
 
-A request's points are counted at once and handed to the ledger before it is answered. When the ledger cannot be written the
-counts wait here, the answer is 503, and nothing more is taken until they are written: the sender's next try finds its points
-``repeated``, so that nothing is lost or doubled.
+A request's points are counted and written to the ledger before the response is sent. If the ledger cannot be written,
+the counts stay in memory, the response is 503, and no more points are accepted until they are written. On the sender's
+retry its points are then recognised as ``repeated``, so nothing is lost or counted twice.
 """
 
 import asyncio
@@ -29,19 +29,19 @@ from fivenines_core.wire.observation import Outcome
 
 ARRIVING_BYTES_MAX = 64 * 1024 * 1024
 AT_ONCE = 4
-"""Requests whose bodies are unpacked and counted at a time."""
+"""The number of requests whose bodies are decoded and counted at the same time."""
 IDENTITY_LENGTH_MAX = 8 * 1024
-"""Characters in a stream's labels, all together."""
+"""The maximum total number of characters in a stream's labels."""
 OTLP_PATH, REMOTE_WRITE_PATH = "/v1/otlp/v1/metrics", "/v1/write"
 
 
 class MetricReceivers:
-    """Both routes, their streams, and what waits for the ledger."""
+    """The handlers of both endpoints, with the state of their metric streams and the counts not yet written."""
 
     def __init__(
         self, reception: Reception, outlet: Outlet, *, body_seconds: float = 10.0, known: Iterable[LastPoint] = ()
     ) -> None:
-        """``known``: the last points that an earlier life has counted."""
+        """Create the handlers. ``known`` holds the last points that an earlier process run counted."""
         self._reception = reception
         self._config = reception.config
         self._figures = reception.figures
@@ -56,7 +56,7 @@ class MetricReceivers:
         self._bodies = Bodies(MAX_BODY_BYTES, ARRIVING_BYTES_MAX)
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """``POST /v1/otlp/v1/metrics`` and ``POST /v1/write``."""
+        """Register ``POST /v1/otlp/v1/metrics`` and ``POST /v1/write``."""
         router.add_post(OTLP_PATH, self._otlp)
         router.add_post(REMOTE_WRITE_PATH, self._remote_write)
 
@@ -75,17 +75,19 @@ class MetricReceivers:
             return self._no(request, "otlp", error)
         detail = f"{rejected} points were not taken: see /metrics, collector_customers_points_total"
         if kind == JSON:
-            told = {"partialSuccess": {"rejectedDataPoints": str(rejected), "errorMessage": detail}} if rejected else {}
-            return web.json_response(told)
+            result = (
+                {"partialSuccess": {"rejectedDataPoints": str(rejected), "errorMessage": detail}} if rejected else {}
+            )
+            return web.json_response(result)
         return web.Response(body=otlp_protobuf.answer(rejected, detail), content_type=PROTOBUF)
 
     async def _take_otlp(self, metrics: list[otlp.Metric]) -> int:
-        """Count all, hand on; how many points were rejected (metrics that are not about the store are none of them)."""
-        again = {id(metric) for metric in otlp.told_twice(metrics)}
+        """Count and store all points, and return the number rejected. Unrelated metrics are not rejections."""
+        duplicates = {id(metric) for metric in otlp.told_twice(metrics)}
         async with self._lock:
             await self._hand_on()
             results = [
-                "repeated" if id(metric) in again else self._otlp_point(metric, point)
+                "repeated" if id(metric) in duplicates else self._otlp_point(metric, point)
                 for metric in metrics
                 for point in metric.points
             ]
@@ -93,14 +95,16 @@ class MetricReceivers:
         return self._note("otlp", results)
 
     def _otlp_point(self, metric: otlp.Metric, point: otlp.DataPoint) -> str:
-        meaning = otlp.meaning_of(metric, point, self._config)
-        if isinstance(meaning, str):
-            return meaning
+        dimensions = otlp.meaning_of(metric, point, self._config)
+        if isinstance(dimensions, str):
+            return dimensions
         if _is_too_long((*metric.resource.items(), *point.attributes.items())):
             return "labels_too_long"
         if not point.values:
             return "stale"
-        return self._count(meaning, otlp.point_of(metric, point), lambda grown: otlp.latencies(metric, point, grown))
+        return self._count(
+            dimensions, otlp.point_of(metric, point), lambda increase: otlp.latencies(metric, point, increase)
+        )
 
     # --- remote write -----------------------------------------------------------------------------------------------------------
 
@@ -127,41 +131,44 @@ class MetricReceivers:
         self._note("remote_write", results)
 
     def _sample(self, labels: remote_write.Labels, sample: remote_write.Sample) -> str:
-        meaning = self._rules.meaning_of(labels)
-        if isinstance(meaning, str):
-            return meaning
+        dimensions = self._rules.meaning_of(labels)
+        if isinstance(dimensions, str):
+            return dimensions
         if _is_too_long(labels.items()):
             return "labels_too_long"
         point = self._rules.point_of(labels, sample)
-        return point if isinstance(point, str) else self._count(meaning, point)
+        return point if isinstance(point, str) else self._count(dimensions, point)
 
     # --- both -------------------------------------------------------------------------------------------------------------------
 
     def _count(
-        self, meaning: Meaning, point: Point, latencies: Callable[[Values], dict[int, int]] = lambda _: {}
+        self, dimensions: Meaning, point: Point, latencies: Callable[[Values], dict[int, int]] = lambda _: {}
     ) -> str:
-        """Count what the point adds; what became of it."""
+        """Count the point's increase, and return a result code such as ``counted`` or ``repeated``."""
         if (problem := self._untimely(point.at_ns)) is not None:
             return problem
-        grown = self._streams.grown(point)
-        if isinstance(grown, str):
-            return grown if meaning.outcome is not None else "bad_outcome"
-        if max(grown) > COUNT_MAX:
+        increase = self._streams.grown(point)
+        if isinstance(increase, str):
+            return increase if dimensions.outcome is not None else "bad_outcome"
+        if max(increase) > COUNT_MAX:
             return "count_too_large"
         try:
-            who = self._reception.directory.who(meaning.customer, meaning.table, meaning.zone)
-        except NobodyError as nobody:
-            return str(nobody)
-        series, at = series_of(who, meaning.operation, meaning.level, meaning.endpoint), point.at_ns // 10**9
-        if grown[0] and meaning.outcome is None:
-            self._counting.miss(series, at, grown[0])
-        elif grown[0] and meaning.outcome is not None:
-            self._counting.add(series, at, meaning.outcome, grown[0])
-        if meaning.outcome is Outcome.SUCCESS:
-            for bucket, count in latencies(grown).items():
+            customer = self._reception.directory.who(dimensions.customer, dimensions.table, dimensions.zone)
+        except NobodyError as unknown:
+            return str(unknown)
+        series, at = (
+            series_of(customer, dimensions.operation, dimensions.level, dimensions.endpoint),
+            point.at_ns // 10**9,
+        )
+        if increase[0] and dimensions.outcome is None:
+            self._counting.miss(series, at, increase[0])
+        elif increase[0] and dimensions.outcome is not None:
+            self._counting.add(series, at, dimensions.outcome, increase[0])
+        if dimensions.outcome is Outcome.SUCCESS:
+            for bucket, count in latencies(increase).items():
                 self._counting.measure(series, at, bucket, count)
         self._counting.remember(series, at, self._streams.newest())
-        return "bad_outcome" if meaning.outcome is None else "counted"
+        return "bad_outcome" if dimensions.outcome is None else "counted"
 
     def _untimely(self, at_ns: int) -> str | None:
         now = self._reception.clock()
@@ -170,20 +177,21 @@ class MetricReceivers:
         return "too_old" if at_ns < (now - self._reception.late_seconds) * 1e9 else None
 
     async def _hand_on(self) -> None:
-        """All that waits, into the ledger; raises :class:`NotTakenError` when it cannot be written, and keeps it."""
+        """Write all pending counts to the ledger. If that fails, keep them and raise :class:`NotTakenError`."""
         self._waiting += self._counting.drain()
         waiting, self._waiting = self._waiting, []
         deliveries = (
-            self._outlet.deliver(one.customer, one.zone, one.readings, one.unobserved, one.points) for one in waiting
+            self._outlet.deliver(batch.customer, batch.zone, batch.readings, batch.unobserved, batch.points)
+            for batch in waiting
         )
         results = await asyncio.gather(*deliveries, return_exceptions=True)
-        again = (BusyError, StorageUnavailableError)
-        self._waiting = [one for one, result in zip(waiting, results, strict=True) if isinstance(result, again)]
+        retryable = (BusyError, StorageUnavailableError)
+        self._waiting = [batch for batch, result in zip(waiting, results, strict=True) if isinstance(result, retryable)]
         for result in results:
-            if isinstance(result, BaseException) and not isinstance(result, (*again, RefusedError)):
+            if isinstance(result, BaseException) and not isinstance(result, (*retryable, RefusedError)):
                 raise result
         if self._streams.unwritten and not self._waiting:
-            with contextlib.suppress(StorageUnavailableError):  # kept for the next time
+            with contextlib.suppress(StorageUnavailableError):  # retried at the next flush
                 await self._outlet.note(tuple(self._streams.unwritten))
                 self._streams.unwritten.clear()
         if self._waiting:
@@ -193,20 +201,20 @@ class MetricReceivers:
         for result in set(results):
             self._figures.points.labels(protocol, result).inc(results.count(result))
         self._figures.other.set(self._reception.directory.overflowed)
-        fine = ("counted", "repeated", "baseline", "stale", "other_metric", "other_service")
-        return sum(result not in fine for result in results)
+        not_rejected = ("counted", "repeated", "baseline", "stale", "other_metric", "other_service")
+        return sum(result not in not_rejected for result in results)
 
     def _no(self, request: web.Request, protocol: str, error: NotTakenError) -> web.Response:
         self._figures.refused.labels(protocol, error.reason).inc()
         headers = {"Retry-After": "1"} if error.status == 503 else None
-        told = json.dumps({"error": error.reason, "detail": error.detail})
-        response = web.Response(text=told, status=error.status, headers=headers, content_type=JSON)
+        body = json.dumps({"error": error.reason, "detail": error.detail})
+        response = web.Response(text=body, status=error.status, headers=headers, content_type=JSON)
         if not request.content.at_eof():
             response.force_close()  # its body was not read to the end
         return response
 
     async def _body(self, request: web.Request) -> bytes:
-        """The whole body. One that is too slow is to come again: senders of metrics throw away what is answered with 408.
+        """Read the complete body. A timeout gives 503, not 408, because metric senders discard their data on a 408.
 
         Sources: Remote-Write 1.0, "Retries & Backoff"; the OTLP specification, "Retryable Response Codes".
         """

@@ -1,7 +1,8 @@
-"""OTLP metrics of a customer's program, and what they mean (pure).
+"""Map the OTLP metrics of a customer's program to customer, table, operation and outcome (pure).
 
-Taken are the client durations of OpenTelemetry's semantic conventions and two counters of our own; see ``docs/dynamodb/customers.md``.
-Both encodings (:mod:`collector.customers.otlp_protobuf`, :mod:`collector.customers.otlp_json`) make :class:`Metric` values.
+The accepted metrics are the client durations of OpenTelemetry's semantic conventions and two fivenines counters; see
+``docs/dynamodb/customers.md``. Both decoders (:mod:`collector.customers.otlp_protobuf` and
+:mod:`collector.customers.otlp_json`) produce this module's :class:`Metric`.
 """
 
 from collections.abc import Hashable, Iterable, Mapping
@@ -27,9 +28,9 @@ Attributes = Mapping[str, Value]
 POINTS_MAX = 50_000
 DELTA, CUMULATIVE = 1, 2
 NO_VALUE = 1
-"""The flag of a point that has no recorded value: its series has ended, or could not be asked."""
+"""The flag of a point without a recorded value: its series has ended, or could not be read."""
 EXPORT_NS = 10**9
-"""A program exports all its streams together, with times that differ by less than this."""
+"""The largest difference between the timestamps of streams that a program exports together."""
 
 DURATIONS: dict[str, tuple[Level, float]] = {
     "db.client.operation.duration": (Level.CALL, 1000.0),
@@ -38,10 +39,11 @@ DURATIONS: dict[str, tuple[Level, float]] = {
     "rpc.client.call.duration": (Level.CALL, 1000.0),
     "rpc.client.duration": (Level.CALL, 1.0),
 }
-"""Histogram → its level, and its unit in milliseconds. Each HTTP request is an attempt; an instrumented SDK's call is a call.
+"""Duration histograms, mapped to their level and their unit in milliseconds.
 
-Of two that one instrumentation has of a level, the first counts: ``OTEL_SEMCONV_STABILITY_OPT_IN=http/dup`` tells each request
-under its old and its new name.
+An HTTP request is an attempt, and an instrumented SDK call is a call. If one instrumentation has two histograms of a
+level, the one listed first counts, because ``OTEL_SEMCONV_STABILITY_OPT_IN=http/dup`` reports each request under both
+its old and its new name.
 """
 
 COUNTERS: dict[str, Level] = {
@@ -50,7 +52,7 @@ COUNTERS: dict[str, Level] = {
 }
 
 _STORE = frozenset({"aws.dynamodb", "dynamodb"})
-"""``db.system.name`` of DynamoDB, and what it was called before."""
+"""The current and the former ``db.system.name`` of DynamoDB."""
 _STATUS = ("http.response.status_code", "http.status_code", "db.response.status_code")
 _ASKED = (
     "aws.",
@@ -66,14 +68,16 @@ _ASKED = (
     "operation",
     "outcome",
 )
-"""How attributes begin that tell what was asked and what came of it: a program may have new values of them at any time."""
+"""Prefixes of attributes that describe a request or its outcome. A program may emit new values for them at any time."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class DataPoint:
-    """``values``: a counter's one value; a histogram's count, then its buckets (``bounds`` are their upper ends, one fewer).
+    """One OTLP data point.
 
-    None at all: the point says that it has no value (``DataPointFlags`` in ``metrics.proto``), or what it has is no count.
+    ``values`` holds a counter's value, or a histogram's count followed by its buckets; ``bounds`` are the buckets'
+    upper ends, without the last. ``values`` is empty if the point is flagged as having no value (``DataPointFlags`` in
+    ``metrics.proto``) or its value is not a valid count.
     """
 
     attributes: Attributes
@@ -85,7 +89,7 @@ class DataPoint:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Metric:
-    """One metric of one resource. ``scope``: the instrumentation; ``temporality``: :data:`DELTA` or :data:`CUMULATIVE`."""
+    """One metric of one resource. ``scope`` names the instrumentation; ``temporality`` is DELTA or CUMULATIVE."""
 
     resource: Attributes
     scope: str
@@ -95,14 +99,14 @@ class Metric:
 
 
 def counts(*values: float | None) -> tuple[int, ...]:
-    """The values of a point as whole numbers; none at all if one of them is no count."""
+    """Round a point's values to integers. Return an empty tuple if any is not a valid count."""
     if all(value is not None and 0 <= value < 2**64 for value in values):
         return tuple(round(value) for value in values if value is not None)
     return ()
 
 
 def meaning_of(metric: Metric, point: DataPoint, config: CustomersConfig) -> Meaning | str:
-    """What it counts, or why it is not taken: ``other_metric``, ``other_service``."""
+    """Return the dimensions that a point counts, or the reason to skip it: ``other_metric`` or ``other_service``."""
     level, unit = DURATIONS.get(metric.name, (COUNTERS.get(metric.name), 0.0))
     if level is None:
         return "other_metric"
@@ -122,19 +126,25 @@ def meaning_of(metric: Metric, point: DataPoint, config: CustomersConfig) -> Mea
 
 
 def told_twice(metrics: Iterable[Metric]) -> list[Metric]:
-    """Those whose requests are in the request under a better name as well."""
+    """Return the duration metrics that the same instrumentation also sent under a preferred name."""
     best: dict[Hashable, Metric] = {}
-    again = []
+    duplicates = []
     order = list(DURATIONS)
-    for metric in sorted((one for one in metrics if one.name in DURATIONS), key=lambda one: order.index(one.name)):
+    for metric in sorted(
+        (candidate for candidate in metrics if candidate.name in DURATIONS),
+        key=lambda candidate: order.index(candidate.name),
+    ):
         key = (_pairs(metric.resource), metric.scope, DURATIONS[metric.name][0])
         if best.setdefault(key, metric).name != metric.name:
-            again.append(metric)
-    return again
+            duplicates.append(metric)
+    return duplicates
 
 
 def point_of(metric: Metric, point: DataPoint) -> Point:
-    """The point of its stream. Resource, scope, name and attributes are its identity; replicas that share them differ in their start."""
+    """Convert a data point to a point of its stream.
+
+    Resource, scope, name and attributes identify the stream. Replicas that share all of these differ in start time.
+    """
     resource, attributes = _pairs(metric.resource), _pairs(point.attributes)
     sequence = "delta" if metric.temporality == DELTA else point.start_ns
     others = tuple(pair for pair in attributes if not pair[0].startswith(_ASKED))
@@ -151,20 +161,21 @@ def point_of(metric: Metric, point: DataPoint) -> Point:
     )
 
 
-def latencies(metric: Metric, point: DataPoint, grown: Values) -> dict[int, int]:
-    """Our histogram's place → count. A bucket that spans several of ours goes to the slowest: never flattering.
+def latencies(metric: Metric, point: DataPoint, increase: Values) -> dict[int, int]:
+    """Map a histogram's increase to the ledger's latency buckets, as counts by bucket index.
 
-    Nothing of buckets that do not add up to the histogram's own count.
+    A bucket that spans several ledger buckets goes to the slowest, so latency is never understated. The result is empty
+    if the buckets do not add up to the histogram's count.
     """
-    found: dict[int, int] = {}
-    if metric.name not in DURATIONS or len(grown) != len(point.bounds) + 2 or sum(grown[1:]) != grown[0]:
-        return found
+    by_bucket: dict[int, int] = {}
+    if metric.name not in DURATIONS or len(increase) != len(point.bounds) + 2 or sum(increase[1:]) != increase[0]:
+        return by_bucket
     upper_ends = (*(bound * DURATIONS[metric.name][1] for bound in point.bounds), float("inf"))
-    for upper, count in zip(upper_ends, grown[1:], strict=True):
+    for upper, count in zip(upper_ends, increase[1:], strict=True):
         if count:
-            place = bucket_of(upper)
-            found[place] = found.get(place, 0) + count
-    return found
+            index = bucket_of(upper)
+            by_bucket[index] = by_bucket.get(index, 0) + count
+    return by_bucket
 
 
 def _pairs(attributes: Attributes) -> tuple[tuple[str, str], ...]:
@@ -186,7 +197,7 @@ def _endpoint(attributes: Attributes, config: CustomersConfig) -> str | None:
 
 
 def _is_ours(attributes: Attributes, endpoint: str | None, config: CustomersConfig) -> bool:
-    """Whether a request went to the store: by its endpoint, its service, its kind of database, or the tables that it names."""
+    """Return True if the endpoint, service, database system or table names show that a request went to the store."""
     service = _text(attributes, "rpc.service") or _text(attributes, "rpc.method").partition("/")[0]
     is_store = _text(attributes, "db.system.name", "db.system") in _STORE or "aws.dynamodb.table_names" in attributes
     return endpoint is not None or service in config.csm_services or is_store
@@ -202,24 +213,24 @@ def _table(attributes: Attributes) -> str:
 
 
 def _operation(attributes: Attributes) -> OperationClass:
-    word = _text(attributes, "operation", "rpc.method", "db.operation.name").rpartition("/")[2]
-    return operation_of_label(word)
+    name = _text(attributes, "operation", "rpc.method", "db.operation.name").rpartition("/")[2]
+    return operation_of_label(name)
 
 
 def _said_outcome(attributes: Attributes) -> Outcome | None:
-    word = _text(attributes, "outcome")
-    return Outcome(word) if word in frozenset(Outcome) else None
+    name = _text(attributes, "outcome")
+    return Outcome(name) if name in frozenset(Outcome) else None
 
 
 def _outcome(attributes: Attributes) -> Outcome | None:
-    """What came of a request; only one that has neither a status nor an error has succeeded without saying so."""
-    said = next((attributes[name] for name in _STATUS if name in attributes), None)
+    """Infer a request's outcome from its status and error attributes. A request with neither counts as a success."""
+    reported_status = next((attributes[name] for name in _STATUS if name in attributes), None)
     error = _text(attributes, "error.type")
-    status = status_of(error) or status_of(said)
+    status = status_of(error) or status_of(reported_status)
     if outcome_of_code(error) is Outcome.THROTTLED:
         return Outcome.THROTTLED
     if status is not None and (status >= 400 or not error):
         return outcome_of(status, None, None)[0]
     if error:
         return outcome_of_error(error)
-    return Outcome.SUCCESS if said is None else outcome_of_code(str(said))
+    return Outcome.SUCCESS if reported_status is None else outcome_of_code(str(reported_status))

@@ -1,6 +1,7 @@
-"""``ExportMetricsServiceRequest`` as JSON (pure). Source: the OTLP specification, "JSON Protobuf Encoding".
+"""Decode an OTLP ``ExportMetricsServiceRequest`` from JSON (pure).
 
-64-bit integers may be strings; enums are numbers, names are taken as well; unknown fields are ignored.
+64-bit integers may be strings, enums may be numbers or names, and unknown fields are ignored. Source: the OTLP
+specification, "JSON Protobuf Encoding".
 """
 
 from codecs import BOM_UTF8
@@ -19,13 +20,13 @@ class _AnyValue(msgspec.Struct, frozen=True, rename="camel"):
     array_value: "_Array | None" = None
 
     def plain(self) -> Value | None:
-        """The value in it."""
+        """Return the Python value of whichever field is set."""
         for value in (self.string_value, self.bool_value, self.int_value, self.double_value):
             if value is not None:
                 return value
         if self.array_value is None:
             return None
-        return tuple(plain for one in self.array_value.values if (plain := one.plain()) is not None)
+        return tuple(unwrapped for element in self.array_value.values if (unwrapped := element.plain()) is not None)
 
 
 class _Array(msgspec.Struct, frozen=True):
@@ -49,7 +50,7 @@ class _Point(msgspec.Struct, frozen=True, rename="camel"):
     flags: int = 0
 
     def data(self, *, is_sum: bool) -> DataPoint:
-        """In the terms of :mod:`collector.customers.otlp`."""
+        """Convert to a :class:`collector.customers.otlp.DataPoint`."""
         value = self.as_int if self.as_int is not None else self.as_double
         values = counts(value) if is_sum else counts(self.count or 0, *self.bucket_counts)
         return DataPoint(
@@ -107,14 +108,14 @@ _WORDS = {
 
 
 def read(body: bytes) -> Iterator[Metric]:
-    """The sums and histograms in a request; raises ``ValueError``."""
+    """Yield the monotonic sums and the histograms in a request. Raises ``ValueError`` if it is malformed."""
     try:
         request = _DECODER.decode(body.removeprefix(BOM_UTF8))
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise ValueError(str(error)) from error
-    for one in request.resource_metrics:
-        resource = _plain(one.resource.attributes)
-        for scope in one.scope_metrics:
+    for resource_metrics in request.resource_metrics:
+        resource = _plain(resource_metrics.resource.attributes)
+        for scope in resource_metrics.scope_metrics:
             for metric in scope.metrics:
                 yield from _metric(resource, f"{scope.scope.name} {scope.scope.version}", metric)
 

@@ -1,4 +1,7 @@
-"""``ExportMetricsServiceRequest`` as protobuf (pure). Source: opentelemetry-proto, ``metrics/v1/metrics.proto``."""
+"""Decode an OTLP ``ExportMetricsServiceRequest`` from protobuf, and encode the response (pure).
+
+The field numbers come from opentelemetry-proto, ``metrics/v1/metrics.proto``.
+"""
 
 from collections.abc import Iterator
 
@@ -23,18 +26,18 @@ _SUM, _HISTOGRAM, _EXPONENTIAL = 7, 9, 10
 
 
 def read(body: bytes) -> Iterator[Metric]:
-    """The sums and histograms in a request; raises :class:`ProtobufError`."""
+    """Yield the monotonic sums and the histograms in a request. Raises :class:`ProtobufError`."""
     for field, resource_metrics in fields(memoryview(body)):
         if field == 1:
             yield from _resource_metrics(message(resource_metrics))
 
 
 def answer(rejected: int, detail: str) -> bytes:
-    """``ExportMetricsServiceResponse``: empty, or with its partial success."""
+    """Encode an ``ExportMetricsServiceResponse``: empty, or a partial success if points were rejected."""
     if not rejected:
         return b""
-    told = detail.encode()[:100]
-    partial = b"\x08" + _varint(rejected) + b"\x12" + bytes([len(told)]) + told
+    error_message = detail.encode()[:100]
+    partial = b"\x08" + _varint(rejected) + b"\x12" + bytes([len(error_message)]) + error_message
     return b"\x0a" + bytes([len(partial)]) + partial
 
 
@@ -62,9 +65,9 @@ def _resource_metrics(data: memoryview) -> Iterator[Metric]:
 
 
 def _instrumentation(data: memoryview) -> str:
-    """Its name and version."""
-    words = {field: text(value) for field, value in fields(data) if field in (1, 2)}
-    return f"{words.get(1, '')} {words.get(2, '')}"
+    """Return the name and version of an instrumentation scope."""
+    strings = {field: text(value) for field, value in fields(data) if field in (1, 2)}
+    return f"{strings.get(1, '')} {strings.get(2, '')}"
 
 
 def _metric(resource: Attributes, scope: str, data: memoryview) -> Iterator[Metric]:
@@ -93,17 +96,17 @@ def _metric(resource: Attributes, scope: str, data: memoryview) -> Iterator[Metr
 def _counter(data: memoryview) -> DataPoint:
     start = at = flags = 0
     value: float | None = None
-    for field, found in fields(data):
+    for field, content in fields(data):
         if field == 2:
-            start = fixed64(found)
+            start = fixed64(content)
         elif field == 3:
-            at = fixed64(found)
+            at = fixed64(content)
         elif field == 4:
-            value = double(found)
+            value = double(content)
         elif field == 6:
-            value = sfixed64(found)
+            value = sfixed64(content)
         elif field == 8:
-            flags = number(found)
+            flags = number(content)
     values = () if flags & NO_VALUE else counts(value)
     return DataPoint(attributes=_attributes(data, 7), start_ns=start, at_ns=at, values=values)
 
@@ -112,19 +115,19 @@ def _histogram(data: memoryview) -> DataPoint:
     start = at = count = flags = 0
     buckets: tuple[float, ...] = ()
     bounds: tuple[float, ...] = ()
-    for field, found in fields(data):
+    for field, content in fields(data):
         if field == 2:
-            start = fixed64(found)
+            start = fixed64(content)
         elif field == 3:
-            at = fixed64(found)
+            at = fixed64(content)
         elif field == 4:
-            count = fixed64(found)
+            count = fixed64(content)
         elif field == 6 and len(buckets) <= BUCKETS_MAX:
-            buckets += packed("Q", found)
+            buckets += packed("Q", content)
         elif field == 7 and len(bounds) <= BUCKETS_MAX:
-            bounds += packed("d", found)
+            bounds += packed("d", content)
         elif field == 10:
-            flags = number(found)
+            flags = number(content)
     if len(buckets) > BUCKETS_MAX or len(bounds) > BUCKETS_MAX:
         raise ProtobufError(f"more than {BUCKETS_MAX} buckets")
     values = () if flags & NO_VALUE else counts(count, *buckets)
@@ -132,17 +135,17 @@ def _histogram(data: memoryview) -> DataPoint:
 
 
 def _exponential(data: memoryview) -> DataPoint:
-    """Its count only: its buckets are not ours."""
+    """Read only the count of an exponential histogram, since its buckets do not match the ledger's."""
     start = at = count = flags = 0
-    for field, found in fields(data):
+    for field, content in fields(data):
         if field == 2:
-            start = fixed64(found)
+            start = fixed64(content)
         elif field == 3:
-            at = fixed64(found)
+            at = fixed64(content)
         elif field == 4:
-            count = fixed64(found)
+            count = fixed64(content)
         elif field == 10:
-            flags = number(found)
+            flags = number(content)
     values = () if flags & NO_VALUE else counts(count)
     return DataPoint(attributes=_attributes(data, 1), start_ns=start, at_ns=at, values=values)
 
@@ -151,19 +154,19 @@ _POINTS = {_SUM: _counter, _HISTOGRAM: _histogram, _EXPONENTIAL: _exponential}
 
 
 def _attributes(data: memoryview, wanted: int) -> Attributes:
-    found: dict[str, Value] = {}
+    attributes: dict[str, Value] = {}
     for field, pair in fields(data):
         if field != wanted:
             continue
         key, value = "", None
-        for part, content in fields(message(pair)):
-            if part == 1:
+        for pair_field, content in fields(message(pair)):
+            if pair_field == 1:
                 key = text(content)
-            elif part == 2:
+            elif pair_field == 2:
                 value = _value(message(content), DEPTH_MAX)
-        if value is not None and len(found) < ATTRIBUTES_MAX:
-            found[key] = value
-    return found
+        if value is not None and len(attributes) < ATTRIBUTES_MAX:
+            attributes[key] = value
+    return attributes
 
 
 def _value(data: memoryview, depth: int) -> Value | None:
@@ -177,6 +180,8 @@ def _value(data: memoryview, depth: int) -> Value | None:
         if field == 4:
             return double(content)
         if field == 5 and depth:
-            inside = (_value(message(item), depth - 1) for part, item in fields(message(content)) if part == 1)
-            return tuple(value for value in inside if value is not None)
+            elements = (
+                _value(message(item), depth - 1) for array_field, item in fields(message(content)) if array_field == 1
+            )
+            return tuple(value for value in elements if value is not None)
     return None

@@ -1,4 +1,4 @@
-"""Customers' counts on their way to the ledger: as batches of the customer, numbered by the collector (shell)."""
+"""Submit customers' counts to the ledger as batches, which the collector numbers for each customer (shell)."""
 
 import asyncio
 import secrets
@@ -15,10 +15,10 @@ from fivenines_core.wire.series import Reading, Unobserved
 
 
 class Outlet:
-    """Numbers batches for each customer, so that a batch which is handed over again is known by its number.
+    """Numbers each customer's batches, so that the ledger recognises one that is submitted again.
 
-    The identity covers the way from here to the ledger. What was doubled before it came here is known only where the
-    protocol gives an identity (times of metric streams; none for datagrams).
+    This prevents duplicates only between here and the ledger. Earlier duplicates are detected only if the protocol
+    identifies its data: metric streams have timestamps, datagrams have nothing.
     """
 
     def __init__(self, writer: Writer, name: str, *, clock: Callable[[], float] = time.time) -> None:
@@ -36,16 +36,17 @@ class Outlet:
         unobserved: tuple[Unobserved, ...] = (),
         points: tuple[LastPoint, ...] = (),
     ) -> None:
-        """Durable on return, also when the caller is cancelled meanwhile and does not hear of it.
+        """Write one batch durably. The write completes even if the caller is cancelled meanwhile.
 
-        ``points``: last points of metric streams, durable together with the readings that they made.
+        ``points`` are the last points of the metric streams behind the readings, and are committed with them.
 
-        Raises :class:`collector.ledger.writer.BusyError` or :class:`collector.ledger.writer.StorageUnavailableError`: nothing was kept.
+        Raises :class:`collector.ledger.writer.BusyError` or :class:`collector.ledger.writer.StorageUnavailableError` if
+        nothing was stored.
         """
         await asyncio.shield(self._deliver(customer, zone, readings, unobserved, points))
 
     async def note(self, points: tuple[LastPoint, ...]) -> None:
-        """Last points from which nothing was counted; raises as :meth:`deliver`."""
+        """Store last points that produced no counts. Raises the same errors as :meth:`deliver`."""
         await self._writer.work(partial(Ledger.keep_points, points=points))
 
     async def _deliver(
@@ -67,15 +68,15 @@ class Outlet:
             unobserved=unobserved,
         )
         try:
-            answer = await self._writer.submit(Counted(batch, points) if points else batch)
+            result = await self._writer.submit(Counted(batch, points) if points else batch)
         except BaseException:
             self._free.setdefault(customer, []).append(number)
             raise
-        if isinstance(answer, RefusedError):
-            raise answer
+        if isinstance(result, RefusedError):
+            raise result
 
     def _number(self, customer: str) -> int:
-        """One that was not used up, or the next."""
+        """Return the sequence number of a batch that failed to be written, or else the next new one."""
         if self._free.get(customer):
             return self._free[customer].pop()
         self._used[customer] = self._used.get(customer, 0) + 1

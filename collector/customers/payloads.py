@@ -1,4 +1,4 @@
-"""Bodies of metric requests: unpacked and read, with limits on everything that they could make large (pure)."""
+"""Decompress and parse the bodies of OTLP and remote-write requests, with limits on their size (pure)."""
 
 import zlib
 from collections.abc import Iterator
@@ -9,7 +9,7 @@ from collector.customers.protobuf import varint
 
 INFLATED_BYTES_MAX = 16 * 1024 * 1024
 JSON_BYTES_MAX = 1024 * 1024
-"""JSON becomes many times its size in memory before anything can be counted."""
+"""A lower limit for JSON, which takes many times its size in memory before anything can be counted."""
 VERSION_1 = "prometheus.WriteRequest"
 PROTOBUF, JSON = "application/x-protobuf", "application/json"
 
@@ -17,7 +17,7 @@ Series = tuple[remote_write.Labels, tuple[remote_write.Sample, ...]]
 
 
 class NotTakenError(Exception):
-    """A request that is not taken: its status, a short word, and more for people."""
+    """A rejected request, with its HTTP status, a short reason code and a human-readable detail."""
 
     def __init__(self, status: int, reason: str, detail: str) -> None:
         super().__init__(detail)
@@ -25,7 +25,7 @@ class NotTakenError(Exception):
 
 
 def read_otlp(body: bytes, kind: str, encoding: str) -> list[otlp.Metric]:
-    """The metrics in an OTLP request; raises :class:`NotTakenError`."""
+    """Parse the metrics of an OTLP request. Raises :class:`NotTakenError`."""
     plain = inflate(body, encoding)
     if kind == JSON and len(plain) > JSON_BYTES_MAX:
         raise NotTakenError(413, "oversized", f"JSON: at most {JSON_BYTES_MAX} bytes; send protobuf")
@@ -43,9 +43,10 @@ def read_otlp(body: bytes, kind: str, encoding: str) -> list[otlp.Metric]:
 
 
 def check_version_1(content_type: str, encoding: str) -> None:
-    """Raise :class:`NotTakenError` for remote write 2.0, whose fields have other numbers: read as 1.0 it is an empty request.
+    """Raise :class:`NotTakenError` unless the headers indicate remote write 1.0 with snappy.
 
-    Source: Remote-Write 2.0, "Protocol": ``proto=`` names the message; 415 is for a receiver that does not know it.
+    Version 2.0 numbers its fields differently, and would parse as an empty 1.0 request. Source: Remote-Write 2.0,
+    "Protocol": ``proto=`` names the message, and a receiver that does not know it responds with 415.
     """
     message = Message()
     message["Content-Type"] = content_type
@@ -56,7 +57,7 @@ def check_version_1(content_type: str, encoding: str) -> None:
 
 
 def read_series(body: bytes) -> list[Series]:
-    """The series in a remote-write request; raises :class:`NotTakenError`."""
+    """Parse the series of a remote-write request. Raises :class:`NotTakenError`."""
     try:
         return list(_bounded(remote_write.read(unsnap(body))))
     except (ValueError, OverflowError) as error:
@@ -65,15 +66,15 @@ def read_series(body: bytes) -> list[Series]:
 
 def _bounded(series: Iterator[Series]) -> Iterator[Series]:
     count = 0
-    for one in series:
-        count += len(one[1])
+    for time_series in series:
+        count += len(time_series[1])
         if count > otlp.POINTS_MAX:
             raise NotTakenError(413, "too_many_points", f"at most {otlp.POINTS_MAX} samples")
-        yield one
+        yield time_series
 
 
 def inflate(body: bytes, encoding: str) -> bytes:
-    """``body`` without its gzip, if it has one."""
+    """Decompress ``body`` if its encoding is gzip."""
     if encoding == "identity":
         return body
     if encoding != "gzip":
@@ -91,7 +92,7 @@ def inflate(body: bytes, encoding: str) -> bytes:
 
 
 def unsnap(body: bytes) -> bytes:
-    """A snappy block says its size in front."""
+    """Decompress a snappy block, after checking the uncompressed size in its header."""
     import pyarrow as pa  # noqa: PLC0415 (30 MB that few collectors need)
 
     try:

@@ -1,7 +1,7 @@
-"""Protocol Buffers' wire format, read with limits, for the few messages that arrive here (pure).
+"""A minimal, bounds-checked reader of the Protocol Buffers wire format, for OTLP and remote-write requests (pure).
 
-Source: https://protobuf.dev/programming-guides/encoding/. A message is walked once and only fields that are wanted are looked
-into, so that no schema compiler, no generated code and no second runtime is needed.
+Source: https://protobuf.dev/programming-guides/encoding/. A message is scanned once and only the needed fields are
+decoded, so there is no need for a schema compiler, generated code or a protobuf runtime.
 """
 
 import struct
@@ -12,15 +12,15 @@ _F64, _U64, _I64 = struct.Struct("<d"), struct.Struct("<Q"), struct.Struct("<q")
 _SIZES = {FIXED64: 8, FIXED32: 4}
 
 Field = tuple[int, int | memoryview]
-"""Number, and the value: an integer (varint) or the bytes (all other kinds)."""
+"""A field's number and value: an integer for a varint, or the bytes for any other wire type."""
 
 
 class ProtobufError(ValueError):
-    """Not a message; the text says why."""
+    """The bytes are not a valid protobuf message."""
 
 
 def varint(data: memoryview, at: int) -> tuple[int, int]:
-    """The integer at ``at``, and where it ends."""
+    """Decode the varint at offset ``at``, and return it with the offset after it."""
     value = shift = 0
     while True:
         if at >= len(data) or shift > 63:
@@ -34,7 +34,7 @@ def varint(data: memoryview, at: int) -> tuple[int, int]:
 
 
 def fields(data: memoryview) -> Iterator[Field]:
-    """The fields of a message in order; raises :class:`ProtobufError` where it is damaged."""
+    """Yield a message's fields in order. Raise :class:`ProtobufError` on reaching malformed data."""
     at = 0
     while at < len(data):
         tag, at = varint(data, at)
@@ -58,14 +58,14 @@ def fields(data: memoryview) -> Iterator[Field]:
 
 
 def message(value: int | memoryview) -> memoryview:
-    """The bytes of a length-delimited field; raises :class:`ProtobufError` when it is an integer."""
+    """Return the bytes of a length-delimited field. Raise :class:`ProtobufError` if the field is an integer."""
     if isinstance(value, int):
         raise ProtobufError("an integer where bytes are needed")
     return value
 
 
 def text(value: int | memoryview) -> str:
-    """A string field."""
+    """Decode a string field."""
     try:
         return str(message(value), "utf-8")
     except UnicodeDecodeError as error:
@@ -73,42 +73,42 @@ def text(value: int | memoryview) -> str:
 
 
 def number(value: int | memoryview) -> int:
-    """A varint field."""
+    """Decode an unsigned varint field."""
     if not isinstance(value, int):
         raise ProtobufError("bytes where an integer is needed")
     return value
 
 
 def signed(value: int | memoryview) -> int:
-    """An ``int64`` or ``int32`` field."""
-    found = number(value)
-    return found - (1 << 64) if found >= 1 << 63 else found
+    """Decode an ``int64`` or ``int32`` field."""
+    unsigned = number(value)
+    return unsigned - (1 << 64) if unsigned >= 1 << 63 else unsigned
 
 
 def double(value: int | memoryview) -> float:
-    """A ``double`` field."""
+    """Decode a ``double`` field."""
     return float(_unpack(_F64, value))
 
 
 def fixed64(value: int | memoryview) -> int:
-    """A ``fixed64`` field."""
+    """Decode a ``fixed64`` field."""
     return int(_unpack(_U64, value))
 
 
 def sfixed64(value: int | memoryview) -> int:
-    """A ``sfixed64`` field."""
+    """Decode an ``sfixed64`` field."""
     return int(_unpack(_I64, value))
 
 
 def _unpack(kind: struct.Struct, value: int | memoryview) -> int | float:
     if isinstance(value, int) or len(value) != kind.size:
         raise ProtobufError("eight bytes are needed")
-    found: int | float = kind.unpack(value)[0]
-    return found
+    unpacked: int | float = kind.unpack(value)[0]
+    return unpacked
 
 
 def packed(kind: str, value: int | memoryview) -> tuple[float, ...]:
-    """A packed repeated field of 8-byte values: ``Q`` (fixed64) or ``d`` (double); one value when it is not packed."""
+    """Decode a packed field of 8-byte values, ``Q`` (fixed64) or ``d`` (double). An unpacked one is read too."""
     data = message(value)
     if len(data) % 8:
         raise ProtobufError("a list of eight-byte values is cut off")

@@ -1,4 +1,4 @@
-"""All receivers of customers' counts, put together (shell)."""
+"""Wire up the collector's receivers of customers' counts: SDK events, OTLP and remote write (shell)."""
 
 import time
 from collections.abc import Callable
@@ -17,9 +17,10 @@ from collector.ledger.writer import Writer
 
 
 class CustomerReceivers:
-    """SDK events over UDP; metrics as routes of the collector's HTTP server, behind its token.
+    """The UDP server for SDK events, and the metric endpoints on the collector's token-protected HTTP server.
 
-    ``ledger``: knows which points of metric streams an earlier life has counted, and whose SDK events it has heard.
+    ``ledger`` supplies the state of the previous process run: the last counted point of each metric stream, and the
+    customers whose SDK events it received.
     """
 
     def __init__(
@@ -38,14 +39,14 @@ class CustomerReceivers:
             reception,
             Outlet(writer, "metrics", clock=clock),
             body_seconds=config.request_seconds,
-            known=ledger.last_points(2 * config.customers.streams_max),  # streams, and what they are of
+            known=ledger.last_points(2 * config.customers.streams_max),  # streams and their sources
         )
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Those of the metrics."""
+        """Register the metric endpoints."""
         self.metrics.add_routes(router)
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Run the SDK event server until cancelled. Return at once if it has no port configured."""
         if self._config.csm_port:
             await self.csm.run()

@@ -1,4 +1,4 @@
-"""What all receivers of customers' counts work with: one directory, one set of metrics, one clock (shell)."""
+"""The state shared by all receivers of customers' counts: customer directory, Prometheus metrics and clock (shell)."""
 
 import time
 from collections.abc import Callable
@@ -13,7 +13,7 @@ from collector.ingest.batch import LATE_SECONDS
 
 
 class Figures:
-    """All metrics of this package."""
+    """The Prometheus metrics of this package."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         def counter(name: str, about: str, *labels: str) -> Counter:
@@ -39,7 +39,11 @@ class Figures:
 
 @dataclass(frozen=True, slots=True)
 class Reception:
-    """One directory and one set of figures for all receivers. ``clock``: UTC; ``late_seconds``: how old a count may be."""
+    """The dependencies that all receivers share.
+
+    ``figures`` holds the Prometheus metrics, ``clock`` returns epoch seconds, and ``late_seconds`` is the maximum age
+    of an accepted count.
+    """
 
     config: CustomersConfig
     directory: Directory
@@ -56,5 +60,5 @@ class Reception:
         late_seconds: float = LATE_SECONDS,
         clock: Callable[[], float] = time.time,
     ) -> "Reception":
-        """With nobody known but those who are configured."""
+        """Create a context whose directory knows only the configured customers."""
         return cls(config, Directory(config), Figures(registry), late_seconds, clock)

@@ -1,8 +1,8 @@
-"""Counts in a customer's program and posts them to the collector, a batch a second, on a thread of its own (shell).
+"""Count requests inside a customer's program, and post a batch a second to the collector from a thread (shell).
 
-It never raises into the program and never makes it wait: counting holds a lock for microseconds, nothing else. While no
-collector answers, counts pile up by second and series, up to a bound; what is beyond is counted and told as unobserved.
-Light to import: the standard library, and the vocabulary.
+It never raises into the program or blocks it: counting only holds a lock for microseconds. While the collector is
+unreachable, counts accumulate by second and series up to a limit; requests beyond it are reported as unobserved. The
+module is cheap to import, as it needs only the standard library and the vocabulary module.
 """
 
 import atexit
@@ -25,17 +25,17 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 logger = logging.getLogger("fivenines.customer")
 
 CELLS_MAX = 5_000
-"""Seconds × series that wait; a collector takes 10,000 readings in a batch."""
+"""The maximum number of (second, series) pairs that are buffered. A collector accepts 10,000 readings per batch."""
 FAILURES_MAX = 500
-"""Failures kept whole while they wait; beyond that they are counted only."""
+"""The maximum number of buffered failures that keep their details. Further ones are only counted."""
 CLOSE_SECONDS = 2.0
 _REFUSED_STATUS = frozenset({400, 413, 415, 422})
-"""The collector will never take this batch. Anything else says that it, or the way to it, is not ready: the same batch again."""
+"""Statuses that reject a batch permanently. After any other failure the same batch is sent again."""
 
 
 @dataclass(frozen=True, slots=True)
 class Key:
-    """What is counted together. ``endpoint``: the name that the program was given for it, if any."""
+    """The dimensions by which requests are counted. ``endpoint`` is the name configured for the endpoint, if any."""
 
     operation: OperationClass
     table: str
@@ -53,10 +53,10 @@ class _Cell:
 
 
 class Recorder:
-    """One customer's counts. Safe to use from any thread, and after a fork (the child counts for itself).
+    """Buffers and sends one customer's counts. It is thread-safe, and after a fork the child counts separately.
 
-    ``customer``: the name in figures and reports; ``collector``: its base URL; ``token``: bearer token, when it wants one;
-    ``zone``: where this program runs, "" when it does not know.
+    ``customer`` is the name shown in statistics and reports, ``collector`` the collector's base URL, ``token`` its
+    bearer token if it needs one, and ``zone`` the zone this program runs in ("" if unknown).
     """
 
     def __init__(
@@ -71,11 +71,11 @@ class Recorder:
         self._begin()
         atexit.register(self.close)
         if hasattr(os, "register_at_fork"):
-            me = weakref.ref(self)
-            os.register_at_fork(after_in_child=lambda: _begin_again(me()))
+            weak_self = weakref.ref(self)
+            os.register_at_fork(after_in_child=lambda: _begin_again(weak_self()))
 
     def _begin(self) -> None:
-        """A new life: nothing counted, nothing sent, no thread yet."""
+        """Start with empty counts, a new boot id and no thread."""
         self._lock = threading.Lock()
         self._wake = threading.Event()
         self._cells: dict[tuple[int, Key], _Cell] = {}
@@ -92,7 +92,7 @@ class Recorder:
     def count(
         self, key: Key, at: float, outcome: Outcome, latency_ms: float | None = None, failure: Observation | None = None
     ) -> None:
-        """Count one attempt or call that began ``at`` (UTC epoch seconds)."""
+        """Count one attempt or call that began at ``at`` (UTC epoch seconds)."""
         with self._lock:
             cell = self._cells.get((int(at), key))
             if cell is None:
@@ -112,7 +112,7 @@ class Recorder:
                 self._thread.start()
 
     def close(self, seconds: float = CLOSE_SECONDS) -> None:
-        """Send what is there, for at most ``seconds``. Called at the program's end by itself."""
+        """Send the remaining counts, waiting at most ``seconds``. This is called automatically at exit."""
         with self._lock:
             self._closing, thread = True, self._thread
         self._wake.set()
@@ -123,15 +123,15 @@ class Recorder:
 
     def _run(self) -> None:
         while True:
-            ends = self._wake.wait(self._seconds)
+            is_closing = self._wake.wait(self._seconds)
             try:
                 done = self._send()
             except Exception:
                 logger.debug("counts were not sent", exc_info=True)
                 done = False
-            if ends and (done or self._idle()):
+            if is_closing and (done or self._idle()):
                 return
-            if ends:
+            if is_closing:
                 time.sleep(0.05)
 
     def _idle(self) -> bool:
@@ -139,7 +139,7 @@ class Recorder:
             return not self._cells and self._in_flight is None
 
     def _send(self) -> bool:
-        """Everything counted so far; False when the collector did not take it."""
+        """Send everything counted so far. Return False if a batch has to be retried."""
         while True:
             if self._in_flight is None:
                 self._in_flight = self._pack()
@@ -183,25 +183,25 @@ class Recorder:
         return {"series": series, "at": at, "counts": cell.counts, "latency": cell.latency, "failures": failures}
 
     def _post(self, body: bytes) -> bool:
-        """Whether this batch is done with: taken, or refused for good."""
-        kind = http.client.HTTPSConnection if self._url.scheme == "https" else http.client.HTTPConnection
-        connection = kind(self._url.hostname or "", self._url.port, timeout=5.0)
+        """Post a batch. Return True if it needs no retry, having been accepted or permanently rejected."""
+        connection_class = http.client.HTTPSConnection if self._url.scheme == "https" else http.client.HTTPConnection
+        connection = connection_class(self._url.hostname or "", self._url.port, timeout=5.0)
         try:
             connection.request("POST", f"{self._url.path.rstrip('/')}/v1/batches", body, self._headers)
-            answer = connection.getresponse()
-            detail = answer.read(300)
+            response = connection.getresponse()
+            detail = response.read(300)
         except (OSError, http.client.HTTPException):
             return False
         finally:
             connection.close()
-        if answer.status in _REFUSED_STATUS:
+        if response.status in _REFUSED_STATUS:
             self.refused += 1
-            logger.warning("the collector refused counts of %s: %d %r", self._customer, answer.status, detail)
-        return answer.status == 200 or answer.status in _REFUSED_STATUS
+            logger.warning("the collector refused counts of %s: %d %r", self._customer, response.status, detail)
+        return response.status == 200 or response.status in _REFUSED_STATUS
 
 
 def _begin_again(recorder: Recorder | None) -> None:
-    """In the child of a fork: what the parent had counted is the parent's to tell."""
+    """Reset the recorder in a forked child, since the parent reports the counts from before the fork."""
     if recorder is not None:
         recorder._begin()
 

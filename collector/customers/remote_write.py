@@ -1,7 +1,7 @@
-"""Prometheus remote write 1.0, in: which counters count for whom (pure).
+"""Decode incoming Prometheus remote write 1.0, and map the configured counters to customers and outcomes (pure).
 
-Source: the remote-write specification 1.0 and ``prompb/types.proto``. Samples of a series come in order of time and come again
-when a sender retries; the protocol gives them no other identity than series and time.
+Source: the remote-write specification 1.0 and ``prompb/types.proto``. A series' samples arrive in time order, and
+arrive again when a sender retries. Only series and timestamp identify a sample.
 """
 
 import struct
@@ -20,41 +20,41 @@ SERIES_MAX = 50_000
 LABELS_MAX = 64
 SAMPLES_MAX = 10_000
 STALE = struct.pack("<Q", 0x7FF0000000000002)
-"""The NaN that says that a series has ended, as a sample's bytes."""
+"""The bytes of the staleness marker, a special NaN that ends a series."""
 
 TYPE = "__type__"
-"""The label that Prometheus has for a metric's type, where it adds one."""
+"""The label in which Prometheus may give a metric's type."""
 GAUGE = 2
-"""``MetricMetadata.MetricType`` of ``prompb/types.proto``; Prometheus tells it once a minute."""
+"""The gauge value of ``MetricMetadata.MetricType`` in ``prompb/types.proto``. Prometheus sends it once a minute."""
 
 START = "process_start_time_seconds"
-"""A gauge of every instrumented program: when it is sent along, its counters are known to have begun at nought then.
+"""The gauge that gives an instrumented program's start time, when its counters are known to have been zero.
 
-It has the labels of its target, and no others: so has each of the program's series, beside its own.
+It carries only its target's labels, which each of the program's other series has in addition to its own.
 """
 STARTS_MAX = 10_000
 TARGETS_MAX = 100
-"""Programs that have job and instance in common: those of several clusters."""
+"""The maximum number of programs with the same job and instance, as happens across several clusters."""
 SETTLES_NS = 120 * 10**9
-"""After a first contact, a program's series may arrive one after the other for so long."""
+"""The time after first contact during which a program's existing series may still be arriving."""
 
 Labels = Mapping[str, str]
 Target = tuple[tuple[str, str], ...]
-"""Labels that a program's series have in common, in order."""
+"""The sorted labels that all series of one program share."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sample:
-    """``value`` None: the series has ended (a staleness marker)."""
+    """One sample of a series. ``value`` is None for a staleness marker, which ends the series."""
 
     at_ms: int
     value: float | None
 
 
 def read(body: bytes) -> Iterator[tuple[Labels, tuple[Sample, ...]]]:
-    """The series of a ``WriteRequest``, uncompressed; raises :class:`ProtobufError`.
+    """Yield the series of an uncompressed ``WriteRequest``. Raises :class:`ProtobufError`.
 
-    What it says of a metric's type is a series without samples, with the label :data:`TYPE`.
+    Metadata that declares a gauge is yielded as a series without samples, with the label :data:`TYPE`.
     """
     count = 0
     for field, value in fields(memoryview(body)):
@@ -64,9 +64,9 @@ def read(body: bytes) -> Iterator[tuple[Labels, tuple[Sample, ...]]]:
                 raise ProtobufError(f"more than {SERIES_MAX} series")
             yield _series(message(value))
         elif field == 3:
-            said = dict(fields(message(value)))
-            if said.get(1) == GAUGE:
-                yield {"__name__": text(said.get(2, memoryview(b""))), TYPE: "gauge"}, ()
+            metadata = dict(fields(message(value)))
+            if metadata.get(1) == GAUGE:
+                yield {"__name__": text(metadata.get(2, memoryview(b""))), TYPE: "gauge"}, ()
 
 
 def _series(data: memoryview) -> tuple[Labels, tuple[Sample, ...]]:
@@ -74,7 +74,9 @@ def _series(data: memoryview) -> tuple[Labels, tuple[Sample, ...]]:
     samples = []
     for field, value in fields(data):
         if field == 1:
-            pair = {part: text(word) for part, word in fields(message(value)) if part in (1, 2)}
+            pair = {
+                label_field: text(content) for label_field, content in fields(message(value)) if label_field in (1, 2)
+            }
             labels[pair.get(1, "")] = pair.get(2, "")
             if len(labels) > LABELS_MAX:
                 raise ProtobufError(f"more than {LABELS_MAX} labels")
@@ -87,16 +89,16 @@ def _series(data: memoryview) -> tuple[Labels, tuple[Sample, ...]]:
 
 def _sample(data: memoryview) -> Sample:
     at, value, ended = 0, 0.0, False
-    for field, found in fields(data):
+    for field, content in fields(data):
         if field == 1:
-            value, ended = double(found), bytes(message(found)) == STALE
+            value, ended = double(content), bytes(message(content)) == STALE
         elif field == 2:
-            at = signed(found)
+            at = signed(content)
     return Sample(at, None if ended else value)
 
 
 class Rules:
-    """The configured counters, by metric; and when the programs behind them began."""
+    """Applies the configured counter rules to incoming series, and tracks the start times of their programs."""
 
     def __init__(self, config: CustomersConfig) -> None:
         self._rules = {rule.metric: rule for rule in config.counters}
@@ -105,12 +107,12 @@ class Rules:
             rule.metric: self._replica_labels | {rule.table_label, rule.operation_label, rule.outcome_label}
             for rule in config.counters
         }
-        """By metric: labels that differ from request to request, and those by which a pair of Prometheus servers differs."""
+        """By metric, the labels that vary between requests or between the Prometheus servers of a redundant pair."""
         self._starts: dict[tuple[str, str], dict[Target, int]] = {}
         self._gauges: set[str] = set()
 
     def meaning_of(self, labels: Labels) -> Meaning | str:
-        """What a series counts, or why it is not taken: ``other_metric``, ``not_a_counter``."""
+        """Return the dimensions that a series counts, or the reason to skip it: ``other_metric``, ``not_a_counter``."""
         rule = self._rules.get(labels.get("__name__", ""))
         if rule is None:
             return "other_metric"
@@ -126,7 +128,7 @@ class Rules:
         )
 
     def learn(self, labels: Labels, samples: tuple[Sample, ...]) -> None:
-        """Note when a program began, or that a metric is a gauge, if this is the series that says so."""
+        """Record a program's start time, or that a metric is a gauge, if this series carries that information."""
         if labels.get(TYPE) == "gauge" and labels.get("__name__") in self._rules:
             self._gauges.add(labels["__name__"])
         if labels.get("__name__") == START and samples and samples[-1].value is not None:
@@ -140,14 +142,14 @@ class Rules:
             )
 
     def point_of(self, labels: Labels, sample: Sample) -> Point | str:
-        """The point of its stream; or ``stale``, ``not_a_count``."""
+        """Convert a sample to a point of its stream, or return the reason to skip it: ``stale``, ``not_a_count``."""
         if sample.value is None:
             return "stale"
         if not isfinite(sample.value) or not 0 <= sample.value < 2**63:
             return "not_a_count"
         name = labels["__name__"]
         starts = self._starts.get(_instance_of(labels), {})
-        targets = (one for one in starts if all(labels.get(label) == word for label, word in one))
+        targets = (target for target in starts if all(labels.get(label) == value for label, value in target))
         return Point(
             stream=_pairs(labels, self._replica_labels),
             source=_pairs(labels, self._asked[name]),
@@ -167,10 +169,10 @@ def _instance_of(labels: Labels) -> tuple[str, str]:
     return labels.get("job", ""), labels.get("instance", "")
 
 
-def _outcome(word: str, rule: CounterRule) -> Outcome | None:
-    if word in rule.outcomes:
-        return rule.outcomes[word]
-    if word in frozenset(Outcome):
-        return Outcome(word)
-    status = status_of(word)
-    return outcome_of_code(word) if status is None else outcome_of(status, None, None)[0]
+def _outcome(label_value: str, rule: CounterRule) -> Outcome | None:
+    if label_value in rule.outcomes:
+        return rule.outcomes[label_value]
+    if label_value in frozenset(Outcome):
+        return Outcome(label_value)
+    status = status_of(label_value)
+    return outcome_of_code(label_value) if status is None else outcome_of(status, None, None)[0]

@@ -1,12 +1,13 @@
-"""From metric streams to what happened: growth of cumulative counters, deltas once each (pure).
+"""Turn metric points into increments: the increase of cumulative counters, and each delta exactly once (pure).
 
-A stream is one combination of a metric's name and labels. Points come again (a sender retries) and late: what is not newer than
-the newest point that was counted is ``repeated``. The last points are written down in one transaction with what was counted
-from them (:class:`collector.ingest.submission.Counted`), so that a collector that starts again goes on where its ledger ends.
+A stream is one combination of metric name and labels. Points can be resent or late, so a point that is no newer than
+the last counted one is ``repeated``. Each stream's last point is committed in the same transaction as its counts
+(:class:`collector.ingest.submission.Counted`), so a restarted collector resumes where its ledger ends.
 
-The hard question is what a stream's first value means: the past of a program that has long been running, or the first failure of
-one that we know. It counts only if all of it has happened under our eyes. Sources: the OpenTelemetry specification's metrics data
-model, "Single-Writer" and "Resets and Gaps"; Grafana Mimir, "Configure high-availability deduplication".
+A stream's first value is ambiguous: it may be the history of a long-running program, or the first failure of a program
+that is already known. It is counted only if all of it accrued while the collector was watching; otherwise it is a
+baseline. Sources: the OpenTelemetry metrics data model, "Single-Writer" and "Resets and Gaps"; Grafana Mimir,
+"Configure high-availability deduplication".
 """
 
 from collections.abc import Hashable, Iterable
@@ -20,31 +21,33 @@ Values = tuple[int, ...]
 
 SECOND_NS = 10**9
 FORGET_NS = 3_600 * SECOND_NS
-"""A stream that was silent for so long may make room for another one."""
+"""A stream that has been silent this long may be evicted to make room for another."""
 KEPT_NS = 86_400 * SECOND_NS
-"""Streams that were silent for longer are not gone on with: what they grew by belongs to no time that we could name."""
+"""Streams silent for longer are not resumed after a restart, since their increase cannot be assigned to a time."""
 YOUNG_NS = 600 * SECOND_NS
-"""A program is heard of so soon after its start: it exports every few minutes, or is scraped."""
+"""The time after its start within which a program first reports, since it exports or is scraped every few minutes."""
 REPLICA_SILENT_NS = 60 * SECOND_NS
-"""When the observer that is followed has been silent for so long, another one takes its place."""
+"""If the replica being followed is silent this long, another replica takes over."""
 LOWER_NS = 60 * SECOND_NS
-"""So long a counter that has fallen a little is given to rise again."""
+"""The time that a counter which has dropped slightly is given to recover."""
 FEW = 10
-"""A counter below this that falls is taken for a restarted one, however little it falls: a first failure counts."""
+"""Below this value any drop of a counter is treated as a restart, so that a first failure is counted."""
 WRITTEN_NS = 3_600 * SECOND_NS
-"""A last point is written down this often even if nothing grows, so that the ledger does not take its stream for silent."""
+"""A last point is stored this often even without an increase, so that the ledger does not see its stream as silent."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Point:
-    """``values`` of a stream at ``at_ns`` (UTC nanoseconds); all are counts that only grow, until a reset.
+    """The ``values`` of a stream at ``at_ns`` (epoch nanoseconds). They are counts that only grow until a reset.
 
-    ``start_ns``: since when they are counted, 0 when it is not said. ``is_unbroken``: the start is a part of ``stream``, so that a
-    lower value is no reset but another program's that uses the same name. ``delta``: values since the last point, not since the start.
-
-    ``source``: what a program's streams have in common that differ only in what was asked and what came of it. A stream that
-    appears ``settles_ns`` after the first one of its source began at nought. ``replica``: which of several observers of one program
-    says it. ``former``: what older ledgers call the stream.
+    * ``start_ns``: the time from which they count, or 0 if not given.
+    * ``is_unbroken``: the start time is part of ``stream``, so a lower value is not a reset but comes from another
+      program with the same name.
+    * ``delta``: the values count from the previous point, not from the start.
+    * ``source``: the identity shared by a program's streams that differ only in request and outcome labels.
+    * ``settles_ns``: a stream that appears this long after its source's first stream is known to have begun at zero.
+    * ``replica``: the sender, where several observers report on one program.
+    * ``former``: the stream's identity in older ledgers.
     """
 
     stream: Hashable
@@ -60,7 +63,7 @@ class Point:
 
 
 def digest_of(stream: Hashable) -> bytes:
-    """16 bytes that stand for a stream: its labels would fill the memory and the ledger."""
+    """Return a 16-byte digest of a stream's identity. Its full labels would take too much memory and ledger space."""
     return blake2b(repr(stream).encode("utf-8", "surrogatepass"), digest_size=16).digest()
 
 
@@ -70,20 +73,21 @@ def _digest_of_source(source: Hashable) -> bytes:
 
 
 class Streams:
-    """Remembers the last point of each stream, and since when each source is known. ``known``: those of an earlier life, oldest first.
+    """Tracks the last point of each stream, and the time since which each source has been known.
 
-    ``unwritten``: what is to be written down although nothing was counted from it; whoever has done so clears it.
+    ``known`` holds the points of an earlier process run, oldest first. ``unwritten`` collects points that must be
+    stored although they produced no counts; the caller clears it after storing them.
     """
 
     def __init__(self, most: int, *, born_ns: int, known: Iterable[LastPoint] = ()) -> None:
-        known = [one for one in known if one.at_ns > born_ns - KEPT_NS]
+        known = [point for point in known if point.at_ns > born_ns - KEPT_NS]
         self._most = most
-        self._last = {one.stream: one for one in known if one.values}
-        self._sources = {one.stream: one for one in known if not one.values}
-        """Written as points without values; their start is the time since which a new stream of theirs begins at nought."""
+        self._last = {point.stream: point for point in known if point.values}
+        self._sources = {point.stream: point for point in known if not point.values}
+        """Stored as points without values, whose start is the time after which new streams begin at zero."""
         self._born_ns = born_ns
         self._away_ns = known[-1].at_ns if known else born_ns
-        """From then until we were born nobody listened."""
+        """No collector was listening between this time and the start of this process."""
         self._first_ns = known[0].at_ns if known else born_ns
         self._followed: dict[bytes, str] = {}
         self.unwritten: list[LastPoint] = []
@@ -92,9 +96,11 @@ class Streams:
         return len(self._last)
 
     def grown(self, point: Point) -> Values | str:
-        """What the point adds; or why nothing: ``repeated``, ``baseline``, ``too_many_streams``."""
+        """Record a point and return its increase, or a code: ``repeated``, ``baseline``, ``too_many_streams``."""
         stream = digest_of(point.stream)
-        last = self._last.pop(stream, None) or self._inherited(point)  # to the end: the order is that of the last point
+        last = self._last.pop(stream, None) or self._inherited(
+            point
+        )  # reinserted last, so the order is by latest point
         if last is None and not self._has_room(point.at_ns):
             return "too_many_streams"
         settled_ns = 0 if point.delta else self._settled(point)
@@ -107,21 +113,21 @@ class Streams:
         if last is not None and growth is None and not _stays_lower(last, point):
             self._last[stream] = last
             return "repeated"
-        taken = self._last[stream] = LastPoint(stream, point.at_ns, point.start_ns, point.values)
+        accepted = self._last[stream] = LastPoint(stream, point.at_ns, point.start_ns, point.values)
         if point.replica:
             self._followed[stream] = point.replica
         if growth is None or (last is not None and last.at_ns // WRITTEN_NS != point.at_ns // WRITTEN_NS):
-            self.unwritten.append(taken)
+            self.unwritten.append(accepted)
         return "baseline" if growth is None else growth
 
     def newest(self) -> LastPoint:
-        """The point that was taken last, to be written down with what it added."""
+        """Return the most recently accepted point, which is to be stored with its increase."""
         return next(reversed(self._last.values()))
 
     def _is_news(self, point: Point, settled_ns: int) -> bool:
-        """Whether everything that a new stream has counted happened under our eyes."""
+        """Return True if everything that a new stream has counted accrued while the collector was watching."""
         if point.start_ns == point.at_ns:
-            return False  # OpenTelemetry's sign that a sequence is resumed, and nobody knows since when it counts
+            return False  # in OpenTelemetry this marks a resumed sequence with an unknown start
         if point.at_ns > settled_ns:
             return True
         self._first_ns = min(self._first_ns, point.at_ns)
@@ -129,7 +135,7 @@ class Streams:
         return point.start_ns > self._first_ns and point.at_ns - began_ns <= YOUNG_NS
 
     def _settled(self, point: Point) -> int:
-        """Since when a new stream of the point's source begins at nought."""
+        """Return the time after which a new stream of the point's source is known to begin at zero."""
         source = _digest_of_source(point.source)
         known = self._sources.get(source)
         if known is None or known.at_ns // WRITTEN_NS < point.at_ns // WRITTEN_NS:
@@ -142,15 +148,18 @@ class Streams:
         return known.start_ns
 
     def _is_followed(self, stream: bytes, point: Point, last: LastPoint) -> bool:
-        """Two observers see a counter at slightly different times: one after the other, their values would go up and down."""
+        """Return True if the point comes from the replica being followed, or that replica has gone silent.
+
+        Two replicas read a counter at slightly different times, so their interleaved values would go up and down.
+        """
         is_followed = not point.replica or self._followed.get(stream) == point.replica
         return is_followed or point.at_ns > last.at_ns + REPLICA_SILENT_NS
 
     def _inherited(self, point: Point) -> LastPoint | None:
-        """The last point of the same sequence under the name that an older ledger has for it."""
+        """Remove and return the last point of the same sequence that is stored under its identity in older ledgers."""
         former = digest_of(point.former) if point.former else b""
-        found = self._last.get(former)
-        if found is None or not (point.delta or found.start_ns == point.start_ns):
+        legacy = self._last.get(former)
+        if legacy is None or not (point.delta or legacy.start_ns == point.start_ns):
             return None
         return self._last.pop(former)
 
@@ -166,25 +175,26 @@ class Streams:
 
 
 def _difference(last: LastPoint, point: Point) -> Values | None:
-    """Growth, None if there is none; after a restart all that is there has grown since."""
+    """Return the increase since ``last``, or None if the counter dropped. After a restart, the full values count."""
     if not point.is_unbroken and _has_restarted(last, point):
         return point.values
-    more = tuple(now - before for now, before in zip(point.values, last.values, strict=False))
-    if more[0] < 0:
+    increase = tuple(now - before for now, before in zip(point.values, last.values, strict=False))
+    if increase[0] < 0:
         return None
-    is_whole = len(last.values) == len(point.values) and min(more) >= 0
-    return more if is_whole else more[:1]
+    buckets_consistent = len(last.values) == len(point.values) and min(increase) >= 0
+    return increase if buckets_consistent else increase[:1]
 
 
 def _has_restarted(last: LastPoint, point: Point) -> bool:
-    """Its start says so, or its fall: that of a sum which has lost a part, or was rounded otherwise, stops half-way.
+    """Return True if a newer start time or a large drop shows that the counter restarted.
 
-    A program's clock may be ahead of ours: a start in our future is a restart only once.
+    A drop by half or less is attributed to rounding, or to a sum that lost one of its terms. The program's clock may
+    run ahead, so a start time in the future counts as a restart only once.
     """
     before, now = last.values[0], point.values[0]
     return point.start_ns > max(last.at_ns, last.start_ns) or now < (before if before < FEW else before / 2)
 
 
 def _stays_lower(last: LastPoint, point: Point) -> bool:
-    """Whether a counter that fell without a restart goes on from where it is: not at once, it may rise again to what was counted."""
+    """Return True if a counter has stayed below its last value long enough for the lower value to be the baseline."""
     return not point.is_unbroken and point.at_ns > last.at_ns + LOWER_NS

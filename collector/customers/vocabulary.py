@@ -1,8 +1,8 @@
-"""What an SDK saw, in our words: its operation's class, its outcome and a reason (pure; standard library only).
+"""Classify SDK API names, statuses and errors as operation classes and outcomes (pure; standard library only).
 
-Sources: ``botocore/retryhandler.py`` and ``retries/standard.py`` (codes that are throttles, exceptions that are transient),
-and the API reference of DynamoDB (operations, "Common Error Types"). A customer's request may well be wrong, so a 4xx is the customer's fault
-and excluded, as the store's own servers count it.
+Sources: ``botocore/retryhandler.py`` and ``retries/standard.py`` (throttling codes, transient exceptions), and the
+DynamoDB API reference (operations, "Common Error Types"). A customer's request can be invalid, so a 4xx counts as a
+customer fault and is excluded from availability, as it is on the store's own servers.
 """
 
 import re
@@ -26,8 +26,10 @@ OPERATIONS: dict[str, OperationClass] = {
     "TransactWriteItems": OperationClass.TRANSACTION,
     "ExecuteTransaction": OperationClass.TRANSACTION,
 }
-"""What is not here is the control plane. A ``GetItem`` is an eventual read unless someone knows better: that is AWS's default."""
-_LABELS = {api.lower(): one for api, one in OPERATIONS.items()} | {one.replace("_", ""): one for one in OperationClass}
+"""Data-plane APIs; all others are control plane. ``GetItem`` defaults to an eventual read, as it does in AWS."""
+_LABELS = {api.lower(): operation for api, operation in OPERATIONS.items()} | {
+    operation.replace("_", ""): operation for operation in OperationClass
+}
 
 THROTTLES = frozenset(
     {
@@ -80,11 +82,11 @@ _FAULTS: dict[str, Outcome] = {
     ),
     **dict.fromkeys(("InternalFailure", "InternalServerError", "ServiceUnavailable"), Outcome.SERVER_FAULT),
 }
-"""What a code says when no status comes with it."""
+"""The outcome that an error code implies when there is no HTTP status."""
 _ANSWERED = frozenset(
     {"AmazonDynamoDBException", "AmazonServiceException", "AwsServiceException", "ClientError", "DynamoDbException"}
 )
-"""Classes for all errors that a service answers and an SDK has no class for: anybody's fault."""
+"""The SDKs' catch-all classes for error responses. They do not show which side is at fault."""
 
 _WRONG = ("checksum", "responseparser", "crc")
 _NEVER_SENT = (
@@ -97,25 +99,25 @@ _NEVER_SENT = (
     "token",
     "sso",
 )
-"""Exceptions of an SDK that has not asked anybody: the program, or its configuration, is to blame."""
+"""Substrings of SDK exceptions raised before anything is sent. The program or its configuration is at fault."""
 
 
 def operation_of(api: str, *, strong: bool | None = None) -> OperationClass:
-    """The class of an API's name; ``strong``: whether a read asked for consistency, as far as it is known."""
+    """Return the operation class of an API name. ``strong`` is True for a read known to be strongly consistent."""
     known = OPERATIONS.get(api, OperationClass.CONTROL)
     return OperationClass.STRONG_READ if strong and known is OperationClass.EVENTUAL_READ else known
 
 
-def operation_of_label(word: str) -> OperationClass:
-    """The class that a metric's label names: ours or an API's, in any case (``Write``, ``putItem``, ``put_item``)."""
-    return _LABELS.get(re.sub(r"[\W_]", "", word).lower(), OperationClass.CONTROL) if word else OperationClass.CHECK
+def operation_of_label(label: str) -> OperationClass:
+    """Return the operation class that a label names, directly or by API, in any spelling (``Write``, ``put_item``)."""
+    return _LABELS.get(re.sub(r"[\W_]", "", label).lower(), OperationClass.CONTROL) if label else OperationClass.CHECK
 
 
 def outcome_of(status: int | None, code: str | None, exception: str | None) -> tuple[Outcome, str]:
-    """What came of an attempt or call, and the reason.
+    """Return the outcome of an attempt or call, and its reason.
 
-    ``status``: of the answer; ``code``: the service's error code; ``exception``: the class name of the SDK's own error. When
-    none of the three is known, nothing was sent: the customer's side gave up before.
+    ``status`` is the HTTP status, ``code`` the service's error code, and ``exception`` the class name of the SDK's own
+    error. If all three are missing, the client gave up before sending anything.
     """
     code = code and name_of(code)
     if code in THROTTLES or status == 429:
@@ -134,46 +136,46 @@ def outcome_of(status: int | None, code: str | None, exception: str | None) -> t
 
 
 def name_of(error: str) -> str:
-    """An error's name without its package, module or namespace: ``…services.dynamodb.model.X``, ``…v20120810#X``, ``Errors::X``."""
+    """Strip the package or namespace from an error name: ``…dynamodb.model.X``, ``…v20120810#X``, ``Errors::X``."""
     return re.split(r"[.#:$/\\]", error)[-1]
 
 
 def outcome_of_code(code: str) -> Outcome | None:
-    """What the service's error code says alone; classes that are named after a code end in ``Exception``."""
+    """Return the outcome for a service error code, or a class named after one with ``Exception`` added, if known."""
     name = name_of(code)
     return _FAULTS.get(name) or _FAULTS.get(name.removesuffix("Exception"))
 
 
 def outcome_of_error(error: str) -> Outcome | None:
-    """What an error's code or class says alone; None: the service has answered, and nobody knows what."""
+    """Return the outcome for an error code or class name, or None for an error response of unknown kind."""
     if name_of(error) in _ANSWERED:
         return None
     return outcome_of_code(error) or _of_exception(error)[0]
 
 
-def status_of(word: object) -> int | None:
-    """An HTTP status, as a number or as text, also as a class (``5xx``); None: it is none."""
-    digits = str(word).lower().replace("xx", "00")
+def status_of(value: object) -> int | None:
+    """Parse an HTTP status from a number, text or a class such as ``5xx``. Return None if it is not a status."""
+    digits = str(value).lower().replace("xx", "00")
     return int(digits) if re.fullmatch("[1-5][0-9][0-9]", digits) else None
 
 
 def _of_exception(name: str) -> tuple[Outcome, str]:
-    word = name_of(name).lower()
+    lowered = name_of(name).lower()
     reason = name_of(name)[:64]
-    if "timeout" in word or "timedout" in word or "deadline" in word:
+    if "timeout" in lowered or "timedout" in lowered or "deadline" in lowered:
         return Outcome.TIMEOUT, reason
-    if any(part in word for part in _WRONG):
+    if any(hint in lowered for hint in _WRONG):
         return Outcome.WRONG_ANSWER, reason
-    if any(part in word for part in _NEVER_SENT):
+    if any(hint in lowered for hint in _NEVER_SENT):
         return Outcome.CUSTOMER_FAULT, reason
     return Outcome.UNREACHABLE, reason
 
 
 def bucket_of(milliseconds: float) -> int:
-    """The place of a latency in the histogram."""
+    """Return the index of the histogram bucket for a latency."""
     return bisect_left(LATENCY_BOUNDS_MS, milliseconds)
 
 
 def table_of(name: str) -> str:
-    """A table's name out of a name or an ARN."""
+    """Return the table name, given a name or an ARN."""
     return name.partition(":table/")[2].partition("/")[0] if name.startswith("arn:") else name

@@ -1,1 +1,1 @@
-"""The ledger as ever-growing Prometheus series: scraped, or pushed by remote write."""
+"""Export the ledger's counts as cumulative Prometheus series, for scraping or by remote write."""

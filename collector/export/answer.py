@@ -1,11 +1,11 @@
-"""What a receiver's answer means: sent, refused, or try again after so long (pure).
+"""The retry policy for remote write: classify a receiver's response, and compute the backoff (pure).
 
-5xx, 429 and a broken connection are tried again, as remote write 1.0 demands. 3xx, 401, 403, 404, 407 and 408 say nothing about
-the samples but about the way to it (a receiver that has moved, a token that is being changed, a proxy that does not know its
-receiver yet): they too are tried again. Any other 4xx means that these samples will never be taken.
+5xx, 429 and connection errors are retried, as remote write 1.0 requires. So are 3xx, 401, 403, 404, 407 and 408, which
+concern the path to the receiver and not the samples: a moved receiver, a token being rotated, a proxy without a backend
+yet. Any other 4xx rejects the samples permanently.
 
-A redirect is not followed: our credentials are for the configured address, and a POST that becomes a GET (RFC 9110, 15.4.2) is
-answered with 200 by many a page that takes no samples.
+Redirects are not followed. The credentials are meant for the configured address only, and if the POST becomes a GET
+(RFC 9110, 15.4.2), many pages respond with 200 without accepting any samples.
 """
 
 from datetime import UTC
@@ -17,7 +17,7 @@ RETRY_AFTER_MAX_SECONDS = 300.0
 
 
 class Verdict(StrEnum):
-    """What to do next."""
+    """A request's result: accepted (``SENT``), permanently rejected (``REFUSED``) or to be retried (``AGAIN``)."""
 
     SENT = "sent"
     REFUSED = "refused"
@@ -25,7 +25,7 @@ class Verdict(StrEnum):
 
 
 def verdict(status: int | None) -> Verdict:
-    """``status`` None: there was no answer."""
+    """Classify an HTTP status. ``status`` is None if there was no response."""
     if status is not None and 200 <= status < 300:
         return Verdict.SENT
     if status is None or status < 400 or status >= 500 or status in AGAIN:
@@ -36,13 +36,14 @@ def verdict(status: int | None) -> Verdict:
 def wait_seconds(
     attempt: int, *, first: float, longest: float, jitter: float, retry_after: str | None = None, at: float = 0.0
 ) -> float:
-    """How long to wait before attempt ``attempt + 1`` (``attempt`` from 1).
+    """Return the delay after attempt number ``attempt``, counted from 1.
 
-    Exponential, with ``jitter`` in [0, 1) spreading it over its upper half; never shorter than the receiver's ``Retry-After``
-    (seconds, or a date, read at ``at``, UTC epoch seconds), which is believed up to five minutes.
+    The backoff is exponential, and ``jitter`` in [0, 1) spreads it over its upper half. It is never shorter than the
+    receiver's ``Retry-After``, which is honoured up to five minutes. That header holds seconds, or a date that is
+    compared with ``at`` (UTC epoch seconds).
     """
-    whole = min(longest, first * 2.0 ** min(attempt - 1, 30))
-    return max(whole * (0.5 + jitter / 2), min(_asked(retry_after, at), RETRY_AFTER_MAX_SECONDS))
+    backoff = min(longest, first * 2.0 ** min(attempt - 1, 30))
+    return max(backoff * (0.5 + jitter / 2), min(_asked(retry_after, at), RETRY_AFTER_MAX_SECONDS))
 
 
 def _asked(retry_after: str | None, at: float) -> float:
@@ -52,9 +53,9 @@ def _asked(retry_after: str | None, at: float) -> float:
     if text.isascii() and text.isdigit():
         return float(text[:9])
     try:
-        when = parsedate_to_datetime(text)
+        retry_at = parsedate_to_datetime(text)
     except ValueError:
         return 0.0
-    if when.tzinfo is None:
-        when = when.replace(tzinfo=UTC)
-    return max(0.0, when.timestamp() - at)
+    if retry_at.tzinfo is None:
+        retry_at = retry_at.replace(tzinfo=UTC)
+    return max(0.0, retry_at.timestamp() - at)

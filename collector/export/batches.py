@@ -1,7 +1,8 @@
-"""When a sample is due, and in which request: the same feed entries always give the same requests (pure).
+"""Turn feed entries into remote-write requests, deterministically (pure).
 
-The feed is cut into frames on a grid of time. A frame is ``(cursor, at)``: the totals as of that cursor, told at that time. It is
-written down before it is sent, so that a collector that starts again sends the same samples once more, and not others.
+The feed is the collector's ordered log of ingested counts. It is cut into frames on a fixed time grid; a frame
+``(cursor, at)`` stands for the totals up to that cursor, with that timestamp. Frames are stored before they are sent,
+so a restarted collector resends exactly the same samples.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -13,12 +14,12 @@ from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
 
 FULL_MS = 60_000
-"""All series are told this often, changed or not: a series without a sample for five minutes is stale to Prometheus."""
+"""All series are sent this often, changed or not, since Prometheus treats five minutes without a sample as stale."""
 
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """Totals as of ``cursor``, told at ``at_ms`` (UTC, milliseconds)."""
+    """The totals up to ``cursor``, sent with the timestamp ``at_ms`` (epoch milliseconds)."""
 
     cursor: int
     at_ms: int
@@ -26,7 +27,7 @@ class Frame:
 
 @dataclass(frozen=True, slots=True)
 class Heard:
-    """A feed entry, as far as the plan needs it."""
+    """The cursor and arrival time of a feed entry."""
 
     cursor: int
     received_ms: int
@@ -35,22 +36,23 @@ class Heard:
 def plan(
     before: Frame, heard: Sequence[Heard], *, now_ms: int, step_ms: int, more: bool, most: int = 1000
 ) -> tuple[Frame, ...]:
-    """The frames that are complete, at most ``most``.
+    """Return the frames that are complete, at most ``max_frames``.
 
-    ``heard``: entries after ``before.cursor``, in order. ``more``: there are others behind them, so that the last slot may be
-    incomplete. A frame's time is the end of its slot, later than the frame before, and not in the future of the clock or of the feed.
+    ``arrivals`` lists the entries after ``before.cursor``, in order. ``more`` means that further entries follow, so the
+    last time slot may be incomplete. A frame's time is the end of its slot; it is later than the previous frame's, and
+    no later than the clock or the newest entry.
     """
     frames: list[Frame] = []
     last = before
-    reached = max([now_ms, *(one.received_ms for one in heard)])
-    for i, one in enumerate(heard):
-        at_ms = max(_slot_end(one.received_ms, step_ms), last.at_ms + step_ms)
+    reached = max([now_ms, *(arrival.received_ms for arrival in heard)])
+    for i, arrival in enumerate(heard):
+        at_ms = max(_slot_end(arrival.received_ms, step_ms), last.at_ms + step_ms)
         following = heard[i + 1] if i + 1 < len(heard) else None
         if following is not None and _slot_end(following.received_ms, step_ms) <= at_ms:
             continue
         if following is None and (more or at_ms > reached):
             break
-        last = Frame(one.cursor, at_ms)
+        last = Frame(arrival.cursor, at_ms)
         frames.append(last)
         if len(frames) == most:
             return tuple(frames)
@@ -62,7 +64,7 @@ def plan(
 
 
 def is_full(before: Frame, frame: Frame) -> bool:
-    """Whether this frame tells every series, changed or not."""
+    """Return True if this frame includes every series, changed or not."""
     return before.at_ms // FULL_MS != frame.at_ms // FULL_MS
 
 
@@ -71,26 +73,26 @@ def _slot_end(at_ms: int, step_ms: int) -> int:
 
 
 Key = tuple[str, tuple[tuple[str, str], ...]]
-"""A series: its name and labels."""
+"""The name and labels of a series."""
 
 
 @dataclass(frozen=True, slots=True)
 class Parcel:
-    """One request's series, each with all its points, so that requests may be sent in any order, and side by side."""
+    """The series of one request, each with all its points, so that requests can be sent concurrently in any order."""
 
     series: tuple[tuple[bytes, tuple[tuple[int, float], ...]], ...]
 
     @property
     def samples(self) -> int:
-        """How many samples it holds."""
+        """The number of samples."""
         return sum(len(points) for _, points in self.series)
 
     def body(self) -> bytes:
-        """As a ``WriteRequest``, not yet compressed."""
+        """Encode the batch as an uncompressed ``WriteRequest``."""
         return message.request(message.series(labels, points) for labels, points in self.series)
 
     def by_time(self) -> "list[Parcel]":
-        """The same samples, a parcel for each time, in order: what is wrong with one must not cost the others."""
+        """Split into one batch per timestamp, in order, so that one rejected timestamp does not lose the others."""
         times = sorted({at for _, points in self.series for at, _ in points})
         return [
             Parcel(tuple((labels, chosen) for labels, points in self.series if (chosen := _at(points, time))))
@@ -103,7 +105,7 @@ def _at(points: Sequence[tuple[int, float]], time: int) -> tuple[tuple[int, floa
 
 
 class Packer:
-    """Folds entries into ``totals`` and packs what is to be told of them."""
+    """Adds feed entries to ``totals``, and packs the resulting samples into requests."""
 
     def __init__(self, totals: Totals, *, external: Iterable[tuple[str, str]], step_ms: int, samples_max: int) -> None:
         self.totals = totals
@@ -116,9 +118,9 @@ class Packer:
     def pack(
         self, before: Frame, frames: Sequence[Frame], entries: Sequence[FeedEntry]
     ) -> tuple[list[Parcel], Changed]:
-        """The parcels for ``frames``, and which totals have changed. ``entries``: all after ``before.cursor``, in order."""
+        """Return the batches for ``frames`` and the changed totals. ``entries`` are all after ``before``, in order."""
         points: dict[Key, list[tuple[int, float]]] = {}
-        ever = Changed()
+        all_changed = Changed()
         waiting = iter(entries)
         entry = next(waiting, None)
         for frame in frames:
@@ -126,14 +128,14 @@ class Packer:
             while entry is not None and entry.cursor <= frame.cursor:
                 self._fold(entry, changed)
                 entry = next(waiting, None)
-            ever.cells |= changed.cells
-            ever.missed |= changed.missed
+            all_changed.cells |= changed.cells
+            all_changed.missed |= changed.missed
             self._tell(frame.at_ms, self._everything() if is_full(before, frame) else changed, points)
             before = frame
-        return list(self._parcels(points)), ever
+        return list(self._parcels(points)), all_changed
 
     def endings(self, at_ms: int) -> list[Parcel]:
-        """What ends every series that was told."""
+        """Return batches with a staleness marker for every series that has been exported."""
         return list(self._parcels({key: [(at_ms, message.ENDED)] for key in sorted(self._told)}))
 
     def _everything(self) -> Changed:
@@ -146,33 +148,33 @@ class Packer:
         self.totals.fold(entry.readings, recused=recused, changed=changed)
         self.totals.miss(entry.zone, entry.unobserved, changed)
 
-    def _samples(self, which: Changed) -> Iterator[Sample]:
-        for cell in sorted(which.cells):
+    def _samples(self, keys: Changed) -> Iterator[Sample]:
+        for cell in sorted(keys.cells):
             yield from samples(cell, self.totals.cells[cell])
-        for key in sorted(which.missed):
+        for key in sorted(keys.missed):
             yield missed_sample(key, self.totals.missed[key])
 
-    def _tell(self, at_ms: int, which: Changed, points: dict[Key, list[tuple[int, float]]]) -> None:
-        """A series begins with a zero one step before its first value: ``increase`` sees only what grows."""
-        for name, labels, value in self._samples(which):
+    def _tell(self, at_ms: int, keys: Changed, points: dict[Key, list[tuple[int, float]]]) -> None:
+        """Append the current values to ``points``. A new series gets a zero one step earlier, for ``increase()``."""
+        for name, labels, value in self._samples(keys):
             key = (name, labels)
-            mine = points.setdefault(key, [])
+            series_points = points.setdefault(key, [])
             if key not in self._told:
                 self._told.add(key)
-                mine.append((at_ms - self._step_ms, 0.0))
-            mine.append((at_ms, float(value)))
+                series_points.append((at_ms - self._step_ms, 0.0))
+            series_points.append((at_ms, float(value)))
 
     def _parcels(self, points: dict[Key, list[tuple[int, float]]]) -> Iterator[Parcel]:
-        parcel: list[tuple[bytes, tuple[tuple[int, float], ...]]] = []
+        batch: list[tuple[bytes, tuple[tuple[int, float], ...]]] = []
         size = 0
-        for key, mine in points.items():
-            if parcel and size + len(mine) > self._samples_max:
-                yield Parcel(tuple(parcel))
-                parcel, size = [], 0
-            parcel.append((self._labels(key), tuple(mine)))
-            size += len(mine)
-        if parcel:
-            yield Parcel(tuple(parcel))
+        for key, series_points in points.items():
+            if batch and size + len(series_points) > self._samples_max:
+                yield Parcel(tuple(batch))
+                batch, size = [], 0
+            batch.append((self._labels(key), tuple(series_points)))
+            size += len(series_points)
+        if batch:
+            yield Parcel(tuple(batch))
 
     def _labels(self, key: Key) -> bytes:
         encoded = self._encoded.get(key)

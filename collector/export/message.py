@@ -1,7 +1,7 @@
-"""Prometheus remote write 1.0 as bytes: ``WriteRequest`` of protobuf, by hand, for the four fields that it needs (pure).
+"""Encode a Prometheus remote write 1.0 ``WriteRequest`` as protobuf, without a protobuf library (pure).
 
-Source: ``prompb/remote.proto`` and ``prompb/types.proto`` of Prometheus. Labels are in order of their names, as receivers demand;
-samples of a series are in order of time.
+Only four fields are needed. Source: ``prompb/remote.proto`` and ``prompb/types.proto`` of Prometheus. Labels are sorted
+by name, as receivers require, and the samples of a series by time.
 """
 
 import struct
@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 
 Labels = Sequence[tuple[str, str]]
 Points = Sequence[tuple[int, float]]
-"""Time in milliseconds since the epoch, value."""
+"""Pairs of a time in epoch milliseconds and a value."""
 
 HEADERS = {
     "Content-Type": "application/x-protobuf",
@@ -18,11 +18,11 @@ HEADERS = {
 }
 _VALUE = struct.Struct("<d")
 ENDED: float = _VALUE.unpack(bytes.fromhex("02000000 0000f07f"))[0]
-"""The NaN that ends a series at once; otherwise its last value stands for five minutes. Source: Remote-Write 1.0, "Stale Markers"."""
+"""The NaN that ends a series at once, not after five minutes. Source: Remote-Write 1.0, "Stale Markers"."""
 
 
 def varint(number: int) -> bytes:
-    """A non-negative integer in base 128, least significant group first."""
+    """Encode a non-negative integer in base 128, least significant group first."""
     out = bytearray()
     while number > 0x7F:
         out.append(number & 0x7F | 0x80)
@@ -32,18 +32,18 @@ def varint(number: int) -> bytes:
 
 
 def field(number: int, body: bytes) -> bytes:
-    """A field of length-delimited kind."""
+    """Encode a length-delimited field."""
     return varint(number << 3 | 2) + varint(len(body)) + body
 
 
 def labels(name: str, pairs: Labels) -> bytes:
-    """``TimeSeries.labels`` (field 1), the metric's name among them."""
+    """Encode ``TimeSeries.labels`` (field 1), including the metric's name."""
     ordered = sorted([("__name__", name), *pairs])
     return b"".join(field(1, field(1, _utf8(key)) + field(2, _utf8(value))) for key, value in ordered)
 
 
 def series(encoded_labels: bytes, points: Points) -> bytes:
-    """One ``TimeSeries`` as field 1 of the request; ``points`` in order of time."""
+    """Encode one ``TimeSeries`` as field 1 of the request. ``points`` must be in time order."""
     samples = b"".join(
         field(2, b"\x09" + _VALUE.pack(value) + b"\x10" + varint(milliseconds)) for milliseconds, value in points
     )
@@ -51,7 +51,7 @@ def series(encoded_labels: bytes, points: Points) -> bytes:
 
 
 def request(encoded_series: Iterable[bytes]) -> bytes:
-    """A ``WriteRequest``, not yet compressed."""
+    """Join encoded series into an uncompressed ``WriteRequest``."""
     return b"".join(encoded_series)
 
 

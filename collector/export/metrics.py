@@ -1,10 +1,10 @@
-"""What remote write tells about itself (shell)."""
+"""Prometheus metrics about the remote-write senders themselves (shell)."""
 
 from prometheus_client import CollectorRegistry, Counter, Gauge
 
 
 class RemoteWriteFigures:
-    """Metrics of all receivers, by the receiver's configured name."""
+    """The senders' metrics, labelled with each receiver's configured name."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         def counter(name: str, about: str, *labels: str) -> Counter:
@@ -27,7 +27,7 @@ class RemoteWriteFigures:
         self.told = gauge("told_timestamp_seconds", "Time of the newest samples that the receiver has taken.")
 
     def known(self, receiver: str) -> None:
-        """Show the receiver's counters from the start."""
+        """Create the receiver's counters at zero, so that they are visible from the start."""
         for result in ("sent", "refused", "repeated"):
             self.samples.labels(receiver, result)
         for result in ("sent", "refused", "again"):

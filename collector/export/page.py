@@ -1,6 +1,7 @@
-"""The merged observations on the collector's own ``/metrics``, counted since it started (shell).
+"""Expose the counts of all sources on the collector's own ``/metrics``, as totals since it started (shell).
 
-An exemplar carries the request id of the newest failure of its kind; it is shown to readers that ask for OpenMetrics.
+Each outcome counter has an exemplar with the request id of its latest failure. Exemplars are shown only to clients that
+request OpenMetrics.
 """
 
 from collections.abc import Iterator
@@ -15,18 +16,18 @@ from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import Reading
 
 _ID_MAX = 100
-"""Characters of a request id: an exemplar's labels may have 128 in all."""
+"""The maximum length of a request id. An exemplar's labels may have 128 characters in total."""
 
 
 class MergedPage(Collector):
-    """Counts what was stored; give it each submission once."""
+    """A Prometheus collector for the totals of stored submissions. Pass it each submission exactly once."""
 
     def __init__(self, totals: Totals | None = None) -> None:
         self.totals = totals or Totals()
         self._exemplars: dict[tuple[Cell, Outcome], Exemplar] = {}
 
     def stored(self, one: Submission, at: float) -> None:
-        """Count a submission that is durable. ``at``: when it came, UTC epoch seconds."""
+        """Count a submission that has been stored durably. ``at`` is its arrival time in epoch seconds."""
         if isinstance(one, Scraped):
             self.totals.fold(one.readings, recused=False)
             return
@@ -40,24 +41,26 @@ class MergedPage(Collector):
     def _remember(self, reading: Reading, *, recused: bool) -> None:
         cell = cell_of(reading.series, recused=recused)
         if cell not in self.totals.cells:
-            return  # it was counted under another name: too many labels
+            return  # too many label sets: it was counted under ``_other``
         for failure in reading.failures:
             if failure.request_id and failure.request_id.isprintable():
                 labels = {"request_id": failure.request_id[:_ID_MAX]}
                 self._exemplars[cell, failure.outcome] = Exemplar(labels, 1.0, failure.at)
 
     def describe(self) -> Iterator[Metric]:
-        """Nothing: what there will be is not known before it is there."""
+        """Describe no metrics, since they are not known until data arrives."""
         return iter(())
 
     def collect(self) -> Iterator[Metric]:
-        """All families that have something to show."""
+        """Yield every metric family that has data."""
         cells = dict(self.totals.cells)
         for (vantage, level), (counter, histogram) in NAMES.items():
-            mine = {cell: tally for cell, tally in cells.items() if (cell[1], cell[0]) == (vantage, level)}
-            if mine:
-                yield self._counter(f"{counter}", f"{Vantage(vantage).value} vantage, {level}s by outcome", mine)
-                yield _histogram(histogram, f"{Vantage(vantage).value} vantage, good {level}s", mine)
+            family_cells = {cell: counts for cell, counts in cells.items() if (cell[1], cell[0]) == (vantage, level)}
+            if family_cells:
+                yield self._counter(
+                    f"{counter}", f"{Vantage(vantage).value} vantage, {level}s by outcome", family_cells
+                )
+                yield _histogram(histogram, f"{Vantage(vantage).value} vantage, good {level}s", family_cells)
         missed = CounterMetricFamily(MISSED, "Intended probes that say nothing.", labels=MISSED_LABELS)
         for key, count in dict(self.totals.missed).items():
             missed.add_metric(list(key), count)
@@ -67,21 +70,24 @@ class MergedPage(Collector):
         )
 
     def _counter(self, name: str, about: str, cells: dict[Cell, tuple[int, ...]]) -> Metric:
-        """Also outcomes that have not come yet: the first that comes is an increase then (https://prometheus.io/docs/practices/instrumentation)."""
+        """Build a counter family that includes outcomes still at zero, so that their first occurrence is an increase.
+
+        See https://prometheus.io/docs/practices/instrumentation.
+        """
         family = CounterMetricFamily(name, about, labels=(*CELL_LABELS, "outcome"))
-        for cell, tally in cells.items():
-            for outcome, count in zip(OUTCOMES, tally, strict=False):
+        for cell, counts in cells.items():
+            for outcome, count in zip(OUTCOMES, counts, strict=False):
                 exemplar = self._exemplars.get((cell, outcome))
                 family.add_metric([*cell[1:], outcome.value], count, exemplar=exemplar)
         return family
 
 
 def _histogram(name: str, about: str, cells: dict[Cell, tuple[int, ...]]) -> Metric:
-    """Buckets alone: the ledger keeps integers only and never had a sum, and a count without a sum is no OpenMetrics."""
+    """Build a histogram family of buckets only. The ledger has no latency sum, and OpenMetrics forbids a lone count."""
     family = HistogramMetricFamily(name, about, labels=CELL_LABELS)
-    for cell, tally in cells.items():
-        latency = tally[len(OUTCOMES) :]
+    for cell, counts in cells.items():
+        latency = counts[len(OUTCOMES) :]
         if any(latency):
-            below = [sum(latency[: i + 1]) for i in range(len(latency))]
-            family.add_metric(list(cell[1:]), list(zip(BOUNDS, below, strict=True)), None)
+            cumulative = [sum(latency[: i + 1]) for i in range(len(latency))]
+            family.add_metric(list(cell[1:]), list(zip(BOUNDS, cumulative, strict=True)), None)
     return family

@@ -1,7 +1,8 @@
-"""How far a receiver is, on disk: its cursor, the totals told so far, and what is being sent (shell).
+"""Persist a remote-write receiver's progress: its feed cursor, the totals sent and the frames in flight (shell).
 
-One SQLite file a receiver, ``<data_dir>/remote_write/<name>.db``. What is about to be sent is written before it is sent, the totals
-after it was taken, each in one durable transaction: whatever dies in between, the same samples are sent again.
+Each receiver has an SQLite file, ``<data_dir>/remote_write/<name>.db``. Frames are recorded before they are sent, and
+the totals after they are accepted, each in one durable transaction. After a crash in between, the same samples are sent
+again.
 """
 
 import json
@@ -23,7 +24,10 @@ _KEEP = "INSERT OR REPLACE INTO totals VALUES (?, ?, ?)"
 
 
 class Position(msgspec.Struct, frozen=True, kw_only=True):
-    """``told``: the last frame that the receiver has taken. ``sending``: frames on their way. ``hosts``: as in :class:`Totals`."""
+    """A receiver's progress.
+
+    ``told`` is the last frame that it accepted, ``sending`` the frames in flight, and ``hosts`` as in :class:`Totals`.
+    """
 
     told: Frame
     sending: tuple[Frame, ...] = ()
@@ -31,10 +35,10 @@ class Position(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class PositionFile:
-    """Reads and writes one receiver's position. Methods block; errors are ``sqlite3.Error`` and ``OSError``."""
+    """Reads and writes one receiver's position. Methods block, and raise ``sqlite3.Error`` or ``OSError``."""
 
     def __init__(self, path: Path, *, start: int) -> None:
-        """``start``: the cursor of a receiver that is new."""
+        """Open or create the file. ``start`` is the initial cursor of a new receiver."""
         make_folder(path.parent, 0o700)
         self._database = sqlite3.connect(path, isolation_level=None, check_same_thread=False)
         for statement in ("PRAGMA journal_mode = WAL", "PRAGMA synchronous = FULL", *_TABLES):
@@ -46,11 +50,11 @@ class PositionFile:
             self._write(self.position)
 
     def close(self) -> None:
-        """Let go of the file."""
+        """Close the database."""
         self._database.close()
 
     def totals(self, cells_max: int) -> Totals:
-        """The totals as of :attr:`position`."""
+        """Load the totals as of :attr:`position`."""
         totals = Totals(hosts=dict(self.position.hosts), cells_max=cells_max)
         for kind, key, numbers in self._database.execute("SELECT kind, key, numbers FROM totals"):
             if kind == "cell":
@@ -60,15 +64,15 @@ class PositionFile:
         return totals
 
     def intend(self, frames: tuple[Frame, ...]) -> None:
-        """These frames are about to be sent."""
+        """Record the frames that are about to be sent."""
         self._write(msgspec.structs.replace(self.position, sending=frames))
 
     def jump(self, cursor: int) -> None:
-        """Go on after ``cursor``; what was to be sent is given up."""
+        """Continue after ``cursor``, abandoning any frames in flight."""
         self._write(msgspec.structs.replace(self.position, told=Frame(cursor, self.position.told.at_ms), sending=()))
 
     def told(self, frame: Frame, totals: Totals, changed: Changed) -> None:
-        """Everything up to ``frame`` was taken, or refused for good; ``changed``: which totals are others than before."""
+        """Record that everything up to ``frame`` was accepted or permanently rejected, and save the changed totals."""
         after = Position(told=frame, hosts=totals.hosts)
         rows = [("cell", json.dumps(cell), json.dumps(totals.cells[cell])) for cell in changed.cells]
         rows += [("missed", json.dumps(key), str(totals.missed[key])) for key in changed.missed]

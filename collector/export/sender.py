@@ -1,4 +1,8 @@
-"""Pushes the feed to one receiver by remote write, and goes on until it has taken everything (shell)."""
+"""Push the collector's counts to one Prometheus remote-write receiver, retrying until they are accepted (shell).
+
+The sender reads the feed (the ordered log of ingested counts), cuts it into frames with
+:mod:`collector.export.batches`, and keeps its progress in :mod:`collector.export.position`.
+"""
 
 import asyncio
 import base64
@@ -31,18 +35,18 @@ logger = logging.getLogger("collector")
 
 ENTRIES_MAX = 500
 SAMPLES_MAX = 200_000
-"""Of one round, roughly: what is held in memory for a receiver."""
+"""The approximate number of samples in one round, which bounds the memory used per receiver."""
 END_SECONDS = 1.0
-"""For the last words of a collector that stops."""
+"""The time allowed for sending staleness markers when the collector stops."""
 TOLD_AGAIN_SECONDS = 60.0
-"""A receiver that does not answer is spoken of in the log this often."""
+"""The minimum time between log warnings about a failing receiver."""
 _TOLD_MAX = 300
-"""Bytes of an error's body that are read for the log."""
+"""The number of bytes of an error response that are read for the log."""
 
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """``status`` None: no answer, for the reason in ``detail``."""
+    """A receiver's response. ``status`` is None if there was none, and ``detail`` then gives the reason."""
 
     status: int | None
     detail: str = ""
@@ -50,7 +54,7 @@ class Reply:
 
 
 class Receiver:
-    """A receiver's URL with its credentials. Files are read anew for each request, so that a token can be changed at any time."""
+    """The HTTP client for one receiver. Credential files are read for each request, so tokens can be rotated."""
 
     def __init__(self, config: RemoteWriteConfig) -> None:
         self._config = config
@@ -71,17 +75,19 @@ class Receiver:
         await self._session.close()
 
     async def post(self, body: bytes) -> Reply:
-        """Send one request once. Raises OSError when a credentials file cannot be read."""
+        """Send one request, without retrying. Raises ``OSError`` if a credentials file cannot be read."""
         headers = {"User-Agent": "fivenines", **self._config.headers, **HEADERS, **self._credentials()}
-        packed = self._compress(body, codec="snappy", asbytes=True)  # the block format, as remote write wants it
+        packed = self._compress(body, codec="snappy", asbytes=True)  # the block format, which remote write requires
         try:
             async with self._session.post(
                 self._config.url, data=packed, headers=headers, allow_redirects=False
-            ) as answer:
-                told = b"" if answer.status < 300 else await answer.content.read(_TOLD_MAX)
-                moved = f"moved to {answer.headers['Location']}: change url. " if "Location" in answer.headers else ""
-                detail = moved + told.decode("utf-8", "replace").strip()
-                return Reply(answer.status, detail, answer.headers.get("Retry-After"))
+            ) as response:
+                error_body = b"" if response.status < 300 else await response.content.read(_TOLD_MAX)
+                moved = (
+                    f"moved to {response.headers['Location']}: change url. " if "Location" in response.headers else ""
+                )
+                detail = moved + error_body.decode("utf-8", "replace").strip()
+                return Reply(response.status, detail, response.headers.get("Retry-After"))
         except TimeoutError:
             return Reply(None, "no answer in time")
         except (aiohttp.ClientError, OSError) as error:
@@ -92,13 +98,13 @@ class Receiver:
         if config.bearer_token_file is not None:
             return {"Authorization": f"Bearer {token_in(config.bearer_token_file)}"}
         if config.username is not None and config.password_file is not None:
-            shown = base64.b64encode(f"{config.username}:{secret_in(config.password_file)}".encode()).decode()
-            return {"Authorization": f"Basic {shown}"}
+            encoded = base64.b64encode(f"{config.username}:{secret_in(config.password_file)}".encode()).decode()
+            return {"Authorization": f"Basic {encoded}"}
         return {}
 
 
 class Sender:
-    """One receiver. Its queue is the feed itself: on disk, bounded by ``feed_retention_seconds``, read again after a restart."""
+    """Exports to one receiver. Its queue is the on-disk feed, kept for ``feed_retention_seconds`` across restarts."""
 
     def __init__(
         self,
@@ -111,7 +117,7 @@ class Sender:
         figures: RemoteWriteFigures,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """``ledger``: whose totals are told; part of each series, so that two collectors never send the same one."""
+        """Create the sender. ``ledger`` becomes a label, so that two collectors never send the same series."""
         self._labels = {"collector": ledger, **config.labels}
         self._config, self._reader, self._writer, self._figures, self._clock = config, reader, writer, figures, clock
         start = 0 if config.backfill else writer.figures.newest
@@ -143,14 +149,14 @@ class Sender:
             self._file.close()
 
     async def _end(self, receiver: Receiver) -> None:
-        """A collector that stops ends its series, unless their last samples are still under way; one that returns goes on with them."""
+        """Mark all series as stale at shutdown, unless samples are still in flight. A restart resumes the series."""
         position = self._file.position
         if position.sending or not position.told.at_ms:
             return
-        parcels = self._packer.endings(position.told.at_ms + 1)
+        batches = self._packer.endings(position.told.at_ms + 1)
         with contextlib.suppress(TimeoutError, OSError):
             async with asyncio.timeout(END_SECONDS):
-                await asyncio.gather(*(receiver.post(parcel.body()) for parcel in parcels))
+                await asyncio.gather(*(receiver.post(batch.body()) for batch in batches))
 
     def _new_packer(self) -> Packer:
         config = self._config
@@ -162,29 +168,29 @@ class Sender:
         )
 
     async def _pause(self) -> None:
-        """Until the step that is running is over, so that its entries are read once."""
+        """Sleep until the current step ends, so that its entries are read only once."""
         step = self._config.step_seconds
         await asyncio.sleep(step - self._clock() % step + 0.02)
 
     async def _round(self, receiver: Receiver) -> bool:
-        """Read, plan, send, note; whether there is more to do at once."""
+        """Read entries, plan frames, send them and record the progress. Return True if more entries are waiting."""
         entries, more = await self._read(self._file.position.told.cursor)
-        position = self._file.position  # after the reading: it may have had to jump
+        position = self._file.position  # only now, as the read may have skipped a gap
         frames = position.sending or self._plan(position.told, entries, more=more)
         while position.sending and entries and entries[-1].cursor < frames[-1].cursor:
             following, more = await self._read(entries[-1].cursor)
             entries += following
         if not frames:
             return False
-        parcels, changed = await asyncio.to_thread(self._prepare, position.told, frames, entries)
-        await self._send_all(receiver, parcels)
+        batches, changed = await asyncio.to_thread(self._prepare, position.told, frames, entries)
+        await self._send_all(receiver, batches)
         await asyncio.to_thread(self._file.told, frames[-1], self._packer.totals, changed)
         self._again = False
         self._figures.told.labels(self._config.name).set(frames[-1].at_ms / 1000)
         return more
 
     async def _read(self, after: int) -> tuple[list[FeedEntry], bool]:
-        """Entries after the cursor; over a gap if the feed has forgotten some."""
+        """Return the entries after a cursor, and True if more follow. Skip entries that the feed no longer holds."""
         newest = self._writer.figures.newest
         oldest, bodies = await self._reader.feed(after, ENTRIES_MAX)
         if after > newest or (oldest is not None and after < oldest - 1):
@@ -194,7 +200,7 @@ class Sender:
         return entries, bool(entries) and entries[-1].cursor < newest
 
     def _jump(self, after: int, cursor: int) -> None:
-        """What the feed no longer holds is counted and left out; totals go on, too small by what was lost."""
+        """Count and skip entries that expired from the feed. The totals continue without them."""
         lost = max(0, cursor - after)
         logger.error(
             "remote write to %s: %d feed entries were forgotten before they were sent", self._config.name, lost
@@ -205,10 +211,10 @@ class Sender:
         self._again = False
 
     def _plan(self, told: Frame, entries: list[FeedEntry], *, more: bool) -> tuple[Frame, ...]:
-        heard = [Heard(entry.cursor, math.ceil(entry.received_at * 1000)) for entry in entries]
+        arrivals = [Heard(entry.cursor, math.ceil(entry.received_at * 1000)) for entry in entries]
         return plan(
             told,
-            heard,
+            arrivals,
             now_ms=int(self._clock() * 1000),
             step_ms=round(self._config.step_seconds * 1000),
             more=more,
@@ -218,50 +224,50 @@ class Sender:
     def _prepare(
         self, told: Frame, frames: tuple[Frame, ...], entries: list[FeedEntry]
     ) -> tuple[list[Parcel], Changed]:
-        """The intention is on disk before the first byte leaves."""
+        """Record the frames on disk before anything is sent, then pack them into batches."""
         if not self._file.position.sending:
             self._file.intend(frames)
         return self._packer.pack(told, frames, entries)
 
-    async def _send_all(self, receiver: Receiver, parcels: list[Parcel]) -> None:
-        """All parcels, so many at a time; each series is in one of them, so their order does not matter."""
-        turns = asyncio.Semaphore(self._config.shards)
+    async def _send_all(self, receiver: Receiver, batches: list[Parcel]) -> None:
+        """Send the batches, ``shards`` at a time. Each series is in only one batch, so the order does not matter."""
+        slots = asyncio.Semaphore(self._config.shards)
 
-        async def one(parcel: Parcel) -> None:
-            async with turns:
-                await self._send(receiver, parcel)
+        async def send_in_slot(batch: Parcel) -> None:
+            async with slots:
+                await self._send(receiver, batch)
 
         async with asyncio.TaskGroup() as group:
-            for parcel in parcels:
-                group.create_task(one(parcel))
+            for batch in batches:
+                group.create_task(send_in_slot(batch))
 
-    async def _send(self, receiver: Receiver, parcel: Parcel) -> None:
-        """Until it is taken or refused for good; what is refused as a whole is tried time by time."""
-        if await self._insist(receiver, parcel):
+    async def _send(self, receiver: Receiver, batch: Parcel) -> None:
+        """Send a batch until it is accepted or rejected. If it is rejected, send each timestamp separately."""
+        if await self._insist(receiver, batch):
             return
-        times = parcel.by_time()
-        for part in times:
-            if len(times) == 1 or not await self._insist(receiver, part):
-                self._refused(part)
+        by_timestamp = batch.by_time()
+        for single in by_timestamp:
+            if len(by_timestamp) == 1 or not await self._insist(receiver, single):
+                self._refused(single)
 
-    def _refused(self, parcel: Parcel) -> None:
+    def _refused(self, batch: Parcel) -> None:
         result = "repeated" if self._again else "refused"
-        self._figures.samples.labels(self._config.name, result).inc(parcel.samples)
+        self._figures.samples.labels(self._config.name, result).inc(batch.samples)
 
-    async def _insist(self, receiver: Receiver, parcel: Parcel) -> bool:
-        """True when taken, False when refused for good."""
-        body = parcel.body()
+    async def _insist(self, receiver: Receiver, batch: Parcel) -> bool:
+        """Post until the receiver decides. Return True if the batch was accepted, False if permanently rejected."""
+        body = batch.body()
         attempt = 0
         while True:
             reply = await receiver.post(body)
-            found = verdict(reply.status)
-            self._figures.requests.labels(self._config.name, found.value).inc()
-            self._figures.up.labels(self._config.name).set(int(found is not Verdict.AGAIN))
-            if found is Verdict.SENT:
-                self._figures.samples.labels(self._config.name, "sent").inc(parcel.samples)
+            result = verdict(reply.status)
+            self._figures.requests.labels(self._config.name, result.value).inc()
+            self._figures.up.labels(self._config.name).set(int(result is not Verdict.AGAIN))
+            if result is Verdict.SENT:
+                self._figures.samples.labels(self._config.name, "sent").inc(batch.samples)
                 return True
-            self._warn(reply, found)
-            if found is Verdict.REFUSED:
+            self._warn(reply, result)
+            if result is Verdict.REFUSED:
                 return False
             attempt += 1
             await asyncio.sleep(self._wait(attempt, reply))

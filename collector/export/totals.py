@@ -1,8 +1,8 @@
-"""The merged observations as ever-growing totals with few, bounded labels: what Prometheus wants to see of a ledger (pure).
+"""Accumulate the counts of all sources as cumulative totals with few, bounded labels, for Prometheus (pure).
 
-Hosts, partitions, routers and nodes are added up: they are in the ledger. What counts attempts and what counts calls has
-another name, so that nobody adds the one to the other. The number of label sets is bounded: what comes after the bound is
-counted under ``_other`` and counted as overflow, so that totals stay right.
+A cell is one set of label values. Hosts, partitions, routers and nodes are summed away; the ledger has that detail.
+Attempts and calls have different metric names, so that nobody adds them together. Label sets beyond the limit are
+counted under ``_other``, so the totals stay correct, and are also counted as overflow.
 """
 
 from collections.abc import Iterable, Iterator
@@ -16,13 +16,13 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, Reading, Serie
 CELL_LABELS = ("vantage", "zone", "endpoint", "operation", "connection", "table", "recused")
 MISSED_LABELS = ("vantage", "zone", "endpoint", "operation", "connection", "reason")
 CELLS_MAX = 2000
-"""Label sets of either kind; each of a cell has at most 7 counters and 13 buckets."""
+"""The limit on label sets, for cells and for unobserved probes each. A cell has at most 7 counters and 13 buckets."""
 OTHER = "_other"
 TEXT_MAX = 100
-"""Characters of a label's value; what is longer ends in ``…``."""
+"""The maximum length of a label value. Longer values are cut and end in ``…``."""
 
 BOUNDS: tuple[str, ...] = (*(f"{bound / 1000:g}" for bound in LATENCY_BOUNDS_MS), "+Inf")
-"""``le`` of the latency buckets, in seconds."""
+"""The ``le`` labels of the latency buckets, in seconds."""
 
 NAMES: dict[tuple[str, str], tuple[str, str]] = {
     (Vantage.CANARY, Level.ATTEMPT): ("canary_probe_attempts", "canary_probe_duration_seconds"),
@@ -32,13 +32,13 @@ NAMES: dict[tuple[str, str], tuple[str, str]] = {
     (Vantage.CUSTOMER, Level.CALL): ("customer_calls", "customer_call_duration_seconds"),
     (Vantage.SERVER, Level.ATTEMPT): ("server_requests", "server_request_duration_seconds"),
     (Vantage.SERVER, Level.CALL): ("server_calls", "server_call_duration_seconds"),
-    # Nobody sends these; a page that fell over them would be a door for whoever does.
+    # No client sends these, but without them anyone who did could crash the metrics page.
     (Vantage.CUSTOMER, Level.CONFIRM): ("customer_confirm_attempts", "customer_confirm_attempt_duration_seconds"),
     (Vantage.SERVER, Level.CONFIRM): ("server_confirm_requests", "server_confirm_request_duration_seconds"),
 }
-"""Counter (without ``_total``) and histogram by vantage and level."""
+"""The names of the counter (without ``_total``) and the histogram, by vantage and level."""
 MISSED = "canary_probe_unobserved"
-"""Counter of intended probes that say nothing (without ``_total``)."""
+"""The name of the counter (without ``_total``) of planned probes that gave no usable result."""
 
 Cell = tuple[str, ...]
 """The level, then the values of :data:`CELL_LABELS`."""
@@ -50,7 +50,7 @@ Sample = tuple[str, tuple[tuple[str, str], ...], int]
 
 @dataclass(slots=True)
 class Changed:
-    """What a fold has touched."""
+    """The keys of the totals that an update has changed."""
 
     cells: set[Cell] = field(default_factory=set)
     missed: set[Missed] = field(default_factory=set)
@@ -58,7 +58,11 @@ class Changed:
 
 @dataclass(slots=True)
 class Totals:
-    """All totals. ``overflow``: readings and statements that came after the bound; ``hosts``: the last word of each about itself."""
+    """All exported totals.
+
+    ``missed`` counts unobserved probes. ``overflow`` counts updates that exceeded the limit on label sets. ``hosts``
+    holds each host's latest health report, as (is untrusted, time).
+    """
 
     cells: dict[Cell, Tally] = field(default_factory=dict)
     missed: dict[Missed, int] = field(default_factory=dict)
@@ -68,16 +72,19 @@ class Totals:
     _cell_of: dict[tuple[Series, bool], Cell] = field(default_factory=dict)
 
     def hear(self, host: str, said: Iterable[Health], at: float) -> bool:
-        """Keep the host's word; whether it is recused, as the ledger decides it: its last word holds for a minute."""
+        """Record a host's health reports, and return True if the host is untrusted (``recused``).
+
+        As in the ledger, its last report stays valid for a minute.
+        """
         known = self.hosts.get(host)
-        for one in said:
-            if known is None or one.at >= known[1]:
-                known = self.hosts[host] = (one.recused, one.at)
-            return one.recused
+        for report in said:
+            if known is None or report.at >= known[1]:
+                known = self.hosts[host] = (report.recused, report.at)
+            return report.recused
         return known is not None and known[0] and at <= known[1] + GAP_SECONDS
 
     def fold(self, readings: Iterable[Reading], *, recused: bool, changed: Changed | None = None) -> None:
-        """Add readings."""
+        """Add readings to their cells, noting the cells in ``changed`` if it is given."""
         for reading in readings:
             cell = self._cell(reading.series, recused)
             self.cells[cell] = merge(self.cells.get(cell, EMPTY), tally_of(reading))
@@ -85,19 +92,21 @@ class Totals:
                 changed.cells.add(cell)
 
     def miss(self, zone: str, unobserved: Iterable[Unobserved], changed: Changed | None = None) -> None:
-        """Add probes that were intended and say nothing."""
-        for one in unobserved:
-            key = tuple(map(_short, (Vantage.CANARY, zone, one.endpoint, one.operation, one.connection, one.reason)))
+        """Add planned probes that gave no usable result."""
+        for probes in unobserved:
+            key = tuple(
+                map(_short, (Vantage.CANARY, zone, probes.endpoint, probes.operation, probes.connection, probes.reason))
+            )
             if key not in self.missed and len(self.missed) >= self.cells_max:
                 self.overflow += 1
                 key = (Vantage.CANARY.value, OTHER, "", "", "", OTHER)
-            self.missed[key] = self.missed.get(key, 0) + one.count
+            self.missed[key] = self.missed.get(key, 0) + probes.count
             if changed is not None:
                 changed.missed.add(key)
 
     def _cell(self, series: Series, recused: bool) -> Cell:
-        asked = (series, recused)
-        cell = self._cell_of.get(asked)
+        cache_key = (series, recused)
+        cell = self._cell_of.get(cache_key)
         if cell is None:
             cell = cell_of(series, recused=recused)
             if cell not in self.cells and len(self.cells) >= self.cells_max:
@@ -105,12 +114,12 @@ class Totals:
                 return (series.level.value, series.vantage.value, OTHER, OTHER, "", "", OTHER, _flag(recused))
             if len(self._cell_of) >= 20 * self.cells_max:
                 self._cell_of.clear()
-            self._cell_of[asked] = cell
+            self._cell_of[cache_key] = cell
         return cell
 
 
 def cell_of(series: Series, *, recused: bool) -> Cell:
-    """The cell that a series is counted in."""
+    """Return the cell in which a series is counted."""
     return (
         series.level.value,
         series.vantage.value,
@@ -124,7 +133,7 @@ def cell_of(series: Series, *, recused: bool) -> Cell:
 
 
 def samples(cell: Cell, tally: Tally) -> Iterator[Sample]:
-    """A cell's counters (outcomes that have come at least once) and, if latency was measured, its buckets (``+Inf`` counts all)."""
+    """Yield a cell's non-zero outcome counters and, if latency was measured, its cumulative buckets."""
     counter, histogram = NAMES[cell[1], cell[0]]
     labels = labels_of(CELL_LABELS, cell[1:])
     for outcome, count in zip(OUTCOMES, tally, strict=False):
@@ -132,19 +141,19 @@ def samples(cell: Cell, tally: Tally) -> Iterator[Sample]:
             yield f"{counter}_total", (*labels, ("outcome", outcome.value)), count
     latency = tally[len(OUTCOMES) :]
     if any(latency):
-        below = 0
+        cumulative = 0
         for i in range(BUCKETS):
-            below += latency[i]
-            yield f"{histogram}_bucket", (*labels, ("le", BOUNDS[i])), below
+            cumulative += latency[i]
+            yield f"{histogram}_bucket", (*labels, ("le", BOUNDS[i])), cumulative
 
 
 def missed_sample(key: Missed, count: int) -> Sample:
-    """The counter of probes that say nothing."""
+    """Return the counter sample for unobserved probes."""
     return f"{MISSED}_total", labels_of(MISSED_LABELS, key), count
 
 
 def labels_of(names: Iterable[str], values: Iterable[str]) -> tuple[tuple[str, str], ...]:
-    """Label pairs without the empty ones: to Prometheus an empty label is none."""
+    """Return the label pairs that have a value. Prometheus treats an empty label as absent."""
     return tuple((name, value) for name, value in zip(names, values, strict=True) if value)
 
 

@@ -1,1 +1,1 @@
-"""The servers' own counters, read from their ``/metrics``."""
+"""Scrape servers' own request counters, from their ``/metrics`` pages or through Prometheus, into the ledger."""

@@ -1,7 +1,7 @@
-"""From what servers count since they started to what happened since we last looked, and which looks brought nothing (pure).
+"""Turn servers' cumulative counters into increases between scrapes, and count failed scrapes (pure).
 
-A router's requests and the replicas' requests are two views of the same work: router series carry ``router`` (and no
-node), node series carry ``node`` (and no router). Never add the one to the other.
+A router's requests and the replicas' requests are two views of the same work, and must never be added together. Router
+series carry ``router`` and no ``node``; node series carry ``node`` and no ``router``.
 """
 
 from collections.abc import Mapping
@@ -20,25 +20,26 @@ _OUTCOMES = frozenset(Outcome)
 
 
 def increases(before: Page | None, now: Page) -> dict[str, int]:
-    """What each counter grew by. The first page is a baseline: what happened before it was not observed by us.
+    """Return each counter's increase. The first page is only a baseline, since earlier requests were not observed.
 
-    A counter that is lower than before, or new on a known page, began at nought: its value is its growth. After a restart
-    that holds for all of them; what was counted between our last look and the restart is lost, nothing is counted twice.
+    A counter that has dropped, or is new on a known page, began at zero, so its value is its increase. After a restart
+    that holds for all counters. Requests between the last scrape and the restart are lost, but nothing is counted
+    twice.
     """
     if before is None:
         return {}
-    known = {} if has_restarted(before, now) else before.counters
-    grown = {}
+    previous = {} if has_restarted(before, now) else before.counters
+    increased = {}
     for name, value in now.counters.items():
-        since = known.get(name, 0.0)
-        by = value - since if value >= since else value
-        if isfinite(by) and by >= 1:
-            grown[name] = min(round(by), COUNT_MAX)
-    return grown
+        since = previous.get(name, 0.0)
+        increase = value - since if value >= since else value
+        if isfinite(increase) and increase >= 1:
+            increased[name] = min(round(increase), COUNT_MAX)
+    return increased
 
 
 def remembered(before: Page | None, now: Page) -> Page:
-    """What the next page is compared with. A counter that a page leaves out, or has no number for, goes on where it was."""
+    """Return the baseline for the next scrape. A counter that is missing or not finite keeps its previous value."""
     if before is None or has_restarted(before, now) or len(before.counters) > 2 * SAMPLES_MAX:
         return now
     numbers = {name: value for name, value in now.counters.items() if isfinite(value)}
@@ -46,7 +47,11 @@ def remembered(before: Page | None, now: Page) -> Page:
 
 
 def has_restarted(before: Page, now: Page) -> bool:
-    """Another start time. Of a page that tells none: another build, or most counters lower; a few are tables that were made anew."""
+    """Return True if the server restarted between two scrapes, as shown by a different start time.
+
+    Without start times, a different build or a drop in most counters shows a restart. A drop in a few counters only
+    means that tables were recreated.
+    """
     if before.starts and now.starts:
         return before.starts != now.starts
     if before.life != now.life:
@@ -58,22 +63,22 @@ def has_restarted(before: Page, now: Page) -> bool:
 
 
 def family_of(target: ScrapeTarget) -> str:
-    """The family that ``target``'s role counts requests in."""
+    """Return the metric family in which a server of ``target``'s role counts requests."""
     return ROUTER_FAMILY if target.role == "router" else NODE_FAMILY
 
 
 def series_of(sample: str, target: ScrapeTarget, software_version: str | None = None) -> tuple[Series, Outcome] | None:
-    """What a sample of ``target``, which says that it runs ``software_version``, counts; None when its labels are not of our vocabulary."""
+    """Return the ledger series and outcome that a sample counts, or None if its labels are unknown or too long."""
     labels = labels_of(sample)
     operation, outcome, table = labels.get("operation", ""), labels.get("outcome", ""), labels.get("table", "")
     if operation not in _OPERATIONS or outcome not in _OUTCOMES or not 0 < len(table) <= TEXT_LENGTH_MAX:
         return None
     if target.role == "router":
-        where = {"router": target.name, "router_zone": target.zone, "endpoint": labels.get("endpoint")}
+        location = {"router": target.name, "router_zone": target.zone, "endpoint": labels.get("endpoint")}
     else:
-        where = {"node": target.name, "node_zone": target.zone, "partition": labels.get("partition")}
-    where["software_version"] = software_version
-    if any(value is not None and len(value) > TEXT_LENGTH_MAX for value in where.values()):
+        location = {"node": target.name, "node_zone": target.zone, "partition": labels.get("partition")}
+    location["software_version"] = software_version
+    if any(value is not None and len(value) > TEXT_LENGTH_MAX for value in location.values()):
         return None
     series = Series(
         vantage=Vantage.SERVER,
@@ -81,34 +86,39 @@ def series_of(sample: str, target: ScrapeTarget, software_version: str | None = 
         zone=target.zone,
         operation=OperationClass(operation),
         table=table,
-        **where,  # type: ignore[arg-type]  # texts all
+        **location,  # type: ignore[arg-type]  # all values are strings
     )
     return series, Outcome(outcome)
 
 
 def readings(
-    grown: Mapping[Series, dict[Outcome, int]], at: float, latency: Mapping[Series, tuple[int, ...]] | None = None
+    increases_by_series: Mapping[Series, dict[Outcome, int]],
+    at: float,
+    latency: Mapping[Series, tuple[int, ...]] | None = None,
 ) -> tuple[Reading, ...]:
-    """Growth as readings of the second ``at``; what did not grow is not told."""
-    known = latency or {}
-    return tuple(Reading(series=s, at=int(at), counts=counts, latency=known.get(s, ())) for s, counts in grown.items())
+    """Convert increases to ledger readings for the second ``at``. Series without an increase get no reading."""
+    histograms = latency or {}
+    return tuple(
+        Reading(series=series, at=int(at), counts=counts, latency=histograms.get(series, ()))
+        for series, counts in increases_by_series.items()
+    )
 
 
 class Gaps:
-    """Counts by target, interval and reason. What was told is forgotten only when it was kept: nothing vanishes in between."""
+    """Counts failed scrapes by target, interval and reason, and keeps them until they are stored in the ledger."""
 
     def __init__(self) -> None:
         self._missed: dict[tuple[str, str, int, str], int] = {}
 
-    def missed(self, target: ScrapeTarget, why: str, at: float) -> None:
-        """One intended scrape that says nothing about the server."""
-        key = (target.zone, target.name, interval_of(at), f"scrape_{why}")
+    def missed(self, target: ScrapeTarget, problem: str, at: float) -> None:
+        """Count one scheduled scrape that gave no usable data."""
+        key = (target.zone, target.name, interval_of(at), f"scrape_{problem}")
         self._missed[key] = self._missed.get(key, 0) + 1
 
     def told(self) -> list[tuple[str, tuple[Unobserved, ...]]]:
-        """What waits to be kept, by zone."""
+        """Return the failed scrapes that are not stored yet, by zone."""
         by_zone: dict[str, list[Unobserved]] = {}
-        for (zone, name, start, why), count in self._missed.items():
+        for (zone, name, start, reason), count in self._missed.items():
             by_zone.setdefault(zone, []).append(
                 Unobserved(
                     endpoint=name,
@@ -116,15 +126,15 @@ class Gaps:
                     operation=OperationClass.CHECK,
                     at=start,
                     count=count,
-                    reason=why,
+                    reason=reason,
                 )
             )
-        return [(zone, tuple(few)) for zone, few in by_zone.items()]
+        return [(zone, tuple(gaps)) for zone, gaps in by_zone.items()]
 
     def kept(self, zone: str, unobserved: tuple[Unobserved, ...]) -> None:
-        """These are durable; what was missed meanwhile still waits."""
-        for one in unobserved:
-            key = (zone, one.endpoint, one.at, one.reason)
-            self._missed[key] -= one.count
+        """Subtract counts that have been stored. Failures recorded in the meantime stay pending."""
+        for gap in unobserved:
+            key = (zone, gap.endpoint, gap.at, gap.reason)
+            self._missed[key] -= gap.count
             if not self._missed[key]:
                 del self._missed[key]

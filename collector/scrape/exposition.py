@@ -1,7 +1,7 @@
-"""The store's counters out of a Prometheus text page (pure).
+"""Parse the bundled store's request counters from a Prometheus text page (pure).
 
-Only the few families that become readings are looked at, line by line: a full parser costs ten times as much, and fifteen
-servers are read every two seconds.
+Only the few metric families that become readings are parsed, line by line. A full parser would cost ten times as much,
+and fifteen servers are scraped every two seconds.
 """
 
 import re
@@ -13,7 +13,7 @@ from fivenines_core.wire.versions import version_text
 ROUTER_FAMILY = "store_requests_total"
 NODE_FAMILY = "store_replica_requests_total"
 SAMPLES_MAX = 20_000
-"""Of one page; more is a label that has run away."""
+"""The maximum number of samples on one page. More indicates a label with unbounded values."""
 
 _BUILD = "store_build_info{"
 _START = "process_start_time_seconds"
@@ -23,14 +23,15 @@ _ESCAPE = re.compile(r'\\[\\"n]')
 
 
 class NotMetricsError(ValueError):
-    """The page is not what a server of the store shows; the text says why."""
+    """The response is not a valid metrics page. The message gives the reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """A scrape. ``counters``: sample name with its labels, as written → value. ``life``: differs after a restart.
+    """The parsed result of one scrape.
 
-    ``gauges``: of :data:`DURABILITY_GAUGES`, by name.
+    ``counters`` maps each sample's name and labels, as written, to its value. ``life`` holds the start-time and
+    build-info lines, which change with a restart. ``gauges`` holds the :data:`DURABILITY_GAUGES`, by name.
     """
 
     life: tuple[str, ...] = ()
@@ -39,20 +40,20 @@ class Page:
 
     @property
     def starts(self) -> tuple[str, ...]:
-        """The process' start time as the page tells it; empty when it does not. The same start surely means no restart."""
+        """The page's process start-time lines, if any. If they are unchanged, there was certainly no restart."""
         return tuple(line for line in self.life if line.startswith(_START))
 
     @property
     def version(self) -> str | None:
-        """The software version that the page names; None when it names none."""
+        """The software version in the page's build info, or None."""
         build = next((line for line in self.life if line.startswith(_BUILD)), None)
         return None if build is None else version_text(labels_of(build).get("version", "")) or None
 
 
 def read(text: str, family: str) -> Page:
-    """The counters of ``family`` and the durability gauges on a page; raises :class:`NotMetricsError`."""
+    """Parse the counters of ``family`` and the durability gauges. Raises :class:`NotMetricsError`."""
     prefix = family + "{"
-    life: list[str] = []
+    identity_lines: list[str] = []
     counters: dict[str, float] = {}
     gauges: dict[str, float] = {}
     for line in text.split("\n"):
@@ -60,14 +61,14 @@ def read(text: str, family: str) -> Page:
             end = line.rfind("}")
             counters[line[: end + 1]] = _value(line[end + 1 :])
         elif line.startswith((_BUILD, _START)):
-            life.append(line)
+            identity_lines.append(line)
         elif line.startswith(DURABILITY_GAUGES):
             name, _, value = line.replace("{", " {", 1).partition(" ")
             if name in DURABILITY_GAUGES:
                 gauges[name] = max(gauges.get(name, 0.0), _value(value[value.rfind("}") + 1 :]))
     if len(counters) > SAMPLES_MAX:
         raise NotMetricsError(f"{len(counters)} samples of {family}, at most {SAMPLES_MAX}")
-    return Page(tuple(sorted(life)), counters, gauges)
+    return Page(tuple(sorted(identity_lines)), counters, gauges)
 
 
 def _value(text: str) -> float:
@@ -78,9 +79,9 @@ def _value(text: str) -> float:
 
 
 def labels_of(sample: str) -> dict[str, str]:
-    """The labels of ``name{label="value",…}``."""
+    """Parse the labels of ``name{label="value",…}``."""
     inside = sample[sample.index("{") :]
     return {
-        name: _ESCAPE.sub(lambda found: _ESCAPES[found.group()], value) if "\\" in value else value
+        name: _ESCAPE.sub(lambda match: _ESCAPES[match.group()], value) if "\\" in value else value
         for name, value in _LABEL.findall(inside)
     }

@@ -1,4 +1,4 @@
-"""Gets one answer of a server, or a short word why there is none (shell)."""
+"""Fetch a scrape target's response over HTTP, and classify failures by a short code (shell)."""
 
 import json
 
@@ -11,7 +11,7 @@ ANSWER_BYTES_MAX = 8 * 1024 * 1024
 
 
 class Silent(Exception):
-    """A server says nothing that could be counted. ``problem``: a short word; the text is for people."""
+    """A scrape gave no usable response. ``problem`` is a short code, and the message is human-readable detail."""
 
     def __init__(self, problem: str, detail: str = "") -> None:
         super().__init__(detail)
@@ -19,13 +19,13 @@ class Silent(Exception):
 
 
 async def fetch(server: Server, session: aiohttp.ClientSession) -> tuple[str, str]:
-    """The answer's text and its Date header. Raises :class:`Silent`."""
+    """Return the response's text and its Date header. Raises :class:`Silent`."""
     try:
-        async with session.get(server.url, headers=server.headers, allow_redirects=False) as answer:
-            text = inflate(await _read(answer), answer.headers.get("Content-Encoding", "identity"))
-            if answer.status != 200:
-                raise Silent(f"http_{answer.status}", _complaint(text))
-            return text.decode("utf-8", "replace"), answer.headers.get("Date", "")
+        async with session.get(server.url, headers=server.headers, allow_redirects=False) as response:
+            text = inflate(await _read(response), response.headers.get("Content-Encoding", "identity"))
+            if response.status != 200:
+                raise Silent(f"http_{response.status}", _complaint(text))
+            return text.decode("utf-8", "replace"), response.headers.get("Date", "")
     except TimeoutError as error:
         raise Silent("timeout") from error
     except aiohttp.ClientSSLError as error:
@@ -48,9 +48,9 @@ async def _read(answer: aiohttp.ClientResponse) -> bytes:
 
 
 def _complaint(body: bytes) -> str:
-    """What Prometheus says is wrong: ``{"status": "error", "error": …}``; "" of others."""
+    """Return the message of a Prometheus error body (``{"status": "error", "error": …}``), or "" for other bodies."""
     try:
-        said = json.loads(body)
+        parsed = json.loads(body)
     except ValueError:
         return ""
-    return str(said.get("error", ""))[:200] if isinstance(said, dict) else ""
+    return str(parsed.get("error", ""))[:200] if isinstance(parsed, dict) else ""

@@ -1,4 +1,4 @@
-"""A Prometheus histogram's growth, in the buckets of the ledger (pure)."""
+"""Convert the increase of a Prometheus histogram to the ledger's latency buckets (pure)."""
 
 from collections.abc import Mapping
 
@@ -6,10 +6,13 @@ from collector.customers.vocabulary import bucket_of
 from fivenines_core.wire.counts import BUCKETS
 
 
-def latency_of(grown: Mapping[float, int]) -> tuple[int, ...]:
-    """``grown``: upper bound in milliseconds → how many more took no longer. A bucket that covers several of ours counts for the slowest."""
-    found, faster = [0] * BUCKETS, 0
-    for bound, count in sorted(grown.items()):
-        found[bucket_of(bound)] += max(0, count - faster)
+def latency_of(cumulative: Mapping[float, int]) -> tuple[int, ...]:
+    """Return counts per ledger bucket, given cumulative increases by upper bound in milliseconds.
+
+    A source bucket that spans several ledger buckets counts for the slowest of them.
+    """
+    buckets, faster = [0] * BUCKETS, 0
+    for bound, count in sorted(cumulative.items()):
+        buckets[bucket_of(bound)] += max(0, count - faster)
         faster = max(faster, count)
-    return tuple(found)
+    return tuple(buckets)

@@ -1,8 +1,8 @@
-r"""Any service's metrics page: the samples of one counter (pure).
+"""Parse the samples of one counter, and of an optional histogram, from any service's metrics page (pure).
 
-Text format 0.0.4 (https://prometheus.io/docs/instrumenting/exposition_formats/) and OpenMetrics 1.0
-(https://prometheus.io/docs/specs/om/open_metrics_spec/): blanks between tokens, labels in any order, a comma after the last one;
-what follows the value, a timestamp or an exemplar, is not looked at. OpenMetrics calls a counter's sample ``x_total``, whatever
+Supports text format 0.0.4 (https://prometheus.io/docs/instrumenting/exposition_formats/) and OpenMetrics 1.0
+(https://prometheus.io/docs/specs/om/open_metrics_spec/): whitespace between tokens, labels in any order, and a trailing
+comma. A timestamp or exemplar after the value is ignored. OpenMetrics names a counter's sample ``x_total``, whatever
 the program calls the counter.
 """
 
@@ -18,52 +18,55 @@ _LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)[ \t]*=[ \t]*"((?:[^"\\]|\\.)*)"')
 
 
 def names_of(counter: str) -> tuple[str, str]:
-    """As the user calls it, and as it may be called instead."""
+    """Return the counter's configured name, and its alternative with or without ``_total``."""
     return counter, counter.removesuffix("_total") if counter.endswith("_total") else f"{counter}_total"
 
 
 def bucket_of(histogram: str | None) -> str:
-    """The name of its samples."""
+    """Return the name of a histogram's bucket samples, or "" if there is no histogram."""
     return f"{histogram}_bucket" if histogram else ""
 
 
 def read(text: str, counter: str, histogram: str | None = None, build_info: str | None = None) -> Process:
-    """The page's process; without counters when this one is not there. Raises :class:`~collector.scrape.exposition.NotMetricsError`."""
-    found = _found(text, counter, bucket_of(histogram), build_info or "")
-    started = found.get(START, {}).get("{}", 0.0)
-    counters: dict[str, float] = next((found[name] for name in names_of(counter) if name in found), {})
+    """Parse a page into one process's counters, which are empty if the counter is absent.
+
+    Raises :class:`~collector.scrape.exposition.NotMetricsError`.
+    """
+    samples = _found(text, counter, bucket_of(histogram), build_info or "")
+    started = samples.get(START, {}).get("{}", 0.0)
+    counters: dict[str, float] = next((samples[name] for name in names_of(counter) if name in samples), {})
     if len(counters) > SAMPLES_MAX:
         raise NotMetricsError(f"{len(counters)} samples of {counter}, at most {SAMPLES_MAX}")
-    build = next((labels for labels, value in found.get(build_info or "", {}).items() if value), "{}")
-    return Process(f"{started:.3f}", counters, found.get(bucket_of(histogram), {}), started, build=build)
+    build = next((labels for labels, value in samples.get(build_info or "", {}).items() if value), "{}")
+    return Process(f"{started:.3f}", counters, samples.get(bucket_of(histogram), {}), started, build=build)
 
 
 def is_idle(text: str, counter: str) -> bool:
-    """Whether the page announces the counter, and it has counted nothing yet: one with labels has no samples until then."""
+    """Return True if the page declares the counter but has no samples yet, as with a labelled counter never used."""
     return not _found(text, counter).keys() - {START} and _types(counter).search(text) is not None
 
 
 def _found(text: str, counter: str, *others: str) -> dict[str, dict[str, float]]:
-    """By the sample's name."""
-    found: dict[str, dict[str, float]] = {}
+    """Return the values of the requested metrics, by sample name and labels."""
+    samples: dict[str, dict[str, float]] = {}
     for name, labels, value in _samples(counter, *others).findall(text):
-        found.setdefault(name, {})[in_order(labels)] = number(value)
-    return found
+        samples.setdefault(name, {})[in_order(labels)] = number(value)
+    return samples
 
 
 def counters_on(text: str) -> list[str]:
-    """What else is counted there, to choose from."""
+    """List the counters, histograms and summaries on a page, to offer them as choices."""
     return re.findall(r"^# TYPE (\S+) (?:counter|histogram|summary)\b", text, re.MULTILINE)
 
 
-@lru_cache(maxsize=2 * SAMPLES_MAX)  # the same on every page
+@lru_cache(maxsize=2 * SAMPLES_MAX)  # label sets repeat from scrape to scrape
 def in_order(labels: str) -> str:
-    """The same text for the same labels, however they are written: ``{code="200",route="/"}``."""
+    """Normalise a label set, sorted and without spaces: ``{code="200",route="/"}``."""
     return "{" + ",".join([f'{name}="{value}"' for name, value in sorted(_LABEL.findall(labels))]) + "}"
 
 
 def number(text: str) -> float:
-    """A sample's value, or a bucket's bound. Raises :class:`~collector.scrape.exposition.NotMetricsError`."""
+    """Parse a sample value or bucket bound. Raises :class:`~collector.scrape.exposition.NotMetricsError`."""
     try:
         return float(text)
     except ValueError as error:

@@ -1,4 +1,7 @@
-"""The parts of a service, by a label of its counters: their names, and a bound on how many there can be (pure)."""
+"""Name a service's components, such as its routes, from a label of its counters, and limit their number (pure).
+
+The configuration calls a component a part. The ledger counts each under the table name ``service/part``.
+"""
 
 from collections.abc import Mapping
 
@@ -6,13 +9,13 @@ from collector.config.scrape import ServiceCounters
 from collector.ingest.shape import TEXT_LENGTH_MAX
 
 PARTS_MAX = 200
-"""Of a service; routes with ids in them would be without end."""
+"""The maximum number of components per service. Routes that contain ids would otherwise be unbounded."""
 WHOLE, OTHER = "requests", "other"
-"""What is counted without a part's label, and the part that stands for all beyond the bound."""
+"""The component names for a service without a part label, and for all components beyond the limit."""
 
 
 class Parts:
-    """The parts of one service, whichever server counts them. ``overflowed``: times that one beyond the bound was counted as :data:`OTHER`."""
+    """The components of one service, shared by all its servers. ``overflowed`` counts the times the limit was hit."""
 
     def __init__(self, counters: ServiceCounters) -> None:
         self._service, self._label = counters.service, counters.part
@@ -21,7 +24,7 @@ class Parts:
         self.overflowed = 0
 
     def table(self, labels: Mapping[str, str]) -> str | None:
-        """What requests with these labels are counted under; None: canaries ask there."""
+        """Return the ledger table name for requests with these labels, or None for a route that canaries probe."""
         if self._label is None:
             return f"{self._service}/{WHOLE}"
         part = _named(labels.get(self._label, ""))
@@ -31,7 +34,7 @@ class Parts:
 
     @property
     def told(self) -> str:
-        """``3 routes``, for people; "" where they are not told apart."""
+        """A count for display, such as ``3 routes``. Empty if the service is not split into components."""
         if self._label is None:
             return ""
         number = f"more than {PARTS_MAX}" if self.overflowed else str(len(self._known))
@@ -50,5 +53,5 @@ class Parts:
 
 
 def _named(part: str) -> str:
-    """A route without its leading slash; that of the first page is nothing else."""
+    """Strip a route's leading slash, unless the route is just ``/``."""
     return part.removeprefix("/") or part

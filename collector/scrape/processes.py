@@ -1,6 +1,7 @@
-"""What each process of a service had counted when that was last written to the ledger (pure).
+"""Track the counters of each process behind a scrape target, to compute their increases (pure).
 
-Behind one address there may be several: those that a Prometheus scrapes, or a load balancer's, which answer in turn.
+One address may stand for several processes: those that a Prometheus server scrapes, or those behind a load balancer,
+which respond in turn. Each is compared with its own values as last written to the ledger.
 """
 
 from collections import Counter
@@ -12,16 +13,16 @@ from collector.scrape import deltas
 from collector.scrape.exposition import Page
 
 REMEMBERED_SECONDS = 3600.0
-"""A process that was not heard of for so long while others were is gone."""
+"""A process that is absent from successful scrapes for this long is forgotten."""
 APART_SECONDS = 1.0
-"""The servers of a Prometheus pair scrape at other moments, and their clocks differ: a sample that is hardly newer may be older."""
+"""The margin by which a sample must be newer, since paired Prometheus servers differ in scrape times and clocks."""
 
 
 class Process(NamedTuple):
-    """One process's counters at one moment: labels, in the order of their names → value.
+    """One process's counters at one moment, as values by sorted label set.
 
-    ``buckets``: those of the histogram of durations, which have the label ``le``. ``name`` tells it from others that answer in
-    its place. ``started_at``, ``counted_at``: UTC; 0: it does not say.
+    ``buckets`` holds the duration histogram's samples, which have the label ``le``. ``name`` distinguishes the process
+    from others behind the same target. ``started_at`` and ``counted_at`` are epoch seconds, or 0 if unknown.
     """
 
     name: str
@@ -30,16 +31,16 @@ class Process(NamedTuple):
     started_at: float = 0.0
     counted_at: float = 0.0
     build: str = "{}"
-    """The labels of its build-info metric."""
+    """The labels of the process's build-info metric."""
 
     @property
     def page(self) -> Page:
-        """All that it counts: after a restart, both began at nought."""
+        """The counters and buckets as one page, since a restart resets them together."""
         return Page(counters=self.counters | self.buckets)
 
 
 class _Known(NamedTuple):
-    """A process as it was last written to the ledger."""
+    """A process's counters as last written to the ledger. ``heard_at`` is the time of that scrape."""
 
     page: Page
     counted_at: float
@@ -47,39 +48,39 @@ class _Known(NamedTuple):
 
 
 class Processes:
-    """All that are known of one target."""
+    """The baselines of all known processes behind one target."""
 
     def __init__(self) -> None:
         self._known: dict[str, _Known] = {}
         self._looked_at = inf
 
     def grown(self, found: Iterable[Process]) -> Counter[str]:
-        """What the counters of all of them grew by, added up."""
-        grown: Counter[str] = Counter()
+        """Return the increase of each counter, summed over the processes."""
+        increases: Counter[str] = Counter()
         for process in filter(self._is_newer, found):
-            grown.update(deltas.increases(self._before(process), process.page))
-        return grown
+            increases.update(deltas.increases(self._before(process), process.page))
+        return increases
 
     def keep(self, found: Iterable[Process], at: float) -> None:
-        """These are written: what comes next is compared with them."""
+        """Make these snapshots the baselines for the next scrape, once their increases are stored."""
         for process in filter(self._is_newer, found):
             known = self._known.get(process.name)
             page = deltas.remembered(known.page if known else None, process.page)
             self._known[process.name] = _Known(page, process.counted_at, at)
-        gone = at - REMEMBERED_SECONDS
-        self._known = {name: known for name, known in self._known.items() if known.heard_at > gone}
+        cutoff = at - REMEMBERED_SECONDS
+        self._known = {name: known for name, known in self._known.items() if known.heard_at > cutoff}
         self._looked_at = at
 
     def _is_newer(self, process: Process) -> bool:
-        """A page always is; Prometheus may have scraped nothing since."""
+        """Return False if Prometheus has no newer sample of the process. A directly scraped page is always newer."""
         known = self._known.get(process.name)
         return known is None or not process.counted_at or process.counted_at >= known.counted_at + APART_SECONDS
 
     def _before(self, process: Process) -> Page | None:
-        """What its counters are compared with; None: nothing, they are a baseline.
+        """Return the page to compare the process with, or None if its current values are only a baseline.
 
-        A process that has started since we last looked began at nought. So did a counter that is new, but not if all are: then
-        a label was added to them.
+        A process that started after the last scrape began at zero. So did a new counter, unless all counters are new,
+        which means that a label was added to them.
         """
         known = self._known.get(process.name)
         if known is None:

@@ -1,7 +1,8 @@
-"""A service's counters as a Prometheus server has scraped them: the question and its answer (pure).
+"""Read a service's counters from a Prometheus server: build the query URL and parse the response (pure).
 
-``GET /api/v1/query`` as https://prometheus.io/docs/prometheus/latest/querying/api/ has it; Thanos, Mimir and VictoriaMetrics answer it, too.
-Samples come with their times, so that an older one is known: a load balancer may ask now the one, now the other of a pair.
+Uses ``GET /api/v1/query`` (https://prometheus.io/docs/prometheus/latest/querying/api/), which Thanos, Mimir and
+VictoriaMetrics also serve. Samples are requested with timestamps so that older ones can be recognised, because a load
+balancer may alternate between the servers of a pair.
 """
 
 from collections.abc import Collection
@@ -16,9 +17,9 @@ from collector.scrape.processes import Process
 
 PATH = "/api/v1/query"
 LOOKBACK = "2m"
-"""Two scrapes at Prometheus' own default, of which one may fail."""
+"""The query's range: two scrapes at Prometheus' default interval, so that one may fail."""
 SCRAPED = ("cluster", "namespace", "pod", "job", "instance")
-"""Labels that say which process was scraped."""
+"""The labels that identify a scraped process."""
 
 _Sample = tuple[float, str]
 
@@ -45,54 +46,58 @@ _DECODER = msgspec.json.Decoder(_Answer)
 def question(
     server: str, name: str, matchers: Matchers, histogram: str | None = None, build_info: str | None = None
 ) -> str:
-    """The URL that asks ``server`` for the last samples of a counter, and of a histogram's buckets."""
+    """Return the URL that queries ``server`` for the latest samples of a counter, histogram and build-info metric."""
     names = "|".join(filter(None, (*names_of(name), bucket_of(histogram), build_info)))
-    picked = ",".join(filter(None, (f'__name__=~"{names}"', written(matchers))))
-    return f"{server.rstrip('/').removesuffix(PATH)}{PATH}?query={quote(f'{{{picked}}}[{LOOKBACK}]', safe='')}"
+    selector = ",".join(filter(None, (f'__name__=~"{names}"', written(matchers))))
+    return f"{server.rstrip('/').removesuffix(PATH)}{PATH}?query={quote(f'{{{selector}}}[{LOOKBACK}]', safe='')}"
 
 
 def read(
     text: str, name: str, replica_labels: Collection[str], histogram: str | None = None, build_info: str | None = None
 ) -> list[Process]:
-    """The counters of each process that was scraped. Raises :class:`~collector.scrape.exposition.NotMetricsError`.
+    """Parse the response into each process's counters. Raises :class:`~collector.scrape.exposition.NotMetricsError`.
 
-    ``replica_labels``: in them the servers of a high-availability pair differ, and nothing else does.
+    ``replica_labels`` are the labels whose only purpose is to distinguish the servers of a high-availability pair.
     """
     try:
-        answer = _DECODER.decode(text)
+        response = _DECODER.decode(text)
     except (msgspec.DecodeError, RecursionError) as error:
         raise NotMetricsError(f"not an answer of Prometheus: {error}") from error
-    if answer.status != "success":
-        raise NotMetricsError(answer.error[:200])
-    if answer.warnings and not answer.data.result:  # a partial answer, with no part
-        raise NotMetricsError("; ".join(answer.warnings)[:200])
+    if response.status != "success":
+        raise NotMetricsError(response.error[:200])
+    if response.warnings and not response.data.result:  # a partial response with no data at all
+        raise NotMetricsError("; ".join(response.warnings)[:200])
     by_name: dict[str, list[_Series]] = {}
-    for one in answer.data.result:
-        by_name.setdefault(one.metric.get("__name__", ""), []).append(one)
-    counters: list[_Series] = next((by_name[one] for one in names_of(name) if one in by_name), [])
+    for series in response.data.result:
+        by_name.setdefault(series.metric.get("__name__", ""), []).append(series)
+    counters: list[_Series] = next((by_name[candidate] for candidate in names_of(name) if candidate in by_name), [])
     if len(counters) > SAMPLES_MAX:
         raise NotMetricsError(f"{len(counters)} series of {name}, at most {SAMPLES_MAX}")
-    found: dict[str, Process] = {}
-    left_out = {"__name__", *replica_labels}
-    for one in (*counters, *by_name.get(bucket_of(histogram), ())):
-        if one.values:
-            at, value = one.values[-1]
-            _add(found, one.metric, at, value, left_out)
-    for one in by_name.get(build_info or "", ()):
-        process = found.get(_process(one.metric))
-        if process and any(at == process.counted_at and number(value) for at, value in one.values):
-            found[process.name] = process._replace(build=_labels(one.metric, left_out))
-    return list(found.values())
+    processes: dict[str, Process] = {}
+    ignored_labels = {"__name__", *replica_labels}
+    for series in (*counters, *by_name.get(bucket_of(histogram), ())):
+        if series.values:
+            at, value = series.values[-1]
+            _add(processes, series.metric, at, value, ignored_labels)
+    for series in by_name.get(build_info or "", ()):
+        process = processes.get(_process(series.metric))
+        if process and any(at == process.counted_at and number(value) for at, value in series.values):
+            processes[process.name] = process._replace(build=_labels(series.metric, ignored_labels))
+    return list(processes.values())
 
 
 def _add(found: dict[str, Process], metric: dict[str, str], at: float, value: str, left_out: Collection[str]) -> None:
-    """All that was scraped at a time carries that time: what is older is not there any more, or is the other server's of a pair."""
+    """Add a sample to its process, keeping only the samples with the newest timestamp.
+
+    All samples of one scrape share a timestamp. An older sample belongs to a series that has gone, or comes from the
+    other server of a pair.
+    """
     name = _process(metric)
-    known = found.get(name)
-    if known is None or at > known.counted_at:
-        known = found[name] = Process(name, {}, {}, counted_at=at)
-    if at == known.counted_at:
-        samples = known.buckets if "le" in metric else known.counters
+    process = found.get(name)
+    if process is None or at > process.counted_at:
+        process = found[name] = Process(name, {}, {}, counted_at=at)
+    if at == process.counted_at:
+        samples = process.buckets if "le" in metric else process.counters
         samples[_labels(metric, left_out)] = number(value)
 
 

@@ -1,4 +1,8 @@
-"""Asks routers what became of requests that failed for canaries, a second later, once, within a budget (shell)."""
+"""Look up the server's side of each failed canary request at the router that should have handled it (shell).
+
+Each failure is looked up once, after a second, at a limited rate. The router's account of the request is its server
+outcome, stored as ``fate``.
+"""
 
 import asyncio
 import contextlib
@@ -22,18 +26,18 @@ from fivenines_core.wire.series import RequestFate
 logger = logging.getLogger("collector")
 
 PATIENCE_SECONDS = 1.0
-"""A request that is late has so long to arrive before the router is asked."""
+"""The time that a delayed request has to arrive before the router is queried."""
 PER_SECOND = 50
-"""Failures that are looked into in a second, of one router; the oldest first."""
+"""The maximum number of failures looked up per router and second, oldest first."""
 WAITING_MAX = 1000
 ANSWER_BYTES_MAX = 256 * 1024
 
 Waiting = tuple[float, str, Observation]
-"""When to ask (monotonic), the canary host, its failure."""
+"""The lookup's due time (monotonic), the canary host and its failure."""
 
 
 class Joiner:
-    """Of each failure that a canary has sent a request for: the router's word, kept beside it in the ledger, and told in the feed."""
+    """Fetches the server outcome of each failed canary request, stores it with the failure and adds it to the feed."""
 
     def __init__(
         self,
@@ -43,7 +47,7 @@ class Joiner:
         *,
         session: Callable[..., aiohttp.ClientSession] = aiohttp.ClientSession,
     ) -> None:
-        """``session``: makes what routers are asked with."""
+        """Create the joiner. ``session`` is the factory for the HTTP session that queries routers."""
         self._session = session
         self._pages = {
             target.name: target.url.rpartition("/")[0] + "/requests"
@@ -56,7 +60,7 @@ class Joiner:
         self._waiting: dict[str, deque[Waiting]] = {name: deque() for name in self._pages}
 
     def stored(self, submission: Submission, _received_at: float) -> None:
-        """A batch is durable: note its failures."""
+        """Queue the failures of a batch that has been stored."""
         if not isinstance(submission, Batch):
             return
         due = time.monotonic() + PATIENCE_SECONDS
@@ -68,7 +72,7 @@ class Joiner:
                 queue.append((due, submission.host, failure))
 
     async def run(self) -> None:
-        """Until cancelled."""
+        """Look up the queued failures once a second, until cancelled."""
         if not self._pages:
             return
         timeout = aiohttp.ClientTimeout(total=self._patience)
@@ -77,11 +81,13 @@ class Joiner:
                 await asyncio.sleep(1.0)
                 now = time.monotonic()
                 due = {name: _due(queue, now) for name, queue in self._waiting.items()}
-                await asyncio.gather(*(self._look_into(session, name, few) for name, few in due.items() if few))
+                await asyncio.gather(
+                    *(self._look_into(session, name, lookups) for name, lookups in due.items() if lookups)
+                )
 
     async def _look_into(self, session: aiohttp.ClientSession, router: str, few: list[Waiting]) -> None:
-        said = await _ask(session, self._pages[router], {one.request_id or "" for _, _, one in few})
-        rows = [(one.at, host, *fate_of(one, said)) for _, host, one in few]
+        remembered = await _ask(session, self._pages[router], {failure.request_id or "" for _, _, failure in few})
+        rows = [(failure.at, host, *fate_of(failure, remembered)) for _, host, failure in few]
         try:
             await self._writer.work(lambda ledger: ledger.keep_fates(rows))
         except StorageUnavailableError:
@@ -89,26 +95,26 @@ class Joiner:
             return
         for _, _, fate, _ in rows:
             self._metrics.joins.labels(fate.value).inc()
-        told = tuple(RequestFate(host=host, at=at, fate=fate.value) for at, host, fate, _ in rows)
-        with contextlib.suppress(StorageUnavailableError, BusyError):  # the judgement does without
-            await self._writer.submit(Scraped(zone="", fates=told))
+        outcomes = tuple(RequestFate(host=host, at=at, fate=fate.value) for at, host, fate, _ in rows)
+        with contextlib.suppress(StorageUnavailableError, BusyError):  # the alarm engine can do without them
+            await self._writer.submit(Scraped(zone="", fates=outcomes))
 
 
 def _due(queue: deque[Waiting], now: float) -> list[Waiting]:
-    """The oldest whose time has come, as many as one question may name."""
-    few: list[Waiting] = []
-    while queue and queue[0][0] <= now and len(few) < PER_SECOND:
-        few.append(queue.popleft())
-    return few
+    """Remove and return the oldest due lookups, as many as one query may contain."""
+    lookups: list[Waiting] = []
+    while queue and queue[0][0] <= now and len(lookups) < PER_SECOND:
+        lookups.append(queue.popleft())
+    return lookups
 
 
 async def _ask(session: aiohttp.ClientSession, page: str, ids: set[str]) -> Remembered | None:
     try:
-        asked = URL(f"{page}?ids={','.join(sorted(ids))}", encoded=True)
-        async with session.get(asked, allow_redirects=False) as answer:
-            if answer.status != 200:
+        query = URL(f"{page}?ids={','.join(sorted(ids))}", encoded=True)
+        async with session.get(query, allow_redirects=False) as response:
+            if response.status != 200:
                 return None
-            return decode(await answer.content.read(ANSWER_BYTES_MAX))
+            return decode(await response.content.read(ANSWER_BYTES_MAX))
     except (aiohttp.ClientError, TimeoutError, OSError) as error:
         logger.debug("no word from %s: %r", page, error)
         return None

@@ -1,4 +1,8 @@
-"""The third vantage: every server's ``/metrics``, read in turn; a silent server is unobserved, not fine (shell)."""
+"""Scrape every configured server periodically, and write its counts to the ledger (shell).
+
+Servers are the third vantage (source of counts) beside canaries and customers. A server that does not respond is
+recorded as unobserved, not as healthy.
+"""
 
 import asyncio
 import contextlib
@@ -25,14 +29,14 @@ from fivenines_core.wire.series import TargetState
 logger = logging.getLogger("collector")
 
 REPEAT_SECONDS = 10.0
-"""All targets' states are told again this often, so that a reader that comes late knows them too."""
+"""The states of all targets are published again this often, so that a feed reader that starts late learns them."""
 
 FROZEN_SECONDS = 5.0
-"""A page whose Date stands still for so long is an old one: the clock behind it has stopped, or something keeps copies."""
+"""A page whose Date header is unchanged this long is stale: the server's clock has stopped, or a cache serves it."""
 
 
 class Scraper:
-    """Reads each target once an interval, their times spread over it; tells growth and changes of state to the ledger."""
+    """Scrapes each target once per interval, staggered, and submits increases and state changes to the ledger."""
 
     def __init__(
         self,
@@ -43,7 +47,7 @@ class Scraper:
         clock: Callable[[], float] = time.time,
         session: Callable[..., aiohttp.ClientSession] = aiohttp.ClientSession,
     ) -> None:
-        """``session``: makes what pages are read with."""
+        """Create the scraper. ``session`` is the factory for its HTTP session."""
         self._session = session
         self._config = config
         self._writer = writer
@@ -51,22 +55,22 @@ class Scraper:
         self._clock = clock
         self._states: dict[str, TargetState] = {}
         self._dates: dict[str, tuple[str, float]] = {}
-        """The last Date header of each target, and since when it is that."""
+        """Each target's last Date header, and the time at which it first had that value."""
         self._gaps = Gaps()
         parts = [Parts(counters) for counters in config.service_counters]
-        metrics.parts_overflowed.set_function(lambda: sum(one.overflowed for one in parts))
+        metrics.parts_overflowed.set_function(lambda: sum(components.overflowed for components in parts))
         self._servers: list[Server] = [
             *map(StoreServer, config.scraped),
             *(
-                ServiceServer(counters, target, its, config.customers.replica_labels)
-                for counters, its in zip(config.service_counters, parts, strict=True)
+                ServiceServer(counters, target, components, config.customers.replica_labels)
+                for counters, components in zip(config.service_counters, parts, strict=True)
                 for target in counters.targets
                 if config.reads(target)
             ),
         ]
 
     def states(self) -> list[TargetState]:
-        """The last scrape of every target, in the order of the configuration; those not asked yet are left out."""
+        """Return each target's latest state, in configuration order. Targets not yet scraped are left out."""
         names = [server.target.name for server in self._servers]
         return [self._states[name] for name in names if name in self._states]
 
@@ -94,49 +98,49 @@ class Scraper:
                 await self._scrape(server, session)
             except Exception:
                 logger.exception("scrape of %s failed", server.target.name)
-            # Times stay on the grid; those that a slow answer has made us miss are skipped, not caught up in a burst.
+            # Stay on the time grid. Scrapes missed because of a slow response are skipped, not made up in a burst.
             interval = self._config.scrape_interval_seconds
             due += interval * max(1, -(-(loop.time() - due) // interval))
 
     async def _scrape(self, server: Server, session: aiohttp.ClientSession) -> None:
-        said, at = await self._heard(server, session)
+        result, at = await self._heard(server, session)
         target = server.target
-        if said.problem:
-            self._gaps.missed(target, said.problem, at)
-        if said.skipped:
-            self._metrics.samples_skipped.inc(said.skipped)
-        changed = self._note(target, said, at)
-        if said.readings or changed:
-            told = Scraped(zone=target.zone, readings=said.readings, targets=changed)
+        if result.problem:
+            self._gaps.missed(target, result.problem, at)
+        if result.skipped:
+            self._metrics.samples_skipped.inc(result.skipped)
+        changed = self._note(target, result, at)
+        if result.readings or changed:
+            submission = Scraped(zone=target.zone, readings=result.readings, targets=changed)
             try:
-                await self._writer.submit(told)
+                await self._writer.submit(submission)
             except (StorageUnavailableError, BusyError):
                 if changed:
-                    self._states.pop(target.name)  # so that it is a change again
+                    self._states.pop(target.name)  # so that the next scrape reports the change again
                 return
-        said.keep()
+        result.keep()
 
     async def _heard(self, server: Server, session: aiohttp.ClientSession) -> tuple[Said, float]:
-        """What the server says, and when."""
+        """Return the result of scraping a server, and its time."""
         try:
             text, date = await fetch(server, session)
             at = self._clock()
             if self._is_frozen(server.target.name, date, at):
                 return Said(problem="stale_page"), at
             return server.read(text, at), at
-        except Silent as silent:
-            return Said(problem=silent.problem, detail=str(silent)), self._clock()
+        except Silent as failure:
+            return Said(problem=failure.problem, detail=str(failure)), self._clock()
         except NotMetricsError as error:
             return Said(problem="not_metrics", detail=str(error)), self._clock()
 
     def _is_frozen(self, name: str, date: str, at: float) -> bool:
-        """Whether its pages say for some time now that they were made at the same moment: somebody serves an old one."""
+        """Return True if the target's Date header has not changed for ``FROZEN_SECONDS``, so its page is stale."""
         if date != self._dates.get(name, ("", 0.0))[0]:
             self._dates[name] = (date, at)
         return bool(date) and at - self._dates[name][1] > FROZEN_SECONDS
 
     def _note(self, target: ScrapeTarget, said: Said, at: float) -> tuple[TargetState, ...]:
-        """The new state if it is another one than before; gauges alone wait for the next time that all are told."""
+        """Record the target's state, and return it if it changed. Changed gauges alone wait for the periodic report."""
         before = self._states.get(target.name)
         problem, up = said.problem, not said.problem
         state = TargetState(
@@ -172,7 +176,7 @@ class Scraper:
                     await self._writer.submit(Scraped(zone="", targets=states))
 
     async def _tell_gaps(self) -> None:
-        """Scrapes that brought nothing, as unobserved: without them a silent server would look like an idle one."""
+        """Store failed scrapes as unobserved. Otherwise an unresponsive server would look like an idle one."""
         for zone, unobserved in self._gaps.told():
             await self._writer.submit(Scraped(zone=zone, unobserved=unobserved))
             self._gaps.kept(zone, unobserved)

@@ -1,4 +1,4 @@
-"""What the scraper asks of each kind of server, and what one says (pure)."""
+"""The interface between the scraper and each kind of server, and the result of one scrape (pure)."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
@@ -10,10 +10,11 @@ from fivenines_core.wire.series import Reading
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Said:
-    """What an answer tells. ``problem``: a short word why it says nothing of the server; ``detail``: more for people.
+    """The result of one scrape.
 
-    ``skipped``: samples that nobody understands. ``keep``: to be called when all this is in the ledger; the next answer is then
-    compared with this one, else with the one before, and brings this growth once more.
+    ``problem`` is a short code if the scrape gave no usable data, and ``detail`` a human-readable explanation.
+    ``skipped`` counts unrecognised samples. Call ``keep`` once the readings are in the ledger, to make this scrape the
+    baseline. Otherwise the next scrape is compared with the previous baseline, and includes this increase again.
     """
 
     readings: tuple[Reading, ...] = ()
@@ -25,17 +26,17 @@ class Said:
 
 
 class Server(Protocol):
-    """One target, and what it has counted so far."""
+    """One scrape target, with the baseline of its counters."""
 
     target: ScrapeTarget
 
     @property
     def url(self) -> str:
-        """What is asked for."""
+        """The URL to fetch."""
 
     @property
     def headers(self) -> Mapping[str, str]:
-        """How."""
+        """The HTTP headers of the request."""
 
     def read(self, text: str, at: float) -> Said:
-        """What is new in an answer of 200; raises :class:`~collector.scrape.exposition.NotMetricsError`."""
+        """Return the increases in a 200 response. Raises :class:`~collector.scrape.exposition.NotMetricsError`."""

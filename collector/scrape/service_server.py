@@ -1,4 +1,8 @@
-"""A server of a service of one's own, or the Prometheus that scrapes them: what its counters say of the service's parts (pure)."""
+"""Interpret the request counters of a user's own service, from its metrics page or through Prometheus (pure).
+
+The configured label matchers sort requests into successes, failures and excluded requests, and a label splits them by
+component (such as a route).
+"""
 
 from collections import Counter
 from collections.abc import Collection, Mapping
@@ -20,7 +24,7 @@ from fivenines_core.wire.versions import Versions
 
 
 class ServiceServer:
-    """One target, and what its counters mean."""
+    """A scrape target of a user's service, which turns its counters into ledger readings."""
 
     def __init__(
         self, counters: ServiceCounters, target: ScrapeTarget, parts: Parts, replica_labels: Collection[str] = ()
@@ -35,7 +39,7 @@ class ServiceServer:
 
     @property
     def url(self) -> str:
-        """The page, or the question to Prometheus."""
+        """The URL of the metrics page, or of the Prometheus query."""
         if self._counters.source == "prometheus":
             return prometheus_answer.question(
                 self.target.url, self._name, self._only, self._counters.duration, self._counters.build_info
@@ -44,52 +48,54 @@ class ServiceServer:
 
     @property
     def headers(self) -> Mapping[str, str]:
-        """The older text format: OpenMetrics has more to read, and nothing more to count."""
+        """Headers that request the older text format. OpenMetrics is longer and adds nothing that is counted."""
         return {"Accept": "text/plain;version=0.0.4,*/*;q=0.1", "Accept-Encoding": "gzip"}
 
     def read(self, text: str, at: float) -> Said:
-        """The growth of each part since the last answer; a problem where the counter or a label is not there."""
-        found = self._found(text)
-        keep = partial(self._processes.keep, found, at)
-        samples = [sample for process in found for sample in process.counters]
+        """Return each component's increase since the last scrape, or a problem if the counter or a label is missing."""
+        processes = self._found(text)
+        keep = partial(self._processes.keep, processes, at)
+        samples = [sample for process in processes for sample in process.counters]
         if not samples and not metrics_page.is_idle(text, self._name):
             return Said(problem="no_such_counter", detail=self._counters.total, keep=keep)
         if samples and (missing := self._missing(samples)):
             return Said(problem="no_such_label", detail=", ".join(missing), keep=keep)
         readings: list[Reading] = []
-        for version, grown in self._grown(found, at).items():
-            readings += deltas.readings(self._meant(grown, version), at, self._latencies(grown, version))
+        for version, increases in self._grown(processes, at).items():
+            readings += deltas.readings(self._meant(increases, version), at, self._latencies(increases, version))
         return Said(readings=tuple(readings), keep=keep)
 
     def _grown(self, found: list[Process], at: float) -> Mapping[str | None, Counter[str]]:
-        """What the counters grew by, for each version."""
+        """Return the counters' increases, grouped by software version."""
         build_info, label = self._counters.build_info, self._counters.version_label
         if not build_info and not label:
             return {None: self._processes.grown(found)}
-        grown: dict[str | None, Counter[str]] = {}
+        by_version: dict[str | None, Counter[str]] = {}
         for process in found:
-            for sample, by in self._processes.grown([process]).items():
+            for sample, increase in self._processes.grown([process]).items():
                 version = labels_of(process.build if build_info else sample).get(label or "version", "")
-                grown.setdefault(self._versions.admit(version, at), Counter())[sample] += by
-        return grown
+                by_version.setdefault(self._versions.admit(version, at), Counter())[sample] += increase
+        return by_version
 
     def total(self, text: str) -> dict[Series, dict[Outcome, int]]:
-        """What an answer holds of each part since the processes started."""
+        """Return each component's counts since its processes started."""
         counted: Counter[str] = Counter()
         for process in self._found(text):
             counted.update(deltas.increases(Page(), Page(counters=process.counters)))
         return self._meant(counted)
 
     def labels(self, text: str) -> list[str]:
-        """Those that the counter has."""
-        return sorted({label for one in self._found(text) for sample in one.counters for label in labels_of(sample)})
+        """Return the names of the counter's labels."""
+        return sorted(
+            {label for process in self._found(text) for sample in process.counters for label in labels_of(sample)}
+        )
 
     def measures(self, text: str) -> bool:
-        """Whether it has the histogram of durations."""
-        return any(one.buckets for one in self._found(text))
+        """Return True if the response contains the duration histogram."""
+        return any(process.buckets for process in self._found(text))
 
     def _found(self, text: str) -> list[Process]:
-        """Each with the samples that `total` means."""
+        """Parse the response into processes, with only the samples that the ``total`` selector matches."""
         if self._counters.source == "prometheus":
             return prometheus_answer.read(
                 text, self._name, self._replica_labels, self._counters.duration, self._counters.build_info
@@ -105,11 +111,11 @@ class ServiceServer:
         return {sample: value for sample, value in samples.items() if hold(self._only, labels_of(sample))}
 
     def _missing(self, samples: list[str]) -> list[str]:
-        """Labels that no sample has, though they are to tell parts or failures.
+        """Return the labels that are needed to identify components or failures but that no sample has.
 
-        One that may be without a value is no such label: ``error!=""`` holds for failures, and for others there may be none.
+        Labels in negative matchers are not required: with ``error!=""``, only failures may have the label.
         """
-        needed = {one.label for one in (*self._bad, *self._excluded) if not one.sign.startswith("!")}
+        needed = {matcher.label for matcher in (*self._bad, *self._excluded) if not matcher.sign.startswith("!")}
         needed |= {self._counters.part} if self._counters.part else set()
         return sorted(
             label
@@ -117,27 +123,27 @@ class ServiceServer:
             if not any(f'{{{label}="' in sample or f',{label}="' in sample for sample in samples)
         )
 
-    def _meant(self, grown: Mapping[str, int], version: str | None = None) -> dict[Series, dict[Outcome, int]]:
-        """Growth by part and outcome."""
-        found: dict[Series, dict[Outcome, int]] = {}
-        for sample, by in grown.items():
+    def _meant(self, increases: Mapping[str, int], version: str | None = None) -> dict[Series, dict[Outcome, int]]:
+        """Group increases by component and outcome."""
+        by_series: dict[Series, dict[Outcome, int]] = {}
+        for sample, increase in increases.items():
             labels = labels_of(sample)
             table = None if "le" in labels else self._parts.table(labels)
             if table is not None:
-                counts = found.setdefault(self._series(table, version), {})
+                counts = by_series.setdefault(self._series(table, version), {})
                 outcome = self._outcome(labels)
-                counts[outcome] = min(counts.get(outcome, 0) + by, COUNT_MAX)
-        return found
+                counts[outcome] = min(counts.get(outcome, 0) + increase, COUNT_MAX)
+        return by_series
 
-    def _latencies(self, grown: Mapping[str, int], version: str | None) -> dict[Series, tuple[int, ...]]:
-        """How long the successes took, by part."""
-        found: dict[Series, Counter[float]] = {}
-        for sample, by in grown.items():
+    def _latencies(self, increases: Mapping[str, int], version: str | None) -> dict[Series, tuple[int, ...]]:
+        """Return the latency histogram of each component's successful requests."""
+        by_series: dict[Series, Counter[float]] = {}
+        for sample, increase in increases.items():
             labels = labels_of(sample)
             if "le" in labels and self._outcome(labels) is Outcome.SUCCESS and (table := self._parts.table(labels)):
                 bound = number(labels["le"]) * self._unit_ms
-                found.setdefault(self._series(table, version), Counter())[bound] += by
-        return {series: latency_of(by_bound) for series, by_bound in found.items()}
+                by_series.setdefault(self._series(table, version), Counter())[bound] += increase
+        return {series: latency_of(by_bound) for series, by_bound in by_series.items()}
 
     def _outcome(self, labels: Mapping[str, str]) -> Outcome:
         if self._excluded and hold(self._excluded, labels):

@@ -1,4 +1,4 @@
-"""A router or storage node of the bundled store: what its page counts (pure)."""
+"""Interpret the metrics page of a router or storage node of the bundled store as ledger readings (pure)."""
 
 from collections.abc import Mapping
 from functools import partial
@@ -12,7 +12,7 @@ from fivenines_core.wire.series import Reading, Series
 
 
 class StoreServer:
-    """Its last page that is in the ledger, and what its samples mean."""
+    """A scrape target in the bundled store. It keeps the last stored page, and a cache of each sample's series."""
 
     def __init__(self, target: ScrapeTarget) -> None:
         self.target = target
@@ -22,16 +22,16 @@ class StoreServer:
 
     @property
     def url(self) -> str:
-        """Its page."""
+        """The URL of the metrics page."""
         return self.target.url
 
     @property
     def headers(self) -> Mapping[str, str]:
-        """Uncompressed: both are in one data centre."""
+        """Headers that request an uncompressed page, since collector and server share a data centre."""
         return {"Accept": "text/plain;version=0.0.4", "Accept-Encoding": "identity"}
 
     def read(self, text: str, at: float) -> Said:
-        """The growth since the last page, by series."""
+        """Return the increases since the last stored page, by series."""
         page = exposition.read(text, deltas.family_of(self.target))
         readings, skipped = self._grown(page, at)
         return Said(readings=readings, gauges=page.gauges, skipped=skipped, keep=partial(self._keep, page))
@@ -40,19 +40,19 @@ class StoreServer:
         self._before = deltas.remembered(self._before, page)
 
     def _grown(self, page: Page, at: float) -> tuple[tuple[Reading, ...], int]:
-        """And how many samples nobody understands."""
+        """Return the readings for the page's increases, and the number of unrecognised samples."""
         if len(self._meaning) > 2 * exposition.SAMPLES_MAX or page.version != self._version:
             self._meaning.clear()
             self._version = page.version
-        grown: dict[Series, dict[Outcome, int]] = {}
+        increases: dict[Series, dict[Outcome, int]] = {}
         skipped = 0
-        for sample, by in deltas.increases(self._before, page).items():
+        for sample, increase in deltas.increases(self._before, page).items():
             if sample not in self._meaning:
                 self._meaning[sample] = deltas.series_of(sample, self.target, self._version)
-            meaning = self._meaning[sample]
-            if meaning is None:
+            series_and_outcome = self._meaning[sample]
+            if series_and_outcome is None:
                 skipped += 1
                 continue
-            counts = grown.setdefault(meaning[0], {})
-            counts[meaning[1]] = counts.get(meaning[1], 0) + by
-        return deltas.readings(grown, at), skipped
+            counts = increases.setdefault(series_and_outcome[0], {})
+            counts[series_and_outcome[1]] = counts.get(series_and_outcome[1], 0) + increase
+        return deltas.readings(increases, at), skipped

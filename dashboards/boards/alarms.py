@@ -1,4 +1,4 @@
-"""The board *Alarms and their delivery*: whether pages reach people, and how fast (pure)."""
+"""The Grafana dashboard *Alarms and their delivery*, which shows if pages reach people, and how fast (pure)."""
 
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
@@ -11,12 +11,17 @@ def _by_destination(metric: str, *matchers: str, over: str = "max") -> str:
 
 def _time_to_page(title: str, quantile: str) -> p.Panel:
     seconds = q.engine("cfa_time_to_page_month_seconds", f'quantile=~"{quantile}"')
-    about = "From the first failed probe until a destination had the page, over 30 days."
-    return p.figure(title, about, p.Scale("s", 1, words={q.NONE: "no page yet"}), q.or_else(f"max({seconds})", q.NONE))
+    description = "From the first failed probe until a destination had the page, over 30 days."
+    return p.figure(
+        title, description, p.Scale("s", 1, words={q.NONE: "no page yet"}), q.or_else(f"max({seconds})", q.NONE)
+    )
 
 
 def _events(metric: str, *matchers: str) -> str:
-    """Events in the last interval. These counters appear with their first event, which ``increase`` alone would miss."""
+    """Return PromQL for a counter's events in the last interval.
+
+    These counters first appear with their first event, which ``increase`` alone would miss.
+    """
     counter = q.select(metric, *matchers)
     was_up = f"{q.select('cfa_active')} offset $__rate_interval"
     first = f"{counter} unless {counter} offset $__rate_interval and on (region, instance) {was_up}"
@@ -63,7 +68,7 @@ BOARD = board(
         ).height(5),
     ],
     [
-        p.graph("Open incidents", "Only a page wakes people.", p.COUNT, {one: q.open_incidents(one) for one in ("watch", "ticket", "page")}),
+        p.graph("Open incidents", "Only a page wakes people.", p.COUNT, {severity: q.open_incidents(severity) for severity in ("watch", "ticket", "page")}),
         p.graph(
             "Notices", "Each counts once, whatever the number of destinations.",
             p.COUNT,

@@ -1,4 +1,4 @@
-"""What every board has: variables, links to the others, annotations and a layout (pure)."""
+"""Assemble a Grafana dashboard from panels, adding the shared variables, links, annotations and layout (pure)."""
 
 import json
 from collections.abc import Sequence
@@ -22,9 +22,13 @@ _VARIABLES = {
 
 
 def board(name: str, title: str, about: str, *lines: str | Sequence[Panel], choose: str | None = None) -> Json:
-    """The dashboard's JSON. A line is a heading, or panels of equal width. ``name`` is in its address and must not change."""
-    others = dashboard.DashboardLink("Boards").type(model.DashboardLinkType.DASHBOARDS).tags([_TAG])
-    built = (
+    """Return a dashboard's JSON.
+
+    Each of ``lines`` is a row heading or a row of equally wide panels. ``name`` is part of the URL and must not change.
+    ``variable`` adds a selector for ``zone`` or ``service``.
+    """
+    board_links = dashboard.DashboardLink("Boards").type(model.DashboardLinkType.DASHBOARDS).tags([_TAG])
+    builder = (
         dashboard.Dashboard(title)
         .uid(f"fivenines-{name}")
         .description(about)
@@ -33,29 +37,29 @@ def board(name: str, title: str, about: str, *lines: str | Sequence[Panel], choo
         .tooltip(model.DashboardCursorSync.CROSSHAIR)
         .refresh("10s")
         .time("now-30m", "now")
-        .link(others.keep_time(True).include_vars(True))
+        .link(board_links.keep_time(True).include_vars(True))
         .with_variable(dashboard.DatasourceVariable("datasource").label("Data source").type("prometheus"))
         .with_variable(_variable("region"))
     )
     if choose:
-        built.with_variable(_variable(choose))
+        builder.with_variable(_variable(choose))
     incidents = q.incidents('severity!="watch"', *([q.SERVICE] if choose == "service" else []))
-    built.annotation(_annotation("Incidents", "red", incidents, "{{service}}: {{severity}} {{incident}}"))
-    built.annotation(_annotation("Deployments", "purple", q.deployments(), "{{job}} runs {{version}}"))
+    builder.annotation(_annotation("Incidents", "red", incidents, "{{service}}: {{severity}} {{incident}}"))
+    builder.annotation(_annotation("Deployments", "purple", q.deployments(), "{{job}} runs {{version}}"))
     for line in lines:
         if isinstance(line, str):
-            built.with_row(dashboard.Row(line))
+            builder.with_row(dashboard.Row(line))
         else:
             for panel in line:
-                built.with_panel(panel.span(COLUMNS // len(line)))
-    result: Json = json.loads(JSONEncoder().encode(built.build()))
+                builder.with_panel(panel.span(COLUMNS // len(line)))
+    result: Json = json.loads(JSONEncoder().encode(builder.build()))
     for number, placed in enumerate(result["panels"], start=1):
         placed["id"] = number
     return result
 
 
 def _variable(name: str) -> dashboard.QueryVariable:
-    """A label's values. The reader chooses one service, and any number of regions and zones."""
+    """Build a selector for a label's values. The user picks one service, but any number of regions and zones."""
     variable = (
         dashboard.QueryVariable(name)
         .label(name.capitalize())
@@ -73,6 +77,6 @@ def _variable(name: str) -> dashboard.QueryVariable:
 
 
 def _annotation(name: str, color: str, expression: str, title: str) -> dashboard.AnnotationQuery:
-    """Grafana marks the time in which a series has a value. Its default step of a minute would miss short incidents."""
+    """Mark the times when a series has a value. The default 1 min step would miss short incidents."""
     annotation = dashboard.AnnotationQuery().name(name).datasource(SOURCE).icon_color(color)
     return annotation.expr(expression).title_format(title).step("5s")

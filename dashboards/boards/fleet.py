@@ -1,4 +1,4 @@
-"""The board *Canary fleet*: whether canaries probe on time and their results arrive (pure)."""
+"""The Grafana dashboard *Canary fleet*, which shows if canaries probe on time and their results arrive (pure)."""
 
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q

@@ -1,6 +1,6 @@
-"""The kinds of panels that the boards use, as builders of the Grafana Foundation SDK (pure).
+"""Builders for the panel types and value scales that the Grafana dashboards use, on the Foundation SDK (pure).
 
-Green means that recent results show a service to be well. A part of the monitoring that works is blue.
+Green is reserved for a service that recent results show to be healthy. A working monitoring component is blue.
 """
 
 from collections.abc import Mapping
@@ -32,7 +32,7 @@ _SERIES_COLORS = {
 
 @dataclass(frozen=True, slots=True)
 class Scale:
-    """How values are shown. Each of ``colors`` holds from its value upwards; ``words`` replace values."""
+    """The display format of a value. Each of ``colors`` applies from its value upwards; ``words`` replace values."""
 
     unit: Unit = "none"
     decimals: int | None = None
@@ -41,7 +41,7 @@ class Scale:
     round_up: bool = False
 
     def thresholds(self) -> dashboard.ThresholdsConfig:
-        """Grafana paints a missing value in the base color, so that is always gray."""
+        """Return the color thresholds. The base color is always gray, because Grafana uses it for missing values."""
         steps = [model.Threshold(value, color) for value, color in (self.colors or {0: "text"}).items()]
         return (
             dashboard.ThresholdsConfig()
@@ -50,14 +50,14 @@ class Scale:
         )
 
     def mappings(self) -> list[model.ValueMapping]:
-        """The words, each in the color of its value."""
+        """Return the value-to-text mappings, each in the color of its value."""
         words = {
             str(value): model.ValueMappingResult(text, self.colors.get(value)) for value, text in self.words.items()
         }
         return [model.ValueMap(words)] if words else []
 
     def query(self, expression: str, name: str) -> prometheus.Dataquery:
-        """A query whose percentages never look better than they are."""
+        """Build a Prometheus query. Percentages are rounded so that they never look better than they are."""
         if self.unit == "percentunit":
             expression = q.rounded(expression, self.decimals or 0, up=self.round_up)
         return prometheus.Dataquery().datasource(SOURCE).editor_mode(QueryEditorMode.CODE).ref_id(name).expr(expression)
@@ -102,7 +102,7 @@ def _transformation(name: str, **options: object) -> model.DataTransformerConfig
 
 
 def figure(title: str, about: str, scale: Scale, expression: str) -> stat.Panel:
-    """The present value. It is an instant query, because a range would keep showing its last known value."""
+    """Build a panel for one current value. It uses an instant query, as a range would show the last known value."""
     return (
         _described(stat.Panel(), title, about, scale)
         .with_target(scale.query(expression, "A").legend_format("__auto").instant())
@@ -114,7 +114,7 @@ def figure(title: str, about: str, scale: Scale, expression: str) -> stat.Panel:
 
 
 def graph(title: str, about: str, scale: Scale, lines: Mapping[str, str]) -> timeseries.Panel:
-    """Lines over time, given as legend → expression. Missing data leaves a gap."""
+    """Build a time series panel. ``lines`` maps legends to expressions, and missing data leaves a gap."""
     panel = (
         _described(timeseries.Panel(), title, about, scale)
         .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.PALETTE_CLASSIC))
@@ -138,7 +138,7 @@ def graph(title: str, about: str, scale: Scale, lines: Mapping[str, str]) -> tim
 
 
 def timeline(title: str, about: str, scale: Scale, expression: str, legend: str) -> statetimeline.Panel:
-    """States over time, one lane a series. Colors come from the words: with thresholds Grafana would show ranges of numbers."""
+    """Build a state timeline with a row per series. Mappings set the colors; thresholds would show ranges."""
     return (
         _described(statetimeline.Panel(), title, about, scale)
         .with_target(scale.query(expression, "A").legend_format(legend).range())
@@ -152,7 +152,10 @@ def timeline(title: str, about: str, scale: Scale, expression: str, legend: str)
 def listing(
     title: str, about: str, labels: tuple[str, ...], columns: Mapping[str, tuple[Scale, str]], order: tuple[str, ...]
 ) -> table.Panel:
-    """A table of present values with a row for each set of ``labels``. ``order`` names columns; ``-`` sorts downwards."""
+    """Build a table of current values, with a row for each combination of ``labels``.
+
+    ``order`` names the columns to sort by; a leading ``-`` sorts in descending order.
+    """
     panel = _described(table.Panel(), title, about, Scale()).no_value("–").min_width(90).height(7)
     panel.align(style.FieldTextAlignment.LEFT)
     names = {label: label.capitalize() for label in labels}
@@ -165,20 +168,20 @@ def listing(
         colored = {"thresholds": scale.thresholds().build(), "custom.cellOptions": cell}
         panel.override_by_name(heading, _settings(shown | colored))
     for label in labels:
-        panel.override_by_name(names[label], _settings({"unit": "string"}))  # or the name 007 is shown as 7
+        panel.override_by_name(names[label], _settings({"unit": "string"}))  # otherwise the name 007 is shown as 7
     if "service" in labels:
-        kept = "${datasource:queryparam}&${region:queryparam}&${__url_time_range}"
+        preserved_params = "${datasource:queryparam}&${region:queryparam}&${__url_time_range}"
         link = {
             "title": "Open the service",
-            "url": f"/d/fivenines-service?var-service=${{__value.raw:percentencode}}&{kept}",
+            "url": f"/d/fivenines-service?var-service=${{__value.raw:percentencode}}&{preserved_params}",
         }
         panel.override_by_name("Service", _settings({"links": [link], "custom.filterable": True}))
-    places = {name: place for place, name in enumerate(names)}
+    positions = {name: position for position, name in enumerate(names)}
     return panel.transformations(
         [
             _transformation("filterFieldsByName", exclude={"names": ["Time"]}),
             _transformation("merge"),
-            _transformation("organize", indexByName=places, renameByName=names, excludeByName={}),
+            _transformation("organize", indexByName=positions, renameByName=names, excludeByName={}),
             *(_transformation("sortBy", sort=[{"field": by.lstrip("-"), "desc": by[0] == "-"}]) for by in order[::-1]),
         ]
     )

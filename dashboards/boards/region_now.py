@@ -1,4 +1,4 @@
-"""The board *Region now*: which zones, endpoints and operations fail (pure)."""
+"""The Grafana dashboard *Region now*, which shows the zones, endpoints and operations that are failing (pure)."""
 
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
@@ -17,8 +17,8 @@ def _availability(kind: str) -> dict[str, str]:
 
 
 def _attempts(results: str, by: str = "zone, endpoint") -> str:
-    chosen = f'result=~"{results}"'
-    return f"sum by ({by}) ({q.engine('cfa_matrix_attempts', q.ZONE, chosen)})"
+    matcher = f'result=~"{results}"'
+    return f"sum by ({by}) ({q.engine('cfa_matrix_attempts', q.ZONE, matcher)})"
 
 
 _LATENCY = q.engine("cfa_matrix_latency_seconds", q.ZONE, 'quantile="0.99"')

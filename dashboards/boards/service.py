@@ -1,4 +1,4 @@
-"""The board *Service*: one service against its objective, and where it fails (pure)."""
+"""The Grafana dashboard *Service*, which compares one service with its objective and shows where it fails (pure)."""
 
 from grafana_foundation_sdk.models.common import GraphDrawStyle, VisibilityMode
 
@@ -21,7 +21,7 @@ _DAY = q.select("cfa_service_availability_ratio", q.SERVICE, 'window="1d"')
 
 BOARD = board(
     "service", "Service", "One service against its objective, and where it fails.",
-    [p.figure(title, about, *_FIGURES[title]) for title, about in _ABOUT.items()],
+    [p.figure(title, description, *_FIGURES[title]) for title, description in _ABOUT.items()],
     [
         p.graph(
             "Availability", "Rolling five minutes.",

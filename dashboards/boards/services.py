@@ -1,4 +1,4 @@
-"""The board *Services*: what is broken, since when and how badly (pure)."""
+"""The Grafana dashboard *Services*, an overview of which services are failing, since when and how badly (pure)."""
 
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
@@ -6,7 +6,7 @@ from dashboards.boards.board import board
 
 
 def figures(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
-    """The main figures of each service, by heading. Of several regions, each figure is the worst."""
+    """Return the scale and query of each main service statistic, by heading. Across regions the worst value is used."""
 
     def worst(metric: str, *more: str, end: str = "min") -> str:
         return f"{end} by (service) ({q.engine(metric, *matchers, *more)})"

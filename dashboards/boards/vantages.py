@@ -1,4 +1,4 @@
-"""The board *Three vantages*: a service as canaries, customers and its servers count it (pure)."""
+"""The Grafana dashboard *Three vantages*, which compares canaries', customers' and servers' counts (pure)."""
 
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
@@ -11,13 +11,13 @@ _COUNTERS = {
 }
 _IS_STORE = q.select("cfa_service_state", q.SERVICE, 'service="store"')
 _ROUTERS = f"{q.p99('store_request_duration_seconds', by='job')} and on () {_IS_STORE}"
-"""The collector does not keep the latencies of the bundled store's routers."""
+"""The routers' own latency metric, because the collector does not store the latencies of the bundled store."""
 _LATENCIES = {
     "canaries": q.service_latency("canary_probe_duration_seconds", 0.99),
     "customers": q.service_latency("customer_attempt_duration_seconds", 0.99),
     "servers": f"{q.service_latency('server_request_duration_seconds', 0.99)} or on () ({_ROUTERS})",
 }
-_SEEN = {who: q.service_availability(counter, by="service") for who, counter in _COUNTERS.items()}
+_SEEN = {vantage: q.service_availability(counter, by="service") for vantage, counter in _COUNTERS.items()}
 
 
 def _missed(by: str, seen_by: str) -> str:
@@ -28,20 +28,20 @@ def _comparison(title: str, label: str) -> p.Panel:
     scale = p.Scale("percentunit", 4, {0: "red", 0.99: "orange", 1: "text"})
     # Grafana merges columns only if all have the label, and customers need not say their zone.
     columns = {
-        who.capitalize(): (
+        vantage.capitalize(): (
             scale,
             f'label_replace({q.service_availability(counter, by=label)}, "{label}", "unknown", "{label}", "")',
         )
-        for who, counter in _COUNTERS.items()
+        for vantage, counter in _COUNTERS.items()
     }
-    about = "Present availability. A dash means that this vantage has no requests there."
-    return p.listing(title, about, (label,), columns, (label.capitalize(),))
+    description = "Present availability. A dash means that this vantage has no requests there."
+    return p.listing(title, description, (label,), columns, (label.capitalize(),))
 
 
 BOARD = board(
     "three-vantages", "Three vantages", "A service as canaries, customers and its servers count it, and where they disagree.",
     [
-        *(p.figure(who.capitalize(), f"Present availability of single requests, as {who} count it.", p.AVAILABILITY, seen) for who, seen in _SEEN.items()),
+        *(p.figure(vantage.capitalize(), f"Present availability of single requests, as {vantage} count it.", p.AVAILABILITY, availability) for vantage, availability in _SEEN.items()),
         p.figure(
             "Customers, after retries", "Present availability of whole SDK calls.",
             p.AVAILABILITY, q.service_availability("customer_calls_total", by="service"),
@@ -55,18 +55,18 @@ BOARD = board(
         ),
         p.graph(
             "Requests", "The sample sizes. With few requests, vantages differ by chance.",
-            p.RATE, {who: q.service_rate(counter, q.VALID, by="service") for who, counter in _COUNTERS.items()},
+            p.RATE, {vantage: q.service_rate(counter, q.VALID, by="service") for vantage, counter in _COUNTERS.items()},
         ),
     ],
     "Where they disagree",
     [
         p.graph(
             "Failures that servers do not see", "The clients' failed share minus the servers'. Look at DNS, certificates and the network.",
-            p.FAILED_SHARE, {who: _missed("servers", who) for who in ("canaries", "customers")},
+            p.FAILED_SHARE, {vantage: _missed("servers", vantage) for vantage in ("canaries", "customers")},
         ),
         p.graph(
             "Failures that canaries do not see", "The others' failed share minus the canaries'. Look for a route or table without a check. Servers also count the extra probes that confirm a failure.",
-            p.FAILED_SHARE, {who: _missed("canaries", who) for who in ("customers", "servers")},
+            p.FAILED_SHARE, {vantage: _missed("canaries", vantage) for vantage in ("customers", "servers")},
         ),
     ],
     [_comparison("By table or route", "table"), _comparison("By the observer's zone", "zone")],

@@ -1,4 +1,4 @@
-"""The dashboards' section of ``fivenines.yaml``."""
+"""The console and Grafana settings in ``fivenines.yaml``."""
 
 from pathlib import Path
 from typing import Annotated
@@ -7,31 +7,35 @@ from pydantic import BaseModel, ConfigDict, Field
 
 
 class Frozen(BaseModel):
-    """Configuration is read once and never changed."""
+    """Base class for settings: immutable, and unknown keys are rejected."""
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
 
 class ConsoleConfig(Frozen):
-    """The built-in console: it reads the alarm engine's API over HTTP and shows it."""
+    """Settings of the built-in web console, which displays data from the alarm engine's HTTP API."""
 
     host: str = "127.0.0.1"
     port: int = Field(8080, ge=1, le=65535)
     cfa: str = "http://127.0.0.1:8082"
-    cfa_token_file: Path | None = Field(None, description="the token of cfa.read_token_file, if that is set")
-    read_token_file: Path | None = Field(None, description="the password of the login; none: everyone may read")
-    region: str | None = Field(None, description="which of `regions` this console shows")
+    cfa_token_file: Path | None = Field(
+        None, description="file with the alarm engine's read token, if cfa.read_token_file is set"
+    )
+    read_token_file: Path | None = Field(None, description="file with the login password; if unset, no login is needed")
+    region: str | None = Field(None, description="the entry of `regions` that this console shows")
     regions: dict[str, Annotated[str, Field(pattern="^https?://")]] = Field(
-        {}, description="region → URL of its console, for links in the header"
+        {}, description="the console URL of each region, for the links in the header"
     )
     status_title: str = Field("Service status", description="the heading of /status")
     public_services: tuple[str, ...] = Field(
-        (), max_length=100, description="what /status shows without a login; none: all services, behind the login"
+        (),
+        max_length=100,
+        description="services that /status shows without a login; if empty, it shows all, behind the login",
     )
 
 
 class GrafanaConfig(Frozen):
-    """Where ``fivenines dashboards push`` sends the dashboards."""
+    """The Grafana instance and folder that ``fivenines dashboards push`` sends the dashboards to."""
 
     url: str = "http://127.0.0.1:3000"
     token_file: Path | None = None

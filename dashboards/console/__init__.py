@@ -1,1 +1,1 @@
-"""The built-in console: one page that says how the region is, and one page for each incident."""
+"""The built-in web console: server-rendered pages on services, incidents and reports, from the alarm engine's API."""

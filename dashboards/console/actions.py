@@ -1,6 +1,7 @@
-"""Operators' actions, passed on to the alarm engine, which checks the operator's token (shell).
+"""Forward operators' actions (acknowledge, note, resolve, silence) from the console to the alarm engine (shell).
 
-The console has no right to write, and no cookie or login gives one. So another site has nothing to borrow.
+The alarm engine checks the operator's token. The console itself has no write access, and no cookie or login grants any,
+so a cross-site request has no credentials to abuse.
 """
 
 from collections.abc import Callable
@@ -16,21 +17,21 @@ from fivenines_core.io.responses import Refused, json_body
 
 
 class Remark(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """Who acts, and what they have to say."""
+    """The body of an action: the operator's name and an optional comment."""
 
     by: str
     text: str = ""
 
 
 class Actions:
-    """The routes that change something; ``on_change`` is called when one has."""
+    """The routes that change state. ``on_change`` is called after each successful action."""
 
     def __init__(self, judgement: Judgement, on_change: Callable[[], None]) -> None:
         self._judgement = judgement
         self._on_change = on_change
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Adds every action."""
+        """Register the action routes."""
         router.add_post("/api/incidents/{id:[^/]+}/{action:acknowledge|note|resolve}", self._on_incident)
         router.add_post("/api/{kind:silences|maintenance}", self._mute)
         router.add_post("/api/{kind:silences|maintenance}/{id:[^/]+}/end", self._end)
@@ -55,21 +56,21 @@ class Actions:
 
     async def _pass_on(self, method: str, path: str, body: object, authorization: str) -> web.Response:
         try:
-            answer = await self._judgement.act(method, path, body, authorization)
+            response = await self._judgement.act(method, path, body, authorization)
         except Unavailable as error:
             raise Refused(503, "no_alarm_engine", str(error)) from error
-        if answer.status == 401:
+        if response.status == 401:
             raise Refused(401, "unauthorized", "this is not the token of cfa.operator_token_file")
-        if answer.status < 300:
+        if response.status < 300:
             self._on_change()
-        return web.Response(body=answer.body, status=answer.status, content_type="application/json")
+        return web.Response(body=response.body, status=response.status, content_type="application/json")
 
 
 def _authorization(request: web.Request) -> str:
-    """The header with the bearer token; raises :class:`Refused`.
+    """Return the request's ``Authorization`` header. Raise :class:`Refused` if it is cross-site or has no bearer token.
 
-    Browsers name the sender in ``Sec-Fetch-Site`` (W3C Fetch Metadata), but only over HTTPS and on loopback. Elsewhere another
-    site still cannot send ``Authorization``, because the console grants no CORS preflight.
+    Browsers name the origin in ``Sec-Fetch-Site`` (W3C Fetch Metadata), but only over HTTPS and on loopback. Elsewhere
+    another site still cannot send ``Authorization``, because the console grants no CORS preflight.
     """
     if request.headers.get("Sec-Fetch-Site", "same-origin") != "same-origin":
         raise Refused(403, "not_from_here", "other sites may not write")

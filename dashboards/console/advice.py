@@ -1,6 +1,7 @@
-"""What to do next, for the kind of thing that is hurt (pure).
+"""Suggest first steps for an incident, for the on-call engineer who opens its page in the console (pure).
 
-A table of first steps for someone who was just woken: look, contain, confirm. Policy is data; the runbooks go deeper.
+The steps (inspect, contain, confirm) come from tables keyed by the incident's category, failure reason and scope (the
+thing that fails, such as a zone or a service). The runbooks have more detail.
 """
 
 from collections.abc import Container, Mapping
@@ -86,7 +87,7 @@ REASONS: tuple[tuple[str | tuple[str, ...], str], ...] = (
     ("certificate_", "The certificate is not valid, or expires soon: renew it, and reload the servers."),
     ("tls_", "The TLS handshake fails: check certificate, ciphers and the clock."),
 )
-"""The first step, by how the most frequent reason begins."""
+"""The first step, by the prefix of the most frequent failure reason."""
 SERVICE_REASONS: tuple[tuple[str | tuple[str, ...], str], ...] = (
     ("connect_refused", "Nothing listens on the port: check that the process runs, and why it stopped."),
     ("connect_", "No connection is made: check that the machine is up, then firewalls and routes."),
@@ -100,7 +101,7 @@ SERVICE_REASONS: tuple[tuple[str | tuple[str, ...], str], ...] = (
         "It answers, but not what the check expects: compare the example with the check, then look at its data.",
     ),
 )
-"""The same for a user's own service. In the store, the scope says more than these reasons."""
+"""Further first steps by reason, for a user's own service only. For the store, the scope is more informative."""
 STATUSES: tuple[tuple[Container[int], str], ...] = (
     (range(300, 400), "It redirects: look for a changed route or a login page in front of it."),
     ((401, 403), "It refuses the canary: check whether the check's credentials have expired or access rules changed."),
@@ -110,7 +111,7 @@ STATUSES: tuple[tuple[Container[int], str], ...] = (
     ((503,), "It reports that it is unavailable: look for overload, or a load balancer without healthy backends."),
     (range(500, 600), "The service itself answers with an error: read its log from the start of the incident."),
 )
-"""RFC 9110 §15.4 to §15.6, RFC 6585 §4."""
+"""The first step by HTTP status (RFC 9110 §15.4 to §15.6, RFC 6585 §4)."""
 CATEGORIES: dict[str, tuple[str, ...]] = {
     "latency": (
         "It answers, but too slowly: look at its load and at the latency of its dependencies.",
@@ -125,11 +126,11 @@ CATEGORIES: dict[str, tuple[str, ...]] = {
         "Stored data is at risk: check that the archive accepts writes and that the nodes have disk space.",
     ),
 }
-"""Incidents in which no request has to fail."""
+"""The steps for kinds of incident that need not involve failed requests."""
 
 
 def steps(incident: Incident) -> tuple[str, ...]:
-    """The first steps, in order: what the failure suggests, then what its scope does."""
+    """Return the suggested steps in order: those for the failure reason, then the scope, then the servers' verdict."""
     if incident.folded_into:
         return ("A broader incident has taken it over: follow the link under Evidence.",)
     if incident.state != "open" and incident.may_go_on:
@@ -142,7 +143,7 @@ def steps(incident: Incident) -> tuple[str, ...]:
     first = [step for prefix, step in REASONS if reason.startswith(prefix)][:1]
     scope = incident.scope
     if title_of(incident):
-        if first:  # deployments and databases have no part in names and certificates
+        if first:  # DNS and certificate failures have nothing to do with deployments or databases
             return (*first, "Confirm the repair with fivenines config check --ask.")
         status = example.status if example and example.status else 0
         first = [step for prefix, step in SERVICE_REASONS if reason.startswith(prefix)][:1]
@@ -151,13 +152,13 @@ def steps(incident: Incident) -> tuple[str, ...]:
             scope = {"service": "the service"} | {
                 key: scope[key] for key in ("service", "zone", "router") if key in scope
             }
-    words = {"zone": "the zone", "endpoint": "the endpoint", "table": "the table", **scope}
+    placeholders = {"zone": "the zone", "endpoint": "the endpoint", "table": "the table", **scope}
     servers = [SERVERS[incident.servers.verdict]] if incident.servers.verdict in SERVERS else []
-    return (*first, *(step.format_map(words) for step in FIRST[_kind(scope)]), *servers)
+    return (*first, *(step.format_map(placeholders) for step in FIRST[_kind(scope)]), *servers)
 
 
 def _kind(scope: Mapping[str, str]) -> str:
-    """The narrowest known kind of ``scope``."""
+    """Return the narrowest kind in ``scope`` for which there are steps."""
     if "zone" in scope and "endpoint" in scope:
         return "zone endpoint"
     if "zone" in scope and "service" in scope:

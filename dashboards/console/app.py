@@ -1,4 +1,4 @@
-"""The console's HTTP server: routes, access, and the alarm engine's JSON passed on (shell)."""
+"""The console's HTTP server: routing, login, security headers and a proxy for the alarm engine's JSON (shell)."""
 
 import asyncio
 import logging
@@ -33,7 +33,7 @@ BODY_BYTES_MAX = 16 * 1024
 QUERIES = {"/api/status": (), "/api/incidents": ("state", "since"), "/api/pages": ("since",)}
 PUBLIC = ("/api/health",)
 LOGIN = 'Basic realm="fivenines", charset="UTF-8"'
-"""RFC 7617: makes a browser ask for a user name, which is ignored, and a password, which is the token."""
+"""The challenge (RFC 7617) that makes a browser prompt for a user name, which is ignored, and the token as password."""
 POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
     "base-uri 'none'; form-action 'self'; frame-ancestors 'none'"
@@ -43,7 +43,7 @@ DEFAULT_HEADERS = {
     "Cross-Origin-Resource-Policy": "same-origin",
     "Cache-Control": "no-store",
 }
-"""Reports, badges and static files set their own."""
+"""Headers for responses that do not set their own, as reports, badges and static files do."""
 HEADERS = {
     "X-Content-Type-Options": "nosniff",
     "Referrer-Policy": "no-referrer",
@@ -52,7 +52,7 @@ HEADERS = {
 
 
 class Console:
-    """Handlers over one judgement."""
+    """The console's web application, backed by one alarm engine."""
 
     def __init__(self, config: ConsoleConfig, judgement: Judgement, metrics: ConsoleMetrics, access: Access) -> None:
         self._config = config
@@ -62,7 +62,7 @@ class Console:
         self._static_files = {file.name: file for file in (HERE / "static").iterdir()}
 
     def application(self) -> web.Application:
-        """The aiohttp application."""
+        """Build the aiohttp application with all routes."""
         app = web.Application(middlewares=[self._guard], client_max_size=BODY_BYTES_MAX)
         app.on_response_prepare.append(_add_default_headers)
         renderer, histories = Renderer(self._config), Histories(self._judgement)
@@ -80,7 +80,7 @@ class Console:
 
     @web.middleware
     async def _guard(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """The handler's answer; errors are polite."""
+        """Check the login, run the handler, and turn HTTP errors into JSON responses."""
         try:
             if request.match_info.http_exception is None and self._needs_login(request):
                 self._access.check(request)
@@ -93,46 +93,48 @@ class Console:
             response = Refused(401, refused.word, detail).answer()
             response.headers["WWW-Authenticate"] = LOGIN
             return response
-        except web.HTTPException as refusal:
-            if refusal.status >= 400:
-                self._metrics.refused(f"http_{refusal.status}")
-                return web.json_response({"error": refusal.reason, "path": request.path}, status=refusal.status)
+        except web.HTTPException as http_error:
+            if http_error.status >= 400:
+                self._metrics.refused(f"http_{http_error.status}")
+                return web.json_response({"error": http_error.reason, "path": request.path}, status=http_error.status)
             raise
 
     def _needs_login(self, request: web.Request) -> bool:
-        """Actions carry the operator's token instead, and published services are open to everyone."""
+        """Return True for reads other than the public status page. Actions carry the operator's token instead."""
         is_published = bool(self._config.public_services) and request.rel_url.parts[1:2] == ("status",)
         return request.method in READING and not is_published
 
     async def _static(self, request: web.Request) -> web.FileResponse:
-        """Only names that were there at the start reach the file system."""
+        """Serve a static file. Only names that existed at startup reach the file system."""
         if request.match_info["name"] not in self._static_files:
             raise web.HTTPNotFound
         return web.FileResponse(self._static_files[request.match_info["name"]], headers={"Cache-Control": "no-cache"})
 
     async def _health(self, _request: web.Request) -> web.Response:
-        """200 when the judgement is ready, else 503 with the reason; answers within the upstream's patience."""
-        answer = await self._judgement.get("/ready")
-        if answer.status == 200:
+        """Respond with 200 if the alarm engine is ready, else 503 with the reason, within the client's timeout."""
+        response = await self._judgement.get("/ready")
+        if response.status == 200:
             return web.json_response({"ready": True})
-        return web.json_response({"ready": False, "reason": answer.problem or _reason(answer)}, status=503)
+        return web.json_response({"ready": False, "reason": response.problem or _reason(response)}, status=503)
 
     async def _pass_on(self, request: web.Request) -> web.Response:
-        """The judgement's JSON as it is; known query parameters go along."""
-        known = QUERIES[request.path]
+        """Relay the alarm engine's JSON unchanged, forwarding the known query parameters and rejecting others."""
+        allowed = QUERIES[request.path]
         for name, value in request.query.items():
-            if name not in known or not QUERY_VALUE.fullmatch(value):
+            if name not in allowed or not QUERY_VALUE.fullmatch(value):
                 self._metrics.refused("query")
-                message = f"unknown or malformed query parameter: {name[:64]}; known here: {', '.join(known) or 'none'}"
+                message = (
+                    f"unknown or malformed query parameter: {name[:64]}; known here: {', '.join(allowed) or 'none'}"
+                )
                 return web.json_response({"error": message}, status=400)
-        query = "&".join(f"{name}={request.query[name]}" for name in known if name in request.query)
-        answer = await self._judgement.get(f"/v1/{request.path.removeprefix('/api/')}{'?' + query if query else ''}")
-        if answer.problem is not None:
-            return web.json_response({"error": answer.problem}, status=503)
-        return web.Response(body=answer.body, status=answer.status, content_type="application/json")
+        query = "&".join(f"{name}={request.query[name]}" for name in allowed if name in request.query)
+        response = await self._judgement.get(f"/v1/{request.path.removeprefix('/api/')}{'?' + query if query else ''}")
+        if response.problem is not None:
+            return web.json_response({"error": response.problem}, status=503)
+        return web.Response(body=response.body, status=response.status, content_type="application/json")
 
     async def _own_metrics(self, _request: web.Request) -> web.Response:
-        """The console's own metrics."""
+        """Serve the console's own metrics."""
         body, content_type = self._metrics.page()
         return web.Response(body=body, headers={"Content-Type": content_type})
 
@@ -143,18 +145,18 @@ async def _add_default_headers(_request: web.Request, response: web.StreamRespon
 
 
 def _reason(answer: Answer) -> str:
-    """Why the judgement is not ready, in its own words if it has some."""
+    """Return the alarm engine's stated reason for not being ready, or else describe its status code."""
     try:
-        said = msgspec.json.decode(answer.body, type=dict[str, object]).get("reason")
+        reason = msgspec.json.decode(answer.body, type=dict[str, object]).get("reason")
     except msgspec.DecodeError:
-        said = None
-    return str(said) if said else f"The alarm engine answered {answer.status}"
+        reason = None
+    return str(reason) if reason else f"The alarm engine answered {answer.status}"
 
 
 async def run(
     config: ConsoleConfig, ready: asyncio.Event | None = None, registry: CollectorRegistry | None = None
 ) -> None:
-    """Serve the console until cancelled; sets ``ready`` once it listens. Raises OSError when the port is taken."""
+    """Serve the console until cancelled, setting ``ready`` once it listens. Raises OSError if the port is taken."""
     metrics = ConsoleMetrics(registry)
     access = Access(read=Token("console.read_token_file", config.read_token_file), public=PUBLIC)
     access.load()
@@ -165,8 +167,8 @@ async def run(
         on_answer=lambda _request, status: metrics.answered(status),
     )
     async with aiohttp.ClientSession() as session:
-        judgement = Judgement(config.cfa, session, config.cfa_token_file)
-        app = Console(config, judgement, metrics, access).application()
+        engine = Judgement(config.cfa, session, config.cfa_token_file)
+        app = Console(config, engine, metrics, access).application()
         try:
             async with listening(app, config.host, config.port, options):
                 logger.info("console listens on http://%s:%d", config.host, config.port)
@@ -174,4 +176,4 @@ async def run(
                     ready.set()
                 await asyncio.Event().wait()
         finally:
-            await judgement.close()
+            await engine.close()

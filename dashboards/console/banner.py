@@ -1,9 +1,15 @@
-"""The one sentence at the top of ``fivenines status``: is the region well, and how sure are we? (pure).
+"""Choose the one-line verdict on the region's health at the top of ``fivenines status`` (pure).
 
-Rules, first match wins: no answer from the alarm engine → say so; no fresh data → say for how long; something was
-asked and has never answered, and no page says more → name it; open incidents → count them; still measuring → how far; cells unobserved → say that; cells that failed within the last minute → the
-incident that has just closed over it, or that it was too little for one; else all well.
-"Well" is never said of what nobody looked at.
+A cell is one zone × endpoint × operation × connection that canaries probe. The first matching rule wins:
+
+1. The alarm engine does not respond.
+2. There is no fresh data: say for how long.
+3. A probed endpoint has never responded and no incident is paging: name it.
+4. Incidents are open: count them.
+5. The first measurements are still under way: show the progress.
+6. Some cells are unobserved.
+7. Cells failed in the last minute: name the incident that just closed, or say that it was too few for an alarm.
+8. Everything is healthy. This is never claimed for anything that was not observed.
 """
 
 from collections.abc import Sequence
@@ -14,15 +20,19 @@ from dashboards.console.overview import STALE_AFTER_SECONDS
 from dashboards.console.payloads import Cell, Incident, Status, title_of
 
 JUST_CLOSED_SECONDS = 60.0
-"""The matrix shows the last minute; what failed in it belongs to an incident that closed within it."""
+"""The matrix covers the last minute, so its failures are attributed to an incident that closed within this time."""
 
 TRIES_ENOUGH = 20
-"""Within the minute that the matrix shows: with fewer, the canaries may just have started."""
+"""The probes in the last minute needed to report "never answered". With fewer, the canaries may have just started."""
 
 
 @dataclass(frozen=True, slots=True)
 class Banner:
-    """``mood`` is one of ``well``, ``hurt``, ``warn`` (something is off, nobody is known to be hurt) and ``blind``."""
+    """The status line's text and style.
+
+    ``mood`` is ``well`` (healthy), ``hurt`` (failing), ``warn`` (a problem without known impact) or ``blind`` (no
+    data).
+    """
 
     mood: str
     symbol: str
@@ -36,15 +46,15 @@ def judge(
     open_incidents: Sequence[Incident],
     closed_incidents: Sequence[Incident] = (),
 ) -> Banner:
-    """The banner for what is known now; ``problem`` is why the alarm engine's answer is missing."""
+    """Return the banner for the current state. ``problem`` explains why the alarm engine's response is missing."""
     if problem is not None or status is None:
         return Banner("blind", "?", "No alarm engine", f"{problem or 'Not asked yet'}. The data below is old.")
     age = status.data_age_seconds
     if age is not None and age > STALE_AFTER_SECONDS:
         return Banner("blind", "?", f"No data for {wording.duration(int(age))}", _blind_detail(status, open_incidents))
-    never = _never_answered(status.matrix)
-    if never and not any(incident.severity == "page" for incident in open_incidents):
-        return never
+    unanswered = _never_answered(status.matrix)
+    if unanswered and not any(incident.severity == "page" for incident in open_incidents):
+        return unanswered
     if open_incidents or status.incidents_open:
         return _hurt(status, open_incidents)
     if not status.ready:
@@ -54,7 +64,7 @@ def judge(
 
 
 def _never_answered(matrix: Sequence[Cell]) -> Banner | None:
-    """What is configured and asked, and has not had one answer that says anything: a key, a table or a function is missing."""
+    """Return a banner for probed endpoints without any usable response, as when a key, table or function is missing."""
     silent = [cell for cell in matrix if cell.last_at is None and cell.unobserved >= TRIES_ENOUGH]
     if not silent:
         return None
@@ -64,7 +74,7 @@ def _never_answered(matrix: Sequence[Cell]) -> Banner | None:
 
 
 def _blind_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
-    """What to look at when the canaries are not heard."""
+    """Return the detail text, with a hint on what to check, for when no canary results arrive."""
     before = f"{wording.plural(len(open_incidents), 'incident')} was open before. " if open_incidents else ""
     return (
         f"{before}Nothing is known of the region now: {status.feed_error or 'look at the canaries and the collector'}."
@@ -72,47 +82,47 @@ def _blind_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
 
 
 def _hurt(status: Status, open_incidents: Sequence[Incident]) -> Banner:
-    """Open incidents: hurt when one pages, else something to look at."""
+    """Return the banner for open incidents: a failure if one is paging, otherwise a warning."""
     count = len(open_incidents) or status.incidents_open
     paging = [incident for incident in open_incidents if incident.severity == "page"]
-    about = paging or list(open_incidents)
-    names = [title_of(incident) or wording.capital(wording.scope(incident.scope)) for incident in about[:1]]
-    names += [title_of(incident) or wording.scope(incident.scope) for incident in about[1:3]]
-    detail = wording.listing(names) if about else ""
-    if about and about[0].first_failure_at is not None:
-        detail += f", for {wording.duration(status.at - about[0].first_failure_at)}"
+    shown = paging or list(open_incidents)
+    names = [title_of(incident) or wording.capital(wording.scope(incident.scope)) for incident in shown[:1]]
+    names += [title_of(incident) or wording.scope(incident.scope) for incident in shown[1:3]]
+    detail = wording.listing(names) if shown else ""
+    if shown and shown[0].first_failure_at is not None:
+        detail += f", for {wording.duration(status.at - shown[0].first_failure_at)}"
     if paging or not open_incidents:
         return Banner("hurt", "✕", wording.plural(count, "incident"), detail)
-    kind = "ticket" if any(i.severity == "ticket" for i in open_incidents) else "thing to watch"
+    kind = "ticket" if any(incident.severity == "ticket" for incident in open_incidents) else "thing to watch"
     many = None if kind == "ticket" else "things to watch"
     return Banner("warn", "!", wording.plural(count, kind, many), f"{detail}. Nobody was paged.")
 
 
 def _recent(status: Status) -> str:
-    """What the region's last five minutes add to a calm minute."""
+    """Return a sentence if the region's last five minutes are below the objective, otherwise ""."""
     rows = [row for row in status.availability if list(row.scope) == ["region"]]
-    short = sorted(row.side for row in rows if "5m" in row.windows and row.windows["5m"].verdict == "breach")
-    if not short:
+    breached = sorted(row.side for row in rows if "5m" in row.windows and row.windows["5m"].verdict == "breach")
+    if not breached:
         return ""
-    sides = wording.listing([f"{side}s" for side in short])
+    sides = wording.listing([f"{side}s" for side in breached])
     return f" Over the last 5 minutes, {sides} are below the objective."
 
 
 def _just_closed(closed_incidents: Sequence[Incident], now: float) -> Incident | None:
-    """The gravest incident that closed within the minute that the matrix shows; one that another took in tells nothing."""
-    lately = [
+    """Return the most severe incident that closed in the last minute, ignoring those merged into another."""
+    recently_closed = [
         incident
         for incident in closed_incidents
         if incident.folded_into is None
         and incident.closed_at is not None
         and now - incident.closed_at <= JUST_CLOSED_SECONDS
     ]
-    gravity = {"page": 0, "ticket": 1}
-    return min(lately, key=lambda incident: gravity.get(incident.severity, 2), default=None)
+    severity_rank = {"page": 0, "ticket": 1}
+    return min(recently_closed, key=lambda incident: severity_rank.get(incident.severity, 2), default=None)
 
 
 def _calm(matrix: Sequence[Cell], recent: str, over: Incident | None) -> Banner:
-    """No incident: are there failing or unseen cells?"""
+    """Return the banner when no incident is open, mentioning any unobserved or failing cells."""
     failing = sum(1 for cell in matrix if cell.bad)
     silent = [cell for cell in matrix if cell.good + cell.bad == 0]
     unseen = sum(1 for cell in silent if not cell.due_in_seconds)
@@ -129,10 +139,8 @@ def _calm(matrix: Sequence[Cell], recent: str, over: Incident | None) -> Banner:
             detail = f"{name} has recovered, closed at {wording.clock(over.closed_at)}; {saw}."
             return Banner("warn", "✓", "An incident is just over", detail)
         return Banner("warn", "!", "No incident, a few failures", f"{saw}; not enough for an alarm.")
-    if silent:  # asked seldom: their turn comes
-        waiting = (
-            f"{len(silent)} that are asked seldom have their turn within {max(c.due_in_seconds for c in silent):.0f} s"
-        )
+    if silent:  # rarely probed cells that are not due yet
+        waiting = f"{len(silent)} that are asked seldom have their turn within {max(cell.due_in_seconds for cell in silent):.0f} s"
         detail = (
             f"{len(matrix) - len(silent)} of {cells} answered without a failure in the last minute; {waiting}.{recent}"
         )

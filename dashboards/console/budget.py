@@ -1,4 +1,7 @@
-"""Rolling availability and error budget, reads and writes apart (pure)."""
+"""Build the console's table of rolling availability and error budget per scope, for reads and writes (pure).
+
+A scope is the thing measured, such as the region, a service, a zone or a table. The ``/scopes`` page shows the table.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -20,12 +23,16 @@ KINDS = (
 )
 
 LATE_SECONDS = 600.0
-"""An outage that is seen only after this is worth a word."""
+"""A scope gets a warning if detecting an outage there would take longer than this."""
 
 
 @dataclass(frozen=True, slots=True)
 class Figure:
-    """One window: availability, what it rests on and what it costs. ``verdict`` colours it, ``note`` says it."""
+    """The table cell for one rolling window.
+
+    ``verdict`` selects the colour and ``mark`` the symbol. ``value`` is the availability, ``note`` the counts behind
+    it, and ``title`` the tooltip, which adds the burn rate and budget.
+    """
 
     verdict: str
     mark: str
@@ -36,13 +43,17 @@ class Figure:
 
 @dataclass(frozen=True, slots=True)
 class BudgetRow:
-    """One scope and side; ``left`` (0…100, None unknown) and ``left_text`` are the budget that remains in ``left_window``."""
+    """The table row of one scope and side (read or write).
+
+    ``left`` (0…100, None if unknown) and ``left_text`` give the budget remaining in the longest window with data.
+    ``first`` marks the first row of a scope.
+    """
 
     scope: str
     side: str
     first: bool
     late: str
-    """After what time an outage is seen, where that is long."""
+    """A warning that gives the time to detect an outage, if that is long."""
     figures: tuple[Figure, ...]
     left: int | None
     left_text: str
@@ -51,7 +62,7 @@ class BudgetRow:
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """Scopes of one kind; ``open_at_first`` groups are unfolded when the page opens."""
+    """The rows of one kind of scope. ``open_at_first`` groups are expanded when the page loads."""
 
     kind: str
     name: str
@@ -61,7 +72,7 @@ class Group:
 
 
 def build(rows: Sequence[Availability]) -> tuple[Group, ...]:
-    """The table's groups in the order of :data:`KINDS`; other kinds follow by name."""
+    """Return the table's groups in the order of :data:`KINDS`, followed by other kinds alphabetically."""
     by_kind: dict[str, list[Availability]] = {}
     for row in rows:
         by_kind.setdefault(kind_of(row.scope), []).append(row)
@@ -71,7 +82,7 @@ def build(rows: Sequence[Availability]) -> tuple[Group, ...]:
 
 
 def kind_of(scope: Mapping[str, str]) -> str:
-    """``zone endpoint`` for a zone × endpoint scope, ``partition`` for a partition of a table, and so on."""
+    """Return a scope's kind, such as ``zone endpoint`` for zone × endpoint or ``partition`` for a table's partition."""
     keys = set(scope) - ({"table"} if "partition" in scope else set())
     if len(keys) > 1:
         keys -= {"region"}
@@ -79,10 +90,12 @@ def kind_of(scope: Mapping[str, str]) -> str:
 
 
 def _group(kind: str, name: str, rows: list[Availability]) -> Group:
-    """Sorted by scope, writes after reads; the note names how many breach somewhere."""
+    """Build a group sorted by scope, reads before writes, with a note on how many scopes breach in any window."""
     rows = sorted(rows, key=lambda row: (_label(row.scope), row.side))
-    bad = {_label(r.scope) for r in rows if any(w.verdict == "breach" for w in r.windows.values())}
-    note = f"{wording.plural(len(bad), 'scope')} below the objective" if bad else ""
+    breaching = {
+        _label(row.scope) for row in rows if any(window.verdict == "breach" for window in row.windows.values())
+    }
+    note = f"{wording.plural(len(breaching), 'scope')} below the objective" if breaching else ""
     shown, previous = [], None
     for row in rows:
         label = _label(row.scope)
@@ -92,40 +105,40 @@ def _group(kind: str, name: str, rows: list[Availability]) -> Group:
 
 
 def _label(scope: Mapping[str, str]) -> str:
-    """The scope without the word that the group's name already says."""
+    """Return a scope's label: its values only, since the group's name gives the kind."""
     order = ("region", "table", "zone", "service", "endpoint", "operation", "partition")
-    parts = [scope[key] for key in order if key in scope] + [scope[k] for k in sorted(set(scope) - set(order))]
+    parts = [scope[key] for key in order if key in scope] + [scope[key] for key in sorted(set(scope) - set(order))]
     if "operation" in scope:
         parts = [wording.operation(part) for part in parts]
     return (" / " if "partition" in scope else " × ").join(parts)
 
 
 def _row(row: Availability, label: str, *, first: bool) -> BudgetRow:
-    """All windows of one scope and side."""
+    """Build the row with all windows of one scope and side."""
     figures = tuple(figure(row.windows.get(name)) for name in WINDOWS)
-    seen = [name for name in WINDOWS if _valid(row.windows.get(name))]
-    longest = row.windows[seen[-1]] if seen else None
+    with_data = [name for name in WINDOWS if _valid(row.windows.get(name))]
+    longest = row.windows[with_data[-1]] if with_data else None
     if longest is None or longest.budget_remaining is None:
         return BudgetRow(label, row.side, first, late(row), figures, None, wording.NOTHING, "budget unknown")
     left = longest.budget_remaining
-    title = f"budget left over {seen[-1]}, counted from what was observed"
+    title = f"budget left over {with_data[-1]}, counted from what was observed"
     rounded = round(100 * min(1.0, max(0.0, left)))
     return BudgetRow(label, row.side, first, late(row), figures, rounded, _left(left), title)
 
 
 def late(row: Availability) -> str:
-    """Asked so seldom that an outage lasts long before anybody knows: that is said, and not that all is well."""
+    """Return a warning if the scope is probed so rarely that an outage would long go unnoticed, otherwise ""."""
     after = row.outage_seen_after_seconds
     return f"an outage is seen after {wording.duration(after)}" if after and after > LATE_SECONDS else ""
 
 
 def _left(ratio: float) -> str:
-    """What is left of a budget; overspent below zero."""
+    """Format the remaining budget, or "overspent" if it is negative."""
     return wording.percent_short(ratio) if ratio >= 0 else "overspent"
 
 
 def figure(window: Window | None) -> Figure:
-    """How one window is shown; nothing is green that was not observed."""
+    """Build the cell for one window. A window without observations is never shown as healthy."""
     if window is None or not _valid(window):
         return Figure("unobserved", "–", "no data", "", "nothing was observed in this window")
     total = window.good + window.bad
@@ -144,5 +157,5 @@ def figure(window: Window | None) -> Figure:
 
 
 def _valid(window: Window | None) -> int:
-    """Attempts that count."""
+    """Return the number of good and bad attempts."""
     return window.good + window.bad if window else 0

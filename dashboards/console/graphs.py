@@ -1,6 +1,6 @@
-"""The geometry of graphs and daily bars, in a box of 100 by 100 that the page stretches (pure).
+"""Compute the SVG geometry of the console's graphs and daily bars, in a 100 × 100 box that the page stretches (pure).
 
-A line never crosses a time without data.
+Lines are broken where there is no data.
 """
 
 import math
@@ -12,16 +12,16 @@ from dashboards.console import wording
 from dashboards.console.payloads import Series
 
 FLOORS = (0.9999, 0.999, 0.995, 0.99, 0.95, 0.9, 0.5, 0.0)
-"""Where the axis of availability may begin."""
+"""The possible lower ends of the availability axis."""
 BAND_WIDTH_MIN = 0.8
-"""An incident of seconds stays visible in a month."""
+"""The minimum width of a band, so that an incident of a few seconds stays visible in a month's graph."""
 BAD_DAY_BUDGETS = 10
-"""A day is red when it spends the error budget of so many days."""
+"""A day's bar is red if the day spent this many days' worth of error budget."""
 
 
 @dataclass(frozen=True, slots=True)
 class Band:
-    """A stretch of time over the whole height."""
+    """A full-height shaded time span, for an incident or missing data. ``mood`` selects its colour."""
 
     mood: str
     x: float
@@ -30,7 +30,7 @@ class Band:
 
 @dataclass(frozen=True, slots=True)
 class Graph:
-    """``lines``: SVG paths by name. ``limit``: the height of the objective. ``axis``: labels from the top down."""
+    """A graph to draw: SVG paths by name (``lines``), the objective's y (``limit``) and top-down labels (``axis``)."""
 
     lines: dict[str, str]
     bands: list[Band]
@@ -40,10 +40,12 @@ class Graph:
 
 
 def availability(series: Series, objective: float | None) -> Graph:
-    """The share of good attempts."""
+    """Build the graph of the fraction of good attempts."""
     ratios = [good / (good + bad) if good + bad else None for good, bad in _counts(series)]
     lowest = min((ratio for ratio in ratios if ratio is not None), default=None)
-    floor = next((one for one in FLOORS if one < min(1.0 if lowest is None else lowest, objective or 1.0)), 0.0)
+    floor = next(
+        (candidate for candidate in FLOORS if candidate < min(1.0 if lowest is None else lowest, objective or 1.0)), 0.0
+    )
     return Graph(
         lines={"availability": _line(ratios, floor, 1.0)},
         bands=_bands(series, ratios),
@@ -54,7 +56,7 @@ def availability(series: Series, objective: float | None) -> Graph:
 
 
 def latency(series: Series, slow_ms: float | None) -> Graph:
-    """The median and the 99th percentile."""
+    """Build the graph of median and 99th-percentile latency."""
     highest = max((value for value in series.p99_ms if value is not None), default=None)
     needed = max(highest or 0.0, slow_ms or 0.0, 1.0)
     decade = 10.0 ** math.floor(math.log10(needed))
@@ -69,14 +71,14 @@ def latency(series: Series, slow_ms: float | None) -> Graph:
 
 
 def ticks(series: Series) -> list[str]:
-    """Five evenly spaced labels for the time axis."""
+    """Return five evenly spaced labels for the time axis."""
     length = series.step * len(series.good)
     times = [series.start + length * quarter / 4 for quarter in range(5)]
     return [wording.day(at) if length > 2 * 86400 else wording.clock(at)[:5] for at in times]
 
 
 def readings(series: Series) -> Iterator[str]:
-    """Each point in words."""
+    """Yield a text description of each data point."""
     for index, ((good, bad), p50, p99) in enumerate(zip(_counts(series), series.p50_ms, series.p99_ms, strict=False)):
         text = f"{wording.percent(good / (good + bad))} of {wording.whole(good + bad)}" if good + bad else "no data"
         times = "" if p99 is None else f", p50 {wording.milliseconds(p50)}, p99 {wording.milliseconds(p99)}"
@@ -84,12 +86,12 @@ def readings(series: Series) -> Iterator[str]:
 
 
 def days(series: Series, objective: float | None) -> list[tuple[str, str]]:
-    """The mood and the words of each day."""
+    """Return the mood (colour) and tooltip of each day's bar."""
     bars = []
     for index, (good, bad) in enumerate(_counts(series)):
         ratio = good / (good + bad) if good + bad else None
-        words = "no data" if ratio is None else wording.percent(ratio)
-        bars.append((_mood(ratio, objective or 1.0), f"{wording.day(series.start + index * series.step)}: {words}"))
+        text = "no data" if ratio is None else wording.percent(ratio)
+        bars.append((_mood(ratio, objective or 1.0), f"{wording.day(series.start + index * series.step)}: {text}"))
     return bars
 
 
@@ -110,7 +112,7 @@ def _height(value: float, low: float, high: float) -> float:
 
 
 def _runs(values: Sequence[float | None]) -> Iterator[tuple[float, float, list[float]]]:
-    """Stretches with and without data: left edge, width, values."""
+    """Yield the left edge, width and values of each stretch with or without data."""
     x = 0.0
     for _, group in groupby(values, key=lambda value: value is None):
         run = list(group)
@@ -120,24 +122,26 @@ def _runs(values: Sequence[float | None]) -> Iterator[tuple[float, float, list[f
 
 
 def _line(values: Sequence[float | None], low: float, high: float) -> str:
-    """Through the middle of each interval, and out to the edges of a stretch so that a single point shows."""
+    """Return a path through the middle of each interval, extended to a stretch's edges so that a lone point shows."""
     path = ""
     for x, width, run in _runs(values):
         if run:
-            points = (f"{x + (i + 0.5) * width / len(run):.1f},{_height(v, low, high):g}" for i, v in enumerate(run))
+            points = (
+                f"{x + (i + 0.5) * width / len(run):.1f},{_height(value, low, high):g}" for i, value in enumerate(run)
+            )
             path += f"M{x:.1f},{_height(run[0], low, high):g} {' '.join(points)}H{x + width:.1f}"
     return path
 
 
 def _bands(series: Series, values: Sequence[float | None]) -> list[Band]:
-    """Times without data, then incidents."""
+    """Return the bands for missing data, followed by those for incidents."""
     bands = [Band("blind", round(x, 2), round(width, 2)) for x, width, run in _runs(values) if not run]
     scale = 100 / (series.step * len(series.good))
-    for spell in series.incidents:
-        left = max(0.0, (spell.start - series.start) * scale)
-        right = 100.0 if spell.end is None else min(100.0, (spell.end - series.start) * scale)
+    for incident in series.incidents:
+        left = max(0.0, (incident.start - series.start) * scale)
+        right = 100.0 if incident.end is None else min(100.0, (incident.end - series.start) * scale)
         if right > 0:
             width = max(BAND_WIDTH_MIN, right - left)
             x = min(max(0.0, (left + right - width) / 2), 100 - width)
-            bands.append(Band("hurt" if spell.severity == "page" else "warn", round(x, 2), round(width, 2)))
+            bands.append(Band("hurt" if incident.severity == "page" else "warn", round(x, 2), round(width, 2)))
     return bands

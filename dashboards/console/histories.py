@@ -1,4 +1,7 @@
-"""The data of graphs, refreshed in the background so that a slow ledger never delays the present state (shell)."""
+"""Cache the time series behind the console's graphs, and refresh them in the background (shell).
+
+This way a slow ledger query never delays the display of the current state.
+"""
 
 import asyncio
 import time
@@ -16,7 +19,7 @@ WAIT_SECONDS = 0.05
 
 
 class Histories:
-    """The last series of each service and range that somebody looks at."""
+    """The latest series of each service and time range that was requested recently."""
 
     def __init__(self, judgement: Judgement) -> None:
         self._judgement = judgement
@@ -24,7 +27,7 @@ class Histories:
         self._known: dict[tuple[str, str], Series] = {}
 
     async def of(self, names: Sequence[str], span: str, wait: float = WAIT_SECONDS) -> dict[str, Series]:
-        """By name. A series is missing while it loads, and has no points if the ledger did not answer."""
+        """Return the series by service name. One that is still loading is missing; one that failed has no points."""
         now = time.monotonic()
         for key in [key for key, (at, _) in self._asked.items() if now - at > KEPT_SECONDS]:
             del self._asked[key]
@@ -37,17 +40,17 @@ class Histories:
         return {name: self._known[name, span] for name in names if (name, span) in self._known}
 
     def _is_due(self, name: str, span: str, now: float) -> bool:
-        asked = self._asked.get((name, span))
-        return asked is None or (asked[1].done() and now - asked[0] > REFRESH_SECONDS)
+        refresh = self._asked.get((name, span))
+        return refresh is None or (refresh[1].done() and now - refresh[0] > REFRESH_SECONDS)
 
     async def _refresh(self, names: list[str], span: str) -> None:
         query = urlencode({"service": names, "range": span}, doseq=True)
         try:
-            found = await self._judgement.read(f"/v1/history?{query}", History, LONG_PATIENCE_SECONDS)
+            history = await self._judgement.read(f"/v1/history?{query}", History, LONG_PATIENCE_SECONDS)
         except Unavailable:
-            found = History(start=0.0, step=1.0)
+            history = History(start=0.0, step=1.0)
         for name in names:
-            series = found.services.get(name, Series())
+            series = history.services.get(name, Series())
             self._known[name, span] = msgspec.structs.replace(
-                series, start=found.start, step=found.step, is_partial=bool(found.ledgers_missing)
+                series, start=history.start, step=history.step, is_partial=bool(history.ledgers_missing)
             )

@@ -1,4 +1,4 @@
-"""An incident as a card on the main page and as a page of its own (pure)."""
+"""Turn an incident into the display values of its summary card and its detail page in the console (pure)."""
 
 import glob
 import re
@@ -13,7 +13,7 @@ PHASES = (
     (("certificate_", "tls_"), "TLS handshake"),
     (("deadline", "connection_"), "waiting for the answer"),
 )
-"""Where an attempt failed, by how its reason begins (``docs/reference/reasons.md``); any other reason is about the answer."""
+"""The phase in which an attempt failed, by reason prefix (``docs/reference/reasons.md``); otherwise the response."""
 FIGURES = re.compile(r", [^,]*% since .*|: \d+ of \d+ requests .*| since \d\d:\d\d:\d\d UTC$")
 FINDINGS = {
     "outage": "outage: clients fail and the servers fail requests, too",
@@ -27,7 +27,7 @@ FINDINGS = {
     "canaries_in_trouble": "canaries in trouble: only witnesses of one place see it",
     "durability": "durability at risk: nobody is hurt yet, but what is stored is in danger",
 }
-"""What canaries, customers and servers say together; a finding that is not here says nothing yet."""
+"""Descriptions of findings, the combined diagnosis from canaries, customers and servers. Others are inconclusive."""
 SERVER_WORDS = {
     "silent": "The servers are silent",
     "bad": "The servers count errors too",
@@ -39,7 +39,7 @@ SERVER_WORDS = {
 
 @dataclass(frozen=True, slots=True)
 class Fact:
-    """One answer: a question, the answer in large, and what supports it."""
+    """One key fact on a card: a heading (``question``), a value in large type (``answer``) and supporting detail."""
 
     question: str
     answer: str
@@ -48,7 +48,7 @@ class Fact:
 
 @dataclass(frozen=True, slots=True)
 class Share:
-    """One reason and its share of all failures; ``width`` in percent for the bar."""
+    """One failure reason with its count. ``width`` is its percentage of all failures, for the bar."""
 
     name: str
     count: str
@@ -57,7 +57,7 @@ class Share:
 
 @dataclass(frozen=True, slots=True)
 class Shot:
-    """One failed attempt, for a table."""
+    """One failed attempt, as a table row."""
 
     at: str
     iso: str
@@ -69,7 +69,7 @@ class Shot:
 
 @dataclass(frozen=True, slots=True)
 class Moment:
-    """One line of the history; ``since`` counts from the first failure."""
+    """One row of the incident's timeline. ``since`` is the time since the first failure."""
 
     at: str
     iso: str
@@ -81,7 +81,11 @@ class Moment:
 
 @dataclass(frozen=True, slots=True)
 class Card:
-    """The incident at a glance. ``mood`` is ``hurt``, ``warn``, ``well`` (over) or ``blind`` (closed unproven)."""
+    """An incident's summary card.
+
+    ``mood`` selects the colour: ``hurt`` (paging), ``warn`` (open), ``well`` (recovered) or ``blind`` (closed without
+    proof of recovery).
+    """
 
     id: str
     mood: str
@@ -90,16 +94,22 @@ class Card:
     title: str
     summary: str
     brief: str
-    """Since when and how bad, in one line."""
+    """The start time and the failure ratio, in one line."""
     facts: tuple[Fact, ...]
     chips: tuple[str, ...] = ()
     is_muted: bool = False
-    """Nobody was told of it."""
+    """True if the incident was muted and never paged."""
 
 
 @dataclass(frozen=True, slots=True)
 class Detail:
-    """The whole page. ``related``: other incidents, by what they are to this one; ``recovery``: why it is believed to be over."""
+    """The contents of an incident's page.
+
+    ``came_back`` describes a typical failed attempt, and ``sure`` the statistical confidence. ``related`` lists other
+    incidents with their relation to this one, and ``recovery`` gives the evidence that it is over. ``bad``, ``good``
+    and ``recused`` name the observers that saw failures, saw none, or are untrusted. ``shares`` are the failure
+    reasons, ``shots`` example attempts, ``moments`` the timeline, and ``blast`` the blast radius.
+    """
 
     card: Card
     came_back: tuple[tuple[str, str], ...]
@@ -119,7 +129,7 @@ class Detail:
 
 
 def card(incident: Incident, now: float) -> Card:
-    """The glance: what, since when, how much, who knows."""
+    """Build an incident's card: what fails, since when, how much, and who was notified."""
     is_open = incident.state == "open"
     ended = "blind" if incident.may_go_on else "well"
     mood = ended if not is_open else "hurt" if incident.severity == "page" else "warn"
@@ -139,20 +149,20 @@ def card(incident: Incident, now: float) -> Card:
 
 
 def headline(incident: Incident) -> str:
-    """The culprit and what it does, without figures."""
+    """Return the incident's title: what is affected and how it fails, without statistics."""
     if title := title_of(incident):
         return FIGURES.sub("", title)
-    place = wording.capital(wording.scope(incident.scope))
-    what = FINDINGS.get(incident.finding, "").partition(":")[0]
+    scope_text = wording.capital(wording.scope(incident.scope))
+    symptom = FINDINGS.get(incident.finding, "").partition(":")[0]
     if incident.category == "availability":
-        what = wording.failure(incident.main_reason) or what
-    elif not what:
-        return incident.summary.partition(";")[0] or place
-    return f"{place}: {what}" if what else place
+        symptom = wording.failure(incident.main_reason) or symptom
+    elif not symptom:
+        return incident.summary.partition(";")[0] or scope_text
+    return f"{scope_text}: {symptom}" if symptom else scope_text
 
 
 def silence_scope(incident: Incident) -> dict[str, str]:
-    """The patterns that match the incident's scope and no other; empty if it cannot be silenced."""
+    """Return the patterns that match exactly the incident's scope. Empty if it cannot be silenced."""
     return {key: glob.escape(name) for key, name in incident.scope.items() if key not in ("tables", "destination")}
 
 
@@ -166,10 +176,10 @@ def _brief(incident: Incident, now: float) -> str:
 
 
 def _notified(incident: Incident) -> Fact:
-    """Who has the notice, and who has not accepted it yet."""
+    """Return the fact that lists the destinations which have accepted the notification, and those still pending."""
     if not incident.told:
-        why = "it is muted" if incident.muted_by else told(incident).partition(": ")[2]
-        return Fact("Notified", wording.NOTHING if incident.told is None else "Nobody", why)
+        reason = "it is muted" if incident.muted_by else told(incident).partition(": ")[2]
+        return Fact("Notified", wording.NOTHING if incident.told is None else "Nobody", reason)
     reached = [name for name, at in incident.told.items() if at is not None]
     waiting = [name for name in incident.told if name not in reached]
     support = f"not delivered yet to {wording.listing(waiting)}" if waiting else "delivered"
@@ -177,7 +187,7 @@ def _notified(incident: Incident) -> Fact:
 
 
 def _came_back(incident: Incident) -> tuple[tuple[str, str], ...]:
-    """A typical failed attempt, as names and values."""
+    """Describe a typical failed attempt as (name, value) pairs."""
     example = incident.main_example
     if example is None:
         return ()
@@ -193,12 +203,12 @@ def _came_back(incident: Incident) -> tuple[tuple[str, str], ...]:
 
 
 def _chips(incident: Incident) -> tuple[str, ...]:
-    """What somebody has done about it, and what it is called."""
+    """Return the card's status badges: acknowledged, muted, explained by another incident, reopened."""
     chips = []
     if incident.state == "open":
-        taken = incident.acknowledged_by
-        chips += [f"acknowledged by {taken}, {wording.clock(incident.acknowledged_at)}"] if taken else []
-        chips += ["not acknowledged"] if not taken and incident.paged_at is not None else []
+        acknowledger = incident.acknowledged_by
+        chips += [f"acknowledged by {acknowledger}, {wording.clock(incident.acknowledged_at)}"] if acknowledger else []
+        chips += ["not acknowledged"] if not acknowledger and incident.paged_at is not None else []
     mutes = [name for name in incident.muted_by if name not in _explaining(incident)]
     chips += [f"muted by {', '.join(mutes)}"] if mutes else []
     chips += ["no page of its own: another incident explains it"] if _explaining(incident) else []
@@ -207,7 +217,7 @@ def _chips(incident: Incident) -> tuple[str, ...]:
 
 
 def told(incident: Incident) -> str:
-    """Who has been told; empty when that is not known, or nobody should be: of a watch, or of what is muted."""
+    """List the destinations that were notified. Empty if unknown, or if none is due (a watch or a muted incident)."""
     if incident.told:
         late = " (has not taken it yet)"
         return f"told to {', '.join(name + (late if at is None else '') for name, at in incident.told.items())}"
@@ -217,29 +227,33 @@ def told(incident: Incident) -> str:
 
 
 def _explaining(incident: Incident) -> list[str]:
-    """Incidents that people were paged for and that account for this one; the other names in ``muted_by`` are of silences and windows."""
+    """Return the paged incidents that explain this one. Other ids in ``muted_by`` are silences or maintenance."""
     return [name for name in incident.muted_by if name.startswith("i-")]
 
 
 def _recovery(incident: Incident) -> str:
-    """The evidence that it is over; empty while it is not, or when it ended otherwise."""
-    seen = incident.recovery
-    if seen is None or not seen.successes:
+    """Describe the evidence of recovery. Empty if the incident is still open, or ended without any success."""
+    recovery = incident.recovery
+    if recovery is None or not recovery.successes:
         return ""
-    bound = "" if seen.share_at_most is None else f"; at most {wording.share(seen.share_at_most)} can still fail (95 %)"
-    asked = f"{wording.plural(seen.successes, 'success', 'successes')} by {wording.plural(len(seen.hosts), 'witness', 'witnesses')}"
-    return f"{asked} in {wording.duration(seen.quiet_seconds)} since the last failure{bound}."
+    bound = (
+        ""
+        if recovery.share_at_most is None
+        else f"; at most {wording.share(recovery.share_at_most)} can still fail (95 %)"
+    )
+    successes = f"{wording.plural(recovery.successes, 'success', 'successes')} by {wording.plural(len(recovery.hosts), 'witness', 'witnesses')}"
+    return f"{successes} in {wording.duration(recovery.quiet_seconds)} since the last failure{bound}."
 
 
 def _related(incident: Incident) -> tuple[tuple[str, str], ...]:
-    """Other incidents, by their ids."""
+    """Return the related incidents as (relation, id) pairs."""
     into = [("Part of", incident.folded_into)] if incident.folded_into else []
     explained = [("Explained by", name) for name in _explaining(incident)]
     return (*into, *explained, *(("Took over", child) for child in incident.children))
 
 
 def detail(incident: Incident, now: float) -> Detail:
-    """Everything that someone who was just woken wants to know, in the order they ask it."""
+    """Build the incident's page, in the order in which an on-call engineer needs the information."""
     servers = incident.servers
     return Detail(
         card=card(incident, now),
@@ -261,25 +275,29 @@ def detail(incident: Incident, now: float) -> Detail:
 
 
 def _hurt(incident: Incident) -> Fact:
-    """What is hurt."""
+    """Return the fact that names the affected services or operations."""
     operations = wording.listing([f"{wording.operation(name)}s" for name in incident.operations])
     only = f"on {incident.connection} connections only" if incident.connection else ""
-    seen = {"client": "seen by clients only", "server": "seen by servers only", "both": "seen by clients and servers"}
-    is_told = incident.servers.verdict != "unknown"
-    told = FINDINGS.get(incident.finding) or (seen.get(incident.side, "") if is_told else "")
-    support = "; ".join(part for part in (*_for_whom(incident), told, only) if part)
-    hurt = operations if incident.operations else "the monitoring" if incident.finding == "monitoring_blind" else ""
+    side_texts = {
+        "client": "seen by clients only",
+        "server": "seen by servers only",
+        "both": "seen by clients and servers",
+    }
+    has_server_verdict = incident.servers.verdict != "unknown"
+    diagnosis = FINDINGS.get(incident.finding) or (side_texts.get(incident.side, "") if has_server_verdict else "")
+    support = "; ".join(part for part in (*_for_whom(incident), diagnosis, only) if part)
+    affected = operations if incident.operations else "the monitoring" if incident.finding == "monitoring_blind" else ""
     services = wording.listing(incident.services or incident.blast_radius.tables) if title_of(incident) else ""
-    return Fact("What is hurt", services or wording.capital(hurt) or wording.NOTHING, support)
+    return Fact("What is hurt", services or wording.capital(affected) or wording.NOTHING, support)
 
 
 def _for_whom(incident: Incident) -> list[str]:
-    """Which requests meet it, and how many observers do."""
+    """Describe which requests are affected, and how many observers see failures."""
     place = incident.scope.get("router") or incident.scope.get("zone")
     bad, good = len(incident.witnesses.bad), len(incident.witnesses.good)
-    whom = f"for requests served by {place}" if place else "for callers at every place that is watched"
+    callers = f"for requests served by {place}" if place else "for callers at every place that is watched"
     parts = (
-        [whom]
+        [callers]
         if incident.evidence.attempts and (place or (incident.examples and not good and title_of(incident)))
         else []
     )
@@ -287,7 +305,7 @@ def _for_whom(incident: Incident) -> list[str]:
 
 
 def _since(incident: Incident, now: float) -> Fact:
-    """Since when, and how fast it was noticed."""
+    """Return the fact with the start time, the duration and the time to detection."""
     first = incident.first_failure_at if incident.first_failure_at is not None else incident.opened_at
     if first is None:
         return Fact("Since", wording.NOTHING, "")
@@ -300,11 +318,11 @@ def _since(incident: Incident, now: float) -> Fact:
 
 
 def _much(incident: Incident) -> Fact:
-    """How much fails, and what it costs."""
+    """Return the fact with the failure ratio and the error budget spent."""
     evidence = incident.evidence
     if not evidence.attempts:
         return Fact("How much", wording.NOTHING, "not a matter of single attempts")
-    share = wording.share(evidence.share if evidence.share is not None else evidence.failures / evidence.attempts)
+    ratio = wording.share(evidence.share if evidence.share is not None else evidence.failures / evidence.attempts)
     between = ""
     if evidence.share_low is not None and evidence.share_high is not None:
         low, high = wording.share(evidence.share_low), wording.share(evidence.share_high)
@@ -314,12 +332,12 @@ def _much(incident: Incident) -> Fact:
         burned = f"; {wording.share(evidence.budget_burned)} of a full month's budget"
     counts = f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'attempt')}"
     return Fact(
-        "How much is slow" if incident.category == "latency" else "How much fails", share, f"{counts}{between}{burned}"
+        "How much is slow" if incident.category == "latency" else "How much fails", ratio, f"{counts}{between}{burned}"
     )
 
 
 def _sure(incident: Incident) -> Fact:
-    """How improbable this is if all were well."""
+    """Return the fact that states how improbable the failures would be if the service were healthy."""
     evidence = incident.evidence
     if not evidence.log_threshold:
         return Fact("How sure", "Certain", "it is what was measured, not an estimate")
@@ -328,30 +346,30 @@ def _sure(incident: Incident) -> Fact:
     if evidence.log_evidence is not None and evidence.log_threshold is not None:
         support = f"evidence {evidence.log_evidence:.1f}, alarm at {evidence.log_threshold:.1f} (log)"
     if not rarity:
-        sure = (evidence.log_evidence or 0) >= (evidence.log_threshold or float("inf"))
-        return Fact("How sure", "Beyond the threshold" if sure else "Below the threshold", support)
+        is_beyond_threshold = (evidence.log_evidence or 0) >= (evidence.log_threshold or float("inf"))
+        return Fact("How sure", "Beyond the threshold" if is_beyond_threshold else "Below the threshold", support)
     return Fact("How sure", wording.capital(rarity), f"by chance alone; {support}".rstrip("; "))
 
 
 def _shares(reasons: dict[str, int]) -> tuple[Share, ...]:
-    """Reasons, the most frequent first."""
+    """Return bars for the 12 most frequent failure reasons, in descending order."""
     total = sum(reasons.values()) or 1
     ordered = sorted(reasons.items(), key=lambda item: (-item[1], item[0]))
     return tuple(Share(name, wording.whole(count), max(1, round(100 * count / total))) for name, count in ordered[:12])
 
 
 def _shot(example: Example) -> Shot:
-    """One failed attempt in words."""
-    what = " ".join(
+    """Format one failed attempt as a table row."""
+    request = " ".join(
         part for part in (example.endpoint, example.asked or wording.operation(example.operation or "")) if part
     )
     reason = f"{example.reason}: {example.detail}" if example.asked and example.detail else example.reason
     request_id = example.request_id or ("none" if example.status else "none: never answered")
-    return Shot(wording.clock(example.at), wording.iso(example.at), example.host, what, reason, request_id)
+    return Shot(wording.clock(example.at), wording.iso(example.at), example.host, request, reason, request_id)
 
 
 def _moment(event: Event, first: float | None) -> Moment:
-    """One line of history."""
+    """Format one event as a timeline row."""
     since = "" if first is None else f"+{wording.duration(event.at - first)}"
     reason = "" if event.reason in (event.event, "note") else wording.phrase(event.reason)
     severity = event.severity if event.event in ("opened", "reopened", "updated") else ""
@@ -361,14 +379,14 @@ def _moment(event: Event, first: float | None) -> Moment:
 
 
 def _blast(incident: Incident) -> tuple[tuple[str, str], ...]:
-    """What is touched, name and value."""
+    """Describe the blast radius as (name, value) pairs."""
     radius = incident.blast_radius
-    share = [("Share of the region", wording.share(radius.share_of_region))] if radius.share_of_region else []
+    region_fraction = [("Share of the region", wording.share(radius.share_of_region))] if radius.share_of_region else []
     lists = (
         ("Checks" if title_of(incident) else "Endpoints", wording.listing(radius.endpoints)),
         ("Operations", wording.listing([wording.operation(name) for name in radius.operations])),
         ("Tables", wording.listing(radius.tables)),
         ("Partitions", wording.whole(radius.partitions) if radius.partitions else wording.NOTHING),
     )
-    shown = lists[:1] if title_of(incident) else (*lists, *share)
+    shown = lists[:1] if title_of(incident) else (*lists, *region_fraction)
     return tuple((name, value) for name, value in shown if value != wording.NOTHING)

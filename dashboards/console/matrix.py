@@ -1,4 +1,7 @@
-"""The matrix zone × endpoint × operation, each with its fresh and pooled half (pure)."""
+"""Build the probe matrix on a service's page: the last minute's results by zone, endpoint and operation (pure).
+
+A cell is one zone × endpoint × operation × connection (fresh or pooled), and is shown as one tile.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -20,7 +23,7 @@ ENDPOINT_ORDER = ("standard", "fips", "dualstack", "account")
 
 @dataclass(frozen=True, slots=True)
 class Tile:
-    """One cell of the last minute; ``verdict`` is a key of :data:`MARKS`, ``title`` says everything in words."""
+    """The display of one cell's last minute. ``verdict`` is a key of :data:`MARKS`, and ``title`` the full tooltip."""
 
     verdict: str
     mark: str
@@ -31,7 +34,7 @@ class Tile:
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """An operation and its tiles, one for each connection of the matrix."""
+    """One operation, with a tile for each kind of connection."""
 
     name: str
     short: str
@@ -40,7 +43,7 @@ class Line:
 
 @dataclass(frozen=True, slots=True)
 class Card:
-    """One endpoint as asked from one zone; ``verdict`` is its worst tile's."""
+    """One endpoint as probed from one zone. ``verdict`` is that of its worst tile."""
 
     endpoint: str
     verdict: str
@@ -49,7 +52,7 @@ class Card:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One zone, with the number of its breaching and unobserved tiles."""
+    """One zone's cards, with the numbers of its breaching (``failing``) and unobserved (``unseen``) tiles."""
 
     zone: str
     failing: int
@@ -59,7 +62,7 @@ class Row:
 
 @dataclass(frozen=True, slots=True)
 class Matrix:
-    """All of it; ``observed`` of ``expected`` cells had an answer that counts."""
+    """The complete matrix. ``observed`` of the ``expected`` cells had a result that counts."""
 
     connections: tuple[str, ...]
     rows: tuple[Row, ...]
@@ -68,63 +71,63 @@ class Matrix:
 
 
 NOT_ASKED = Tile("unasked", "", "", "", "not asked")
-"""By nobody, as planned: a check is no write, and has one kind of connection."""
+"""The tile for a combination that is deliberately not probed: a check has no writes and one kind of connection."""
 
 
 def verdict_of(cell: Cell) -> str:
-    """The judgement's verdict, except that what nobody observed, or what we do not understand, is ``unobserved``."""
+    """Return the alarm engine's verdict, or ``unobserved`` if the cell has no results or the verdict is unknown."""
     if cell.good + cell.bad == 0 or cell.verdict not in MARKS:
         return "unobserved"
     return cell.verdict
 
 
 def tile(cell: Cell | None) -> Tile:
-    """How one cell is shown; None: the judgement does not know the cell."""
+    """Build the tile for a cell. ``cell`` is None if the alarm engine does not know it."""
     if cell is None:
         return Tile("unobserved", MARKS["unobserved"], "", "", "not measured")
     verdict, total = verdict_of(cell), cell.good + cell.bad
-    place = f"{cell.zone}, {cell.endpoint}, {wording.operation(cell.operation)}, {cell.connection}"
+    cell_name = f"{cell.zone}, {cell.endpoint}, {wording.operation(cell.operation)}, {cell.connection}"
     if total == 0:
-        why = f"{cell.unobserved} not asked or not believed" if cell.unobserved else "no attempts"
+        reason = f"{cell.unobserved} not asked or not believed" if cell.unobserved else "no attempts"
         if cell.due_in_seconds:
-            why = f"asked seldom, its turn comes within {cell.due_in_seconds:.0f} s; nothing"
-        return Tile(verdict, MARKS[verdict], "", "", f"{place}: unobserved, {why} in the last 60 s")
+            reason = f"asked seldom, its turn comes within {cell.due_in_seconds:.0f} s; nothing"
+        return Tile(verdict, MARKS[verdict], "", "", f"{cell_name}: unobserved, {reason} in the last 60 s")
     counts = f"{wording.whole(cell.good)} of {wording.plural(total, 'attempt')} good"
     extra = "".join(
-        f", {wording.whole(number)} {word}"
-        for number, word in ((cell.excluded, "excluded"), (cell.unobserved, "unobserved"))
+        f", {wording.whole(number)} {label}"
+        for number, label in ((cell.excluded, "excluded"), (cell.unobserved, "unobserved"))
         if number
     )
     latency = f"p50 {wording.milliseconds(cell.latency_ms_p50)}, p99 {wording.milliseconds(cell.latency_ms_p99)}"
-    title = f"{place}: {VERDICT_WORDS[verdict]}; {counts}{extra} in the last 60 s; {latency}"
+    title = f"{cell_name}: {VERDICT_WORDS[verdict]}; {counts}{extra} in the last 60 s; {latency}"
     value = wording.percent_short(cell.good / total)
     return Tile(verdict, MARKS[verdict], value, wording.milliseconds(cell.latency_ms_p99), title)
 
 
 def build(cells: Sequence[Cell]) -> Matrix:
-    """The matrix in a steady order, whatever the order of the answer."""
-    known = {(c.zone, c.endpoint, c.operation, c.connection): c for c in cells}
-    zones = sorted({c.zone for c in cells})
-    endpoints = _ordered({c.endpoint for c in cells}, ENDPOINT_ORDER)
-    operations = _ordered({c.operation for c in cells}, OPERATION_ORDER)
-    connections = _ordered({c.connection for c in cells}, CONNECTION_ORDER)
-    asked = {(c.endpoint, c.operation, c.connection) for c in cells}
+    """Build the matrix in a stable order, whatever the order of ``cells``."""
+    by_key = {(cell.zone, cell.endpoint, cell.operation, cell.connection): cell for cell in cells}
+    zones = sorted({cell.zone for cell in cells})
+    endpoints = _ordered({cell.endpoint for cell in cells}, ENDPOINT_ORDER)
+    operations = _ordered({cell.operation for cell in cells}, OPERATION_ORDER)
+    connections = _ordered({cell.connection for cell in cells}, CONNECTION_ORDER)
+    probed = {(cell.endpoint, cell.operation, cell.connection) for cell in cells}
 
     def tiles(zone: str, endpoint: str, operation: str) -> tuple[Tile, ...]:
         return tuple(
-            tile(known.get((zone, endpoint, operation, connection)))
-            if (endpoint, operation, connection) in asked
+            tile(by_key.get((zone, endpoint, operation, connection)))
+            if (endpoint, operation, connection) in probed
             else NOT_ASKED
             for connection in connections
         )
 
     def card(zone: str, endpoint: str) -> Card:
         lines = tuple(
-            Line(wording.operation(operation), _short(operation), found)
+            Line(wording.operation(operation), _short(operation), operation_tiles)
             for operation in operations
-            if set(found := tiles(zone, endpoint, operation)) != {NOT_ASKED}
+            if set(operation_tiles := tiles(zone, endpoint, operation)) != {NOT_ASKED}
         )
-        return Card(endpoint, _worst([t.verdict for line in lines for t in line.tiles]), lines)
+        return Card(endpoint, _worst([entry.verdict for line in lines for entry in line.tiles]), lines)
 
     rows = tuple(_row(zone, tuple(card(zone, endpoint) for endpoint in endpoints)) for zone in zones)
     observed = sum(1 for cell in cells if cell.good + cell.bad)
@@ -132,23 +135,23 @@ def build(cells: Sequence[Cell]) -> Matrix:
 
 
 def _row(zone: str, cards: tuple[Card, ...]) -> Row:
-    """A zone and how much is wrong in it."""
+    """Build a zone's row, counting its breaching and unobserved tiles."""
     verdicts = [t.verdict for card in cards for line in card.lines for t in line.tiles]
     return Row(zone, verdicts.count("breach"), verdicts.count("unobserved"), cards)
 
 
 def _ordered(present: set[str], order: tuple[str, ...]) -> tuple[str, ...]:
-    """Known names in our order, then the others by name."""
+    """Sort names: the known ones as in ``order``, then the others alphabetically."""
     return (*[name for name in order if name in present], *sorted(present - set(order)))
 
 
 def _short(operation: str) -> str:
-    """For narrow screens."""
+    """Abbreviate an operation for narrow screens."""
     return {"strong_read": "strong", "eventual_read": "eventual", "transaction": "transact."}.get(operation, operation)
 
 
 def _worst(verdicts: Sequence[str]) -> str:
-    """The verdict that matters most."""
+    """Return the most severe verdict."""
     for verdict in ("breach", "not_enough_evidence", "unobserved"):
         if verdict in verdicts:
             return verdict

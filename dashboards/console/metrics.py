@@ -1,10 +1,10 @@
-"""The console's own metrics (shell)."""
+"""Prometheus metrics about the console's own HTTP requests (shell)."""
 
 from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, Counter, generate_latest
 
 
 class ConsoleMetrics:
-    """Counters in a registry of their own."""
+    """The console's request counters, in their own registry unless one is given."""
 
     def __init__(self, registry: CollectorRegistry | None = None) -> None:
         self._registry = registry or CollectorRegistry()
@@ -14,13 +14,13 @@ class ConsoleMetrics:
         self._refused = Counter("console_refused", "Requests refused, by reason.", ["reason"], registry=self._registry)
 
     def answered(self, status: int) -> None:
-        """Count one answer."""
+        """Count one response by its status."""
         self._requests.labels(str(status)).inc()
 
     def refused(self, reason: str) -> None:
-        """Count one refusal; ``reason`` is of a bounded vocabulary."""
+        """Count one rejected request. ``reason`` must come from a bounded set, since it becomes a label."""
         self._refused.labels(reason).inc()
 
     def page(self) -> tuple[bytes, str]:
-        """The metrics page and its content type."""
+        """Return the metrics page and its content type."""
         return generate_latest(self._registry), CONTENT_TYPE_LATEST

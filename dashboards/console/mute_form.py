@@ -1,4 +1,4 @@
-"""A silence or a maintenance window as an operator types it, turned into the alarm engine's request (pure)."""
+"""Convert the console's form for a silence or maintenance window into a request for the alarm engine (pure)."""
 
 from datetime import datetime
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
@@ -9,7 +9,7 @@ from fivenines_core.io.quantities import seconds_of
 
 
 class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
-    """``starts`` is a local time in ``time_zone``; empty means now."""
+    """The fields of the form. ``starts`` is a local time in ``time_zone``; empty means now."""
 
     by: str
     scope: dict[str, str]
@@ -21,7 +21,7 @@ class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
 
 def request_of(form: MuteForm) -> dict[str, object]:
-    """The body for the alarm engine; raises ValueError with the remedy."""
+    """Return the request body for the alarm engine. Raise ``ValueError`` with a hint if a field is invalid."""
     name = form.time_zone.strip()
     try:
         zone = ZoneInfo(name or "UTC")
@@ -33,7 +33,7 @@ def request_of(form: MuteForm) -> dict[str, object]:
 
 
 def _moment(text: str, zone: ZoneInfo) -> float:
-    """Of a time that a change of clocks repeats, the first."""
+    """Parse a local time into epoch seconds. If a clock change repeats the time, use its first occurrence."""
     try:
         local = datetime.strptime(text, "%Y-%m-%dT%H:%M").replace(tzinfo=zone)
         exists = datetime.fromtimestamp(local.timestamp(), zone).time() == local.time()

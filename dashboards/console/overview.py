@@ -1,4 +1,4 @@
-"""The first screen in words: the headline, a service's state and budget, and what is wrong with the monitoring (pure)."""
+"""Produce the texts of the console's home page: headline, service states and budgets, monitoring problems (pure)."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -8,12 +8,12 @@ from dashboards.console.payloads import Incident, Monitoring, Service, Services
 
 WELL_ROWS = 4
 STALE_AFTER_SECONDS = 5.0
-"""Canaries report every second."""
+"""The age at which data counts as stale. Canaries report every second."""
 
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """``mood`` chooses colour and symbol; ``word`` is for operators, ``public`` for customers."""
+    """A state's colour and symbol (``mood``), and its label for operators (``word``) and customers (``public``)."""
 
     mood: str
     word: str
@@ -27,12 +27,12 @@ STATES = {
     "maintenance": State("planned", "In maintenance", "Maintenance"),
     "ok": State("well", "Well", "Operational"),
 }
-"""Worst first."""
+"""The display of each service state, worst first."""
 
 
 @dataclass(frozen=True, slots=True)
 class Headline:
-    """The sentence at the top, and the incident that it is about."""
+    """The banner at the top of the page, and the incident that it describes, if any."""
 
     mood: str
     title: str
@@ -41,33 +41,33 @@ class Headline:
 
 
 def state(service: Service) -> State:
-    """A state that this console does not know is never shown as well."""
+    """Return the display of a service's state. An unrecognised state shows as unknown, never as healthy."""
     return STATES.get(service.state, STATES["unknown"])
 
 
 def public_state(service: Service, found: Services) -> str:
-    """The state for customers: a ticket without a failed request, such as a certificate to renew, does not count."""
+    """Return the state for customers, ignoring tickets without failed requests, such as an expiring certificate."""
     if service.source != "counters" and is_stale(found.monitoring):
         return "unknown"
-    unfelt = {one.id for one in found.incidents if not one.operations and not one.evidence.failures}
-    is_unfelt = bool(service.incidents) and all(one.id in unfelt for one in service.incidents)
-    return "ok" if is_unfelt and service.state == "degraded" else service.state
+    harmless_ids = {ticket.id for ticket in found.incidents if not ticket.operations and not ticket.evidence.failures}
+    is_harmless = bool(service.incidents) and all(ticket.id in harmless_ids for ticket in service.incidents)
+    return "ok" if is_harmless and service.state == "degraded" else service.state
 
 
 def is_stale(monitoring: Monitoring) -> bool:
-    """Whether the canaries have stopped reporting."""
+    """Return True if the canaries have stopped reporting."""
     return (monitoring.data_age_seconds or 0.0) > STALE_AFTER_SECONDS and monitoring.canaries.known > 0
 
 
 def headline(found: Services, problem: str | None) -> Headline:
-    """The worst that is known; ``problem`` is why the alarm engine's answer is missing."""
+    """Return the headline for the worst known problem. ``problem`` explains why the engine's response is missing."""
     if problem:
-        old = f" The figures below are from {wording.stamp(found.at)}." if found.services else ""
-        return Headline("blind", "No alarm engine", f"{problem}.{old}")
+        age_note = f" The figures below are from {wording.stamp(found.at)}." if found.services else ""
+        return Headline("blind", "No alarm engine", f"{problem}.{age_note}")
     if is_stale(found.monitoring):
         title = f"No data for {wording.roughly(found.monitoring.data_age_seconds or 0.0)}"
-        why = found.monitoring.feed_error or "check the canaries and the collector"
-        return Headline("blind", title, f"The figures below are old: {why}.")
+        reason = found.monitoring.feed_error or "check the canaries and the collector"
+        return Headline("blind", title, f"The figures below are old: {reason}.")
     if found.incidents:
         worst = min(found.incidents, key=_urgency)
         card = incident.card(worst, found.at)
@@ -75,32 +75,39 @@ def headline(found: Services, problem: str | None) -> Headline:
     total = wording.plural(sum(found.counts.values()), "service")
     for name, shown in STATES.items():
         if name != "ok" and found.counts.get(name):
-            if found.counts[name] == 1 and (one := next((s for s in found.services if s.state == name), None)):
-                said = condition(one, found.at)
-                return Headline(shown.mood, f"{one.name}: {shown.word.lower()}", f"{said}. No incident is open.")
+            if found.counts[name] == 1 and (
+                service := next((row for row in found.services if row.state == name), None)
+            ):
+                state_text = condition(service, found.at)
+                return Headline(
+                    shown.mood, f"{service.name}: {shown.word.lower()}", f"{state_text}. No incident is open."
+                )
             title = f"{shown.word}: {wording.whole(found.counts[name])} of {total}"
             return Headline(shown.mood, title, "No incident is open.")
     if not found.counts.get("ok"):
         return Headline("blind", "Nothing is measured yet", "Add a service with: fivenines watch URL")
-    if troubles := problems(found.monitoring):
-        return Headline("warn", "No incident, but the monitoring is incomplete", troubles[0])
+    if monitoring_problems := problems(found.monitoring):
+        return Headline("warn", "No incident, but the monitoring is incomplete", monitoring_problems[0])
     return Headline("well", "All well", f"{total}, no open incident.")
 
 
 def _urgency(one: Incident) -> tuple[bool, ...]:
-    """Pages first; among them, those that nobody attends to."""
+    """Return a sort key that puts pages first, and among those the ones that are neither muted nor acknowledged."""
     return one.severity != "page", one.severity != "ticket", bool(one.muted_by), bool(one.acknowledged_by)
 
 
 def fold(services: Sequence[Service]) -> tuple[Sequence[Service], Sequence[Service]]:
-    """Those that get a row, and the well ones that share a line. On a calm day the first few keep their rows."""
+    """Split services into those that get a row and the healthy rest, which share a line.
+
+    If all are healthy, the first few keep their rows.
+    """
     troubled = sum(service.state != "ok" for service in services)
     rows = troubled if troubled and len(services) > WELL_ROWS else WELL_ROWS
     return services[:rows], services[rows:]
 
 
 def condition(service: Service, now: float) -> str:
-    """The state, and since when."""
+    """Describe a service's state and since when it has held."""
     if service.state == "degraded" and not service.incidents:
         return "The latest requests failed"
     if service.since is None:
@@ -109,15 +116,15 @@ def condition(service: Service, now: float) -> str:
 
 
 def cause(service: Service, known: Sequence[Incident]) -> str:
-    """The headline of the service's worst incident, without the name that the row has already."""
+    """Return the headline of the service's worst incident, without the service name that its row already shows."""
     worst = service.incidents[0]
-    whole = next((one for one in known if one.id == worst.id), None)
-    text = incident.headline(whole) if whole else worst.summary.partition(";")[0]
+    full_incident = next((candidate for candidate in known if candidate.id == worst.id), None)
+    text = incident.headline(full_incident) if full_incident else worst.summary.partition(";")[0]
     return text.removeprefix(f"{service.name}, ").removeprefix(f"{service.name}: ")
 
 
 def budget(service: Service, now: float) -> str:
-    """What is left of the error budget, and how long it lasts."""
+    """Describe the remaining error budget, and how long it will last."""
     left = service.budget_remaining
     if left is None:
         return "Budget unknown"
@@ -130,30 +137,34 @@ def budget(service: Service, now: float) -> str:
 
 
 def problems(monitoring: Monitoring) -> list[str]:
-    """What is wrong with fivenines itself, a sentence each."""
+    """Return a sentence for each problem with fivenines itself."""
     hosts = monitoring.canaries
-    found = [
-        f"Collector {one.url} does not answer: {one.error or 'not tried yet'}" for one in monitoring.feeds if not one.ok
+    messages = [
+        f"Collector {feed.url} does not answer: {feed.error or 'not tried yet'}"
+        for feed in monitoring.feeds
+        if not feed.ok
     ]
-    found += [
-        f"Destination {one.name} accepts no notices: {one.last_error or 'no answer'}"
-        for one in monitoring.delivery.destinations
-        if one.broken
+    messages += [
+        f"Destination {destination.name} accepts no notices: {destination.last_error or 'no answer'}"
+        for destination in monitoring.delivery.destinations
+        if destination.broken
     ]
     if is_stale(monitoring):
-        found.append(f"No canary has reported for {wording.roughly(monitoring.data_age_seconds or 0.0)}")
+        messages.append(f"No canary has reported for {wording.roughly(monitoring.data_age_seconds or 0.0)}")
     elif hosts.heard < hosts.known:
-        found.append(f"Only {hosts.heard} of {hosts.known} canary hosts report")
-    found += [
-        f"The results of {one.host} are not used: {wording.phrase(', '.join(one.reasons))}"
-        for one in monitoring.recused
+        messages.append(f"Only {hosts.heard} of {hosts.known} canary hosts report")
+    messages += [
+        f"The results of {host.host} are not used: {wording.phrase(', '.join(host.reasons))}"
+        for host in monitoring.recused
     ]
     if monitoring.targets_down:
-        found.append(f"No metrics from {wording.listing(sorted(one.why for one in monitoring.targets_down))}")
-    if monitoring.feed_error and all(one.ok for one in monitoring.feeds):
-        found.insert(0, monitoring.feed_error)
+        messages.append(f"No metrics from {wording.listing(sorted(target.why for target in monitoring.targets_down))}")
+    if monitoring.feed_error and all(feed.ok for feed in monitoring.feeds):
+        messages.insert(0, monitoring.feed_error)
     if monitoring.services_not_followed:
-        found.append(f"The alarm engine has no room for {wording.plural(monitoring.services_not_followed, 'service')}")
+        messages.append(
+            f"The alarm engine has no room for {wording.plural(monitoring.services_not_followed, 'service')}"
+        )
     if not monitoring.ready:
-        found.append(f"The alarm engine is not ready: {monitoring.reason or 'it has just started'}")
-    return found
+        messages.append(f"The alarm engine is not ready: {monitoring.reason or 'it has just started'}")
+    return messages

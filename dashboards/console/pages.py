@@ -1,4 +1,4 @@
-"""The operator's pages: what each asks of the alarm engine (shell)."""
+"""The console's operator pages: each handler fetches data from the alarm engine and picks a template (shell)."""
 
 import asyncio
 import time
@@ -20,7 +20,7 @@ RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
 
 
 class Pages:
-    """Remembers the last first screen, to show it as the past when the alarm engine is gone."""
+    """The page handlers. The last home page data is kept, to show as outdated if the alarm engine is unreachable."""
 
     def __init__(self, judgement: Judgement, histories: Histories, renderer: Renderer) -> None:
         self._read = judgement.read
@@ -29,7 +29,7 @@ class Pages:
         self._last: payloads.Services | None = None
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Adds every page; those under ``/live`` are aliases."""
+        """Register every page. Those under ``/live`` are aliases."""
         viewers = {
             "/": self._services,
             "/live": self._services,
@@ -49,16 +49,16 @@ class Pages:
         is_first_screen = not (search or state or "offset" in request.query)
         query, problem = _query(q=search, state=state, offset=offset), None
         try:
-            found = await self._read(f"/v1/services?{query}", payloads.Services)
-            self._last = found if is_first_screen else self._last
+            response = await self._read(f"/v1/services?{query}", payloads.Services)
+            self._last = response if is_first_screen else self._last
         except Unavailable as error:
             if isinstance(error, Standby) or not is_first_screen:
                 raise
-            found, problem = self._last or payloads.Services(at=time.time()), str(error)
-        rows, folded = overview.fold(found.services) if is_first_screen else (found.services, [])
+            response, problem = self._last or payloads.Services(at=time.time()), str(error)
+        rows, folded = overview.fold(response.services) if is_first_screen else (response.services, [])
         names = [row.name for row in rows]
         hours, days = await asyncio.gather(self._histories.of(names, "1d"), self._histories.of(names, "90d"))
-        values = {"found": found, "now": found.at, "problem": problem, "rows": rows, "folded": folded}
+        values = {"found": response, "now": response.at, "problem": problem, "rows": rows, "folded": folded}
         paging = {"offset": offset, "size": PAGE_SIZE, "is_first_screen": is_first_screen}
         return View("services.html", {**values, **paging, "hours": hours, "days": days})
 
@@ -84,27 +84,27 @@ class Pages:
             service=_text(request, "service"),
             offset=_offset(request),
         )
-        found = await self._read(f"/v1/incidents?{query}", payloads.Incidents)
-        return View("incidents.html", {"found": found, "offset": _offset(request), "size": PAGE_SIZE})
+        response = await self._read(f"/v1/incidents?{query}", payloads.Incidents)
+        return View("incidents.html", {"found": response, "offset": _offset(request), "size": PAGE_SIZE})
 
     async def _incident(self, request: web.Request) -> View:
-        found = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", payloads.Incident)
-        return View("incident.html", {"incident": found, "page": incident.detail(found, time.time())})
+        fetched = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", payloads.Incident)
+        return View("incident.html", {"incident": fetched, "page": incident.detail(fetched, time.time())})
 
     async def _maintenance(self, _request: web.Request) -> View:
         windows = await self._read("/v1/maintenance", payloads.Mutes)
         silences = await self._read("/v1/silences", payloads.Mutes)
-        found = await self._read(f"/v1/services?{_query(limit=200)}", payloads.Services)
+        response = await self._read(f"/v1/services?{_query(limit=200)}", payloads.Services)
         choices = {
-            "names": sorted(row.name for row in found.services if row.kind == "service"),
+            "names": sorted(row.name for row in response.services if row.kind == "service"),
             "zones": await asyncio.to_thread(_time_zones),
         }
         return View("maintenance.html", {"windows": windows.maintenance, "silences": silences.silences, **choices})
 
     async def _monitoring(self, _request: web.Request) -> View:
-        found = await self._read(f"/v1/services?{_query()}", payloads.Services)
+        response = await self._read(f"/v1/services?{_query()}", payloads.Services)
         notices = await self._read(f"/v1/pages?since={_days_ago(7)}", payloads.Pages)
-        values = {"monitoring": found.monitoring, "now": found.at, "notices": notices.pages[:PAGE_SIZE]}
+        values = {"monitoring": response.monitoring, "now": response.at, "notices": notices.pages[:PAGE_SIZE]}
         return View("monitoring.html", values)
 
     async def _scopes(self, _request: web.Request) -> View:
@@ -122,7 +122,7 @@ def _text(request: web.Request, name: str) -> str:
 
 
 def _choice(request: web.Request, name: str, choices: Collection[str]) -> str:
-    """An unknown value is no filter, and the form shows it so."""
+    """Return a query parameter if it is one of ``choices``. Otherwise return "", which the form shows as no filter."""
     return request.query[name] if request.query.get(name) in choices else ""
 
 
@@ -132,7 +132,7 @@ def _offset(request: web.Request) -> int:
 
 
 def _days_ago(days: int) -> int:
-    """To the minute, so that browsers share the answer."""
+    """Return the time ``days`` ago, rounded down to the minute so that browsers share a cached response."""
     return (int(time.time()) - days * 86400) // 60 * 60
 
 

@@ -1,14 +1,14 @@
-"""The judgement's answers as the console reads them (pure).
+"""The alarm engine's JSON responses, as the structs that the console decodes them into (pure).
 
-Unknown keys are ignored and missing ones have a meaning ("not said"), so that a newer judgement never blinds the
-console; a value of the wrong kind raises ``msgspec.ValidationError``. The contract is ``docs/reference/api.md``.
+Unknown keys are ignored and missing ones default to "not reported", so that a newer alarm engine does not break the
+console. A value of the wrong type raises ``msgspec.ValidationError``. ``docs/reference/api.md`` specifies the API.
 """
 
 import msgspec
 
 
 class Cell(msgspec.Struct, frozen=True, kw_only=True):
-    """What the last minute said of one zone × endpoint × operation × connection."""
+    """The last minute's probe results for one zone × endpoint × operation × connection."""
 
     zone: str
     endpoint: str
@@ -24,11 +24,11 @@ class Cell(msgspec.Struct, frozen=True, kw_only=True):
     latency_ms_p99: float | None = None
     last_at: float | None = None
     due_in_seconds: float = 0.0
-    """It is asked seldom, and its turn is still to come; 0: no answer is missing, or one is."""
+    """The time until the next probe of a rarely probed cell. It is 0 if the cell has a result, or if one is overdue."""
 
 
 class Window(msgspec.Struct, frozen=True, kw_only=True):
-    """Good and bad of one rolling window, and what they make of the error budget."""
+    """The good and bad counts of one rolling window, with the resulting availability and error budget."""
 
     good: int = 0
     bad: int = 0
@@ -41,7 +41,7 @@ class Window(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Availability(msgspec.Struct, frozen=True, kw_only=True):
-    """Rolling availability of one scope, reads or writes."""
+    """The rolling availability of one scope (such as a zone or a table), for reads or for writes."""
 
     scope: dict[str, str]
     side: str
@@ -50,7 +50,7 @@ class Availability(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Recused(msgspec.Struct, frozen=True, kw_only=True):
-    """A sick witness: its word is kept but not believed."""
+    """A canary host that is unfit to measure. Its results are stored but not used."""
 
     host: str
     zone: str = ""
@@ -59,7 +59,7 @@ class Recused(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Target(msgspec.Struct, frozen=True, kw_only=True):
-    """A server and whether it answered its last scrape."""
+    """A scraped server, and whether its last scrape succeeded."""
 
     target: str
     zone: str = ""
@@ -67,16 +67,16 @@ class Target(msgspec.Struct, frozen=True, kw_only=True):
     up: bool = False
     at: float | None = None
     detail: str = ""
-    """Why it is not up, in a word such as ``connect_refused``."""
+    """The reason that it is down, as a code such as ``connect_refused``."""
 
     @property
     def why(self) -> str:
-        """Its name, and what is wrong."""
+        """The target's name, with the reason if it is down."""
         return f"{self.target} ({self.detail.replace('_', ' ')})" if self.detail else self.target
 
 
 class Feed(msgspec.Struct, frozen=True, kw_only=True):
-    """A collector and whether it feeds the judgement."""
+    """A collector, and whether the alarm engine can read its feed of results."""
 
     url: str
     ok: bool = False
@@ -92,7 +92,7 @@ class Span(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Mute(msgspec.Struct, frozen=True, kw_only=True):
-    """A silence or a maintenance window; ``next`` is the occurrence in force, or the coming one."""
+    """A silence or a maintenance window. ``next`` is the current occurrence, or else the upcoming one."""
 
     id: str
     kind: str = "silence"
@@ -116,14 +116,14 @@ class Mute(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Mutes(msgspec.Struct, frozen=True, kw_only=True):
-    """``GET /v1/maintenance`` and ``GET /v1/silences``."""
+    """The response of ``GET /v1/maintenance`` and ``GET /v1/silences``."""
 
     maintenance: list[Mute] = []
     silences: list[Mute] = []
 
 
 class Status(msgspec.Struct, frozen=True, kw_only=True):
-    """``GET /v1/status``."""
+    """The response of ``GET /v1/status``."""
 
     at: float
     region: str = ""
@@ -135,7 +135,7 @@ class Status(msgspec.Struct, frozen=True, kw_only=True):
     matrix: list[Cell] = []
     availability: list[Availability] = []
     seen_late: list[Availability] = []
-    """Tables that no canary asks and whose outage would be seen late."""
+    """Tables that no canary probes, where an outage would be detected late."""
     recused: list[Recused] = []
     targets: list[Target] = []
     feeds: list[Feed] = []
@@ -146,7 +146,7 @@ class Status(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Evidence(msgspec.Struct, frozen=True, kw_only=True):
-    """How improbable, and how much."""
+    """An incident's failure counts and ratio (``share``), and the statistical strength of the evidence."""
 
     failures: int = 0
     attempts: int = 0
@@ -161,7 +161,7 @@ class Evidence(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Witnesses(msgspec.Struct, frozen=True, kw_only=True):
-    """Who saw failures, who asked the same and saw none, who is not believed."""
+    """The observers that saw failures (``bad``), sent the same requests and saw none (``good``), or are untrusted."""
 
     bad: list[str] = []
     good: list[str] = []
@@ -169,14 +169,14 @@ class Witnesses(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Servers(msgspec.Struct, frozen=True, kw_only=True):
-    """What the servers themselves say of it."""
+    """The servers' own view of an incident."""
 
     verdict: str = ""
     detail: str = ""
 
 
 class Example(msgspec.Struct, frozen=True, kw_only=True):
-    """One failed attempt."""
+    """One failed attempt. ``asked`` describes the request."""
 
     at: float
     host: str = ""
@@ -191,7 +191,7 @@ class Example(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class BlastRadius(msgspec.Struct, frozen=True, kw_only=True):
-    """What is touched."""
+    """The endpoints, operations, tables and partitions that an incident affects."""
 
     endpoints: list[str] = []
     operations: list[str] = []
@@ -201,7 +201,7 @@ class BlastRadius(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Event(msgspec.Struct, frozen=True, kw_only=True):
-    """One line of an incident's history."""
+    """One event in an incident's timeline."""
 
     at: float
     event: str = ""
@@ -212,7 +212,7 @@ class Event(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Recovery(msgspec.Struct, frozen=True, kw_only=True):
-    """Why it is believed to be over."""
+    """The evidence that an incident is over. ``share_at_most`` bounds the ratio of requests that may still fail."""
 
     quiet_seconds: float = 0.0
     successes: int = 0
@@ -221,7 +221,11 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Incident(msgspec.Struct, frozen=True, kw_only=True):
-    """``GET /v1/incidents/ID``."""
+    """The response of ``GET /v1/incidents/ID``.
+
+    ``told`` maps each notified destination to its delivery time (None while pending). ``folded_into`` is the broader
+    incident that took this one over, and ``earlier`` holds previous episodes.
+    """
 
     id: str
     state: str = "open"
@@ -258,35 +262,35 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def may_go_on(self) -> bool:
-        """Whether it was closed without a sign that the failure has ended."""
+        """True if the incident was closed without evidence that the failures have ended."""
         return bool(self.folded_into) or (self.recovery is not None and not self.recovery.successes)
 
     @property
     def main_reason(self) -> str:
-        """The most frequent reason; empty if none was counted."""
+        """The most frequent failure reason, or "" if none was counted."""
         return max(self.reasons, key=lambda reason: (self.reasons[reason], reason), default="")
 
     @property
     def main_example(self) -> Example | None:
-        """A failed attempt, with the most frequent reason if one was kept."""
+        """A failed attempt, preferably one with the most frequent reason."""
         return min(self.examples, key=lambda example: example.reason != self.main_reason, default=None)
 
 
 def title_of(incident: Incident) -> str | None:
-    """What the page said first of the user's own service; None of anything else."""
+    """Return the first clause of the summary for an incident of a user's own service, and None for any other."""
     is_of_services = "service" in incident.scope or incident.blast_radius.operations == ["check"]
     return incident.summary.partition(";")[0] if is_of_services and incident.summary else None
 
 
 class Incidents(msgspec.Struct, frozen=True, kw_only=True):
-    """``GET /v1/incidents``."""
+    """The response of ``GET /v1/incidents``."""
 
     incidents: list[Incident] = []
     total: int = 0
 
 
 class Page(msgspec.Struct, frozen=True, kw_only=True):
-    """One message to a destination and how its delivery went."""
+    """One notification to a destination, with its delivery status."""
 
     incident: str
     event: str = ""
@@ -299,7 +303,7 @@ class Page(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Pages(msgspec.Struct, frozen=True, kw_only=True):
-    """``GET /v1/pages``."""
+    """The response of ``GET /v1/pages``."""
 
     pages: list[Page] = []
 
@@ -336,14 +340,14 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Canaries(msgspec.Struct, frozen=True, kw_only=True):
-    """How many canary hosts report."""
+    """The number of canary hosts that are reporting (``heard``), out of those ``known``."""
 
     heard: int = 0
     known: int = 0
 
 
 class Destination(msgspec.Struct, frozen=True, kw_only=True):
-    """Where notices go."""
+    """A destination for notifications, and whether it is failing."""
 
     name: str
     broken: bool = False
@@ -351,7 +355,7 @@ class Destination(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Pair(msgspec.Struct, frozen=True, kw_only=True):
-    """Which of two alarm engines this is, and which is active."""
+    """An active/standby pair of alarm engines: ``name`` is this engine and ``holder`` the active one."""
 
     name: str
     holder: str | None = None
@@ -382,7 +386,7 @@ class Monitoring(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Services(msgspec.Struct, frozen=True, kw_only=True):
-    """``GET /v1/services``: ``counts`` covers all services, ``total`` those that match."""
+    """The response of ``GET /v1/services``. ``counts`` covers all services, ``total`` those that match the query."""
 
     at: float
     region: str = ""
@@ -395,7 +399,7 @@ class Services(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Spell(msgspec.Struct, frozen=True, kw_only=True):
-    """The time that an incident lasted."""
+    """The time span of an incident. ``end`` is None while it is open."""
 
     severity: str = "page"
     start: float
@@ -416,7 +420,7 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class History(msgspec.Struct, frozen=True, kw_only=True):
-    """``GET /v1/history``."""
+    """The response of ``GET /v1/history``."""
 
     start: float
     step: float
@@ -425,7 +429,7 @@ class History(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Report(msgspec.Struct, frozen=True, kw_only=True):
-    """A report that the alarm engine has made."""
+    """One report that the alarm engine has generated."""
 
     period: str
     made_at: float | None = None
@@ -434,7 +438,7 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Reports(msgspec.Struct, frozen=True, kw_only=True):
-    """``GET /v1/reports``."""
+    """The response of ``GET /v1/reports``."""
 
     next_at: float | None = None
     reports: list[Report] = []

@@ -1,4 +1,4 @@
-"""Templates to HTTP answers, rendered and compressed once for all browsers that show the same address (shell)."""
+"""Render Jinja templates into HTTP responses, once for all browsers that request the same URL at a time (shell)."""
 
 import asyncio
 import gzip
@@ -20,15 +20,15 @@ from dashboards.console.upstream import NotFound, Standby, Unavailable
 
 SHARED_SECONDS = 0.25
 TAKES_GZIP = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
-"""RFC 9110 §12.5.3: ``gzip;q=0`` refuses it."""
+"""Matches an ``Accept-Encoding`` that allows gzip. ``gzip;q=0`` forbids it (RFC 9110 §12.5.3)."""
 
 segment = partial(quote, safe="")
-"""A name as one segment of a path."""
+"""Percent-encodes a name as a single URL path segment."""
 
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """A template and its values."""
+    """A template's name, the values to render it with, and the HTTP status."""
 
     template: str
     values: Mapping[str, object]
@@ -50,7 +50,7 @@ class _Rendered:
 
 
 class Renderer:
-    """The templates, and what was rendered from them a moment ago."""
+    """Renders templates, and briefly caches each rendered page by URL."""
 
     def __init__(self, config: ConsoleConfig) -> None:
         self._recent: dict[str, asyncio.Task[_Rendered]] = {}
@@ -67,11 +67,11 @@ class Renderer:
         self._templates.filters["segment"] = segment
 
     def text(self, view: View) -> str:
-        """The view, rendered."""
+        """Render a view to text."""
         return self._templates.get_template(view.template).render(view.values)
 
     def handler(self, viewer: Viewer) -> Handler:
-        """A handler that shows a view, which must depend on nothing of the request but its address."""
+        """Wrap a view function as a cached HTTP handler. The view must depend only on the request's URL."""
 
         async def handle(request: web.Request) -> web.Response:
             self._recent = {address: task for address, task in self._recent.items() if _is_fresh(task)}
@@ -87,7 +87,7 @@ class Renderer:
         return handle
 
     def forget(self) -> None:
-        """Renders every page anew, because an operator has changed something."""
+        """Drop all cached pages, so that an operator's change shows at once."""
         self._recent.clear()
 
     async def _render(self, viewer: Viewer, request: web.Request) -> _Rendered:
@@ -100,7 +100,7 @@ class Renderer:
 
 
 def problem(error: Unavailable, request: web.Request) -> View:
-    """The page that says why there is nothing to show."""
+    """Return the error page for a failed request to the alarm engine."""
     title, status = ("Not found", 404) if isinstance(error, NotFound) else ("No alarm engine", 503)
     link = None
     if isinstance(error, Standby):

@@ -1,4 +1,4 @@
-"""The list of reports, and their files passed on from the alarm engine (shell)."""
+"""The console's report pages: list the availability reports, and stream their files from the alarm engine (shell)."""
 
 from aiohttp import web
 
@@ -8,18 +8,18 @@ from dashboards.console.upstream import Judgement, NotFound, Unavailable
 
 DOWNLOAD_SECONDS = 300.0
 POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
-"""A report is one file with its styles inside. It runs no script."""
+"""The Content-Security-Policy for a report, which is a single file with inline styles and no scripts."""
 
 
 class ReportPages:
-    """``/reports`` and everything below it."""
+    """The handlers for ``/reports`` and the paths below it."""
 
     def __init__(self, judgement: Judgement, renderer: Renderer) -> None:
         self._judgement = judgement
         self._renderer = renderer
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Adds the list, a report's page and its files."""
+        """Register the routes for the list, a report's page and its files."""
         router.add_get("/reports", self._renderer.handler(self._list))
         router.add_get("/reports/{period}", self._file, allow_head=False)
         router.add_get("/reports/{period}/{name}", self._file, allow_head=False)
@@ -46,11 +46,11 @@ class ReportPages:
                 view = problem(error, request)
                 return web.Response(text=self._renderer.text(view), status=view.status, content_type="text/html")
             if request.transport:
-                request.transport.abort()  # half a file must not look whole
+                request.transport.abort()  # so that a truncated file does not look complete
         return response
 
     async def _path(self, period: str, name: str | None) -> str:
-        """Of a listed file; without a name, of the report's web page."""
+        """Return the path of a listed report file, by default the report's HTML page. Raises :class:`NotFound`."""
         listed = await self._judgement.read("/v1/reports", Reports)
         files = [file for report in listed.reports if report.period == period for file in report.files]
         name = name or min(files, key=lambda file: (not file.endswith(".html"), len(file)), default="")

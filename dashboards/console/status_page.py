@@ -1,6 +1,7 @@
-"""The customers' status page and its badges: names, states, availability and times of disruptions, and nothing else (shell).
+"""The public status page and its SVG badges, for customers (shell).
 
-Everything it needs lies under ``/status``, so a proxy can publish that path alone.
+It reveals only service names, states, availability and the times of disruptions. Everything it needs is under
+``/status``, so a proxy can publish that path alone.
 """
 
 from collections.abc import Sequence
@@ -22,7 +23,7 @@ BADGE_HEADERS = {"Cross-Origin-Resource-Policy": "cross-origin", "Cache-Control"
 
 
 class StatusPage:
-    """Shows ``console.public_services``, or all services if it is empty."""
+    """The status page's handlers. They show ``console.public_services``, or all services if that is empty."""
 
     def __init__(self, config: ConsoleConfig, judgement: Judgement, histories: Histories, renderer: Renderer) -> None:
         self._config = config
@@ -31,7 +32,7 @@ class StatusPage:
         self._renderer = renderer
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
-        """Adds the page and the badges."""
+        """Register the routes of the page and the badges."""
         for path in ("/status", "/status/"):
             router.add_get(path, self._renderer.handler(self._page))
         router.add_get("/status/badges/{name:[^/]+}/{kind:state|availability}.svg", self._badge)
@@ -40,14 +41,14 @@ class StatusPage:
         services, total = await self._services(self._config.public_services)
         days = await self._histories.of([service.name for service in services], "90d", PATIENCE_SECONDS)
         states = {overview.state(service) for service in services}
-        paged = [(name, spell) for name, one in days.items() for spell in one.incidents if spell.severity == "page"]
+        paged = [(name, span) for name, series in days.items() for span in series.incidents if span.severity == "page"]
         values = {
             "title": self._config.status_title,
-            "worst": next((one for one in overview.STATES.values() if one in states), overview.STATES["unknown"]),
+            "worst": next((state for state in overview.STATES.values() if state in states), overview.STATES["unknown"]),
             "services": services,
             "total": total,
             "days": days,
-            "disruptions": sorted(paged, key=lambda one: -one[1].start)[:DISRUPTIONS_MAX],
+            "disruptions": sorted(paged, key=lambda disruption: -disruption[1].start)[:DISRUPTIONS_MAX],
         }
         return View("status.html", values)
 
@@ -68,11 +69,17 @@ class StatusPage:
         return web.Response(text=text, content_type="image/svg+xml", headers=BADGE_HEADERS)
 
     async def _services(self, names: Sequence[str]) -> tuple[list[Service], int]:
-        """The named services, or the worst of all, and their number. Customers get "no data" instead of an error message."""
+        """Return the named services, or the worst if none are named, and their total number.
+
+        If the alarm engine is unavailable, customers see "no data" instead of an error message.
+        """
         query = urlencode({"service": names, "limit": SERVICES_MAX}, doseq=True)
         try:
-            found = await self._judgement.read(f"/v1/services?{query}", Services)
+            response = await self._judgement.read(f"/v1/services?{query}", Services)
         except Unavailable:
-            found = Services(at=0.0)
-        known = {one.name: replace(one, state=overview.public_state(one, found)) for one in found.services}
-        return [known.get(name, Service(name=name)) for name in names or known], len(names) or found.total
+            response = Services(at=0.0)
+        by_name = {
+            service.name: replace(service, state=overview.public_state(service, response))
+            for service in response.services
+        }
+        return [by_name.get(name, Service(name=name)) for name in names or by_name], len(names) or response.total

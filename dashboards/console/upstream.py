@@ -1,4 +1,7 @@
-"""The alarm engine, asked over HTTP at most once per half second however many browsers look (shell)."""
+"""The console's HTTP client for the alarm engine (shell).
+
+Responses are cached, so each path is fetched at most twice a second however many browsers are open.
+"""
 
 import asyncio
 import logging
@@ -24,13 +27,13 @@ Kind = TypeVar("Kind", bound=msgspec.Struct)
 FRESH_SECONDS = 0.5
 PATIENCE_SECONDS = 2.0
 LONG_PATIENCE_SECONDS = 30.0
-"""For actions and histories, which wait for a disk."""
+"""The timeout for actions and history queries, which wait for a disk."""
 BODY_BYTES_MAX = 16 * 1024 * 1024
 PATHS_MAX = 64
 
 
 class Unavailable(Exception):
-    """The alarm engine gave no usable answer; the message is a sentence for people."""
+    """The alarm engine gave no usable response. The message is a sentence to show to the user."""
 
 
 class NotFound(Unavailable):
@@ -38,7 +41,7 @@ class NotFound(Unavailable):
 
 
 class Standby(Unavailable):
-    """The other alarm engine of a pair has the figures."""
+    """This alarm engine is the standby of a pair, and only the active one has data."""
 
     def __init__(self, pair: Pair) -> None:
         super().__init__(f"Alarm engine {pair.name} stands by; {pair.holder or 'none'} is active")
@@ -47,7 +50,7 @@ class Standby(Unavailable):
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What the judgement answered; ``problem`` is set, and ``status`` 0, when it did not."""
+    """A response from the alarm engine. If there was none, ``status`` is 0 and ``problem`` gives the reason."""
 
     status: int
     body: bytes
@@ -55,7 +58,7 @@ class Answer:
 
 
 class Judgement:
-    """A client with a small cache; concurrent askers of one path share one request."""
+    """An alarm engine client with a small cache. Concurrent callers for one path share one request."""
 
     def __init__(self, url: str, session: aiohttp.ClientSession, token_file: Path | None = None) -> None:
         self._token_file = token_file
@@ -64,47 +67,50 @@ class Judgement:
         self._asked: OrderedDict[str, tuple[float, asyncio.Task[Answer]]] = OrderedDict()
 
     async def get(self, path: str, patience: float = PATIENCE_SECONDS) -> Answer:
-        """The answer to ``GET path``, at most :data:`FRESH_SECONDS` old; never raises, never takes longer than the patience."""
+        """Return the response to ``GET path``, cached for :data:`FRESH_SECONDS`. Never raise or exceed the timeout."""
         now = time.monotonic()
-        known = self._asked.get(path)
-        if known is None or (known[1].done() and now - known[0] > FRESH_SECONDS):
-            known = (now, asyncio.create_task(self._fetch(path, patience)))
-            self._asked[path] = known
+        entry = self._asked.get(path)
+        if entry is None or (entry[1].done() and now - entry[0] > FRESH_SECONDS):
+            entry = (now, asyncio.create_task(self._fetch(path, patience)))
+            self._asked[path] = entry
             self._asked.move_to_end(path)
             self._forget()
-        return await asyncio.shield(known[1])
+        return await asyncio.shield(entry[1])
 
     async def read(self, path: str, kind: type[Kind], patience: float = PATIENCE_SECONDS) -> Kind:
-        """The answer as a value; raises :class:`Unavailable`."""
-        answer = await self.get(path, patience)
+        """Fetch ``path`` and decode the response as ``kind``. Raises :class:`Unavailable`."""
+        response = await self.get(path, patience)
         try:
-            return _decoded(answer, kind, path)
+            return _decoded(response, kind, path)
         except Unavailable:
-            if answer.problem is None:
+            if response.problem is None:
                 await self._raise_if_standby()
             raise
 
     async def _raise_if_standby(self) -> None:
-        """``/ready`` is asked first, because the status of an active alarm engine may be large."""
+        """Raise :class:`Standby` for a standby engine. ``/ready`` comes first, as the status may be large."""
         if b'"follows ' in (await self.get("/ready")).body:
             pair = _decoded(await self.get("/v1/status"), Monitoring, "/v1/status").delivery.pair
             if pair is not None:
                 raise Standby(pair)
 
     async def act(self, method: str, path: str, body: object, authorization: str) -> Answer:
-        """An action with the operator's own token, never the console's; raises :class:`Unavailable`.
+        """Send an action with the operator's own token, never the console's. Raises :class:`Unavailable`.
 
-        ``Origin`` marks it as a web page's. An alarm engine without a token would otherwise trust the console as a local program.
+        The ``Origin`` header marks the request as coming from a web page. Otherwise an alarm engine without a token
+        would trust the console as a local program.
         """
         headers = {"Authorization": authorization, "Origin": "null"}
         async with self._request(method, path, headers, LONG_PATIENCE_SECONDS, body) as response:
             if response.ok:
-                self._asked = OrderedDict((p, asked) for p, asked in self._asked.items() if not asked[1].done())
+                self._asked = OrderedDict(
+                    (cached_path, entry) for cached_path, entry in self._asked.items() if not entry[1].done()
+                )
             return Answer(response.status, await response.read())
 
     @asynccontextmanager
     async def stream(self, path: str, patience: float) -> AsyncIterator[aiohttp.ClientResponse]:
-        """``GET path``, unread and uncached; raises :class:`Unavailable`."""
+        """Open ``GET path`` as an unread, uncached response. Raises :class:`Unavailable`."""
         try:
             headers = {"Authorization": f"Bearer {token_in(self._token_file)}"} if self._token_file else {}
         except (OSError, ValueError) as error:
@@ -115,21 +121,21 @@ class Judgement:
             yield response
 
     async def close(self) -> None:
-        """Cancel what is under way."""
+        """Cancel the requests in progress."""
         tasks = [task for _, task in self._asked.values()]
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
     def _forget(self) -> None:
-        """Keep the cache small: the paths asked longest ago go, unless under way."""
-        for path in [p for p, (_, task) in self._asked.items() if task.done()]:
+        """Evict the oldest finished requests until the cache is within ``PATHS_MAX``."""
+        for path in [cached_path for cached_path, (_, task) in self._asked.items() if task.done()]:
             if len(self._asked) <= PATHS_MAX:
                 return
             del self._asked[path]
 
     async def _fetch(self, path: str, patience: float) -> Answer:
-        """One request, one try."""
+        """Fetch a path once, without retrying, and return any failure as a response with ``problem`` set."""
         try:
             async with self.stream(path, patience) as response:
                 body = bytearray()

@@ -1,6 +1,6 @@
-"""Numbers, times and scopes in words for people (pure).
+"""Format numbers, times and scopes for display in the console, whose templates call this module ``say`` (pure).
 
-A share is floored to the digits shown: 99.99991 % is never printed as 100 %. Times are UTC.
+Percentages are rounded down, so 99.99991 % is never shown as 100 %. Times are UTC.
 """
 
 from collections.abc import Mapping
@@ -46,7 +46,7 @@ SCOPE_WORDS = {
 
 
 def percent(ratio: float | None) -> str:
-    """``ratio`` in percent, floored: four digits from 99 % up, two below, none when it is exactly 0 or 1."""
+    """Format a ratio as a percentage, rounded down: four decimals from 99 % up, two below, none for exactly 0 or 1."""
     if ratio is None:
         return NOTHING
     exact = Decimal(repr(float(ratio)))
@@ -57,7 +57,7 @@ def percent(ratio: float | None) -> str:
 
 
 def percent_short(ratio: float | None) -> str:
-    """Like :func:`percent` for narrow places: at most two digits after the point, floored."""
+    """Format a ratio like :func:`percent`, but with at most two decimals, for narrow columns."""
     if ratio is None:
         return NOTHING
     exact = Decimal(repr(float(ratio))) * 100
@@ -68,12 +68,12 @@ def percent_short(ratio: float | None) -> str:
 
 
 def share(ratio: float | None) -> str:
-    """A part that fails or is spent, for narrow places: never 0 when there was some, never 100 % when there was a rest."""
+    """Format a failed or spent fraction briefly, never rounding it to 0 % or to 100 %."""
     return f"<0.01{THIN}%" if ratio is not None and 0 < ratio < 0.0001 else percent_short(ratio)
 
 
 def objective(ratio: float | None) -> str:
-    """An objective as it was written: 0.9999 → 99.99 %."""
+    """Format an objective without rounding: 0.9999 → 99.99 %."""
     if ratio is None:
         return NOTHING
     text = f"{Decimal(repr(float(ratio))) * 100:f}"
@@ -81,12 +81,12 @@ def objective(ratio: float | None) -> str:
 
 
 def whole(number: int) -> str:
-    """A count with narrow spaces between thousands."""
+    """Format an integer with thin spaces between thousands."""
     return f"{number:,}".replace(",", THIN)
 
 
 def times(factor: float | None) -> str:
-    """A burn rate: 0.25 → 0.2×, 14.4 → 14×."""
+    """Format a factor such as a burn rate: 0.25 → 0.2×, 14.4 → 14×."""
     if factor is None:
         return NOTHING
     if factor == 0:
@@ -97,7 +97,7 @@ def times(factor: float | None) -> str:
 
 
 def milliseconds(value: float | None) -> str:
-    """A latency: 4.2 ms, 11 ms, 1.3 s."""
+    """Format a latency: 4.2 ms, 11 ms, 1.3 s."""
     if value is None:
         return NOTHING
     if value >= 1000:
@@ -106,7 +106,7 @@ def milliseconds(value: float | None) -> str:
 
 
 def duration(seconds: float | None) -> str:
-    """A length of time with its two largest units."""
+    """Format a duration in its two largest units."""
     if seconds is None:
         return NOTHING
     total = max(0.0, seconds)
@@ -125,34 +125,34 @@ def duration(seconds: float | None) -> str:
 
 
 def ago(at: float | None, now: float) -> str:
-    """How long before ``now``."""
+    """Format the time elapsed between ``at`` and ``now``, as in ``4 min 10 s ago``."""
     return NOTHING if at is None else f"{duration(round(now - at)) if now - at >= 1 else f'0{THIN}s'} ago"
 
 
 def clock(at: float | None) -> str:
-    """``09:00:01``, UTC."""
+    """Format a time as ``09:00:01``, in UTC."""
     return NOTHING if at is None else datetime.fromtimestamp(at, UTC).strftime("%H:%M:%S")
 
 
 def stamp(at: float | None) -> str:
-    """``2026-11-23 09:00:01 UTC``."""
+    """Format a time as ``2026-11-23 09:00:01 UTC``."""
     return NOTHING if at is None else datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%d %H:%M:%S UTC")
 
 
 def minute(at: float | None, time_zone: str | None = None) -> str:
-    """``Mon 23 Nov 2026, 09:00 UTC``, or in ``time_zone``."""
+    """Format a time as ``Mon 23 Nov 2026, 09:00 UTC``, or in ``time_zone`` if given."""
     if at is None:
         return NOTHING
     return datetime.fromtimestamp(at, ZoneInfo(time_zone) if time_zone else UTC).strftime("%a %-d %b %Y, %H:%M %Z")
 
 
 def day(at: float) -> str:
-    """``23 Nov``, UTC."""
+    """Format a date as ``23 Nov``, in UTC."""
     return datetime.fromtimestamp(at, UTC).strftime("%-d %b")
 
 
 def roughly(seconds: float) -> str:
-    """A length of time in one unit."""
+    """Format a duration in a single unit, rounded down."""
     for size, unit in ((86400, "days"), (3600, "h"), (60, "min")):
         if seconds >= 2 * size:
             return f"{int(seconds // size)}{THIN}{unit}"
@@ -160,30 +160,30 @@ def roughly(seconds: float) -> str:
 
 
 def since(at: float, now: float) -> str:
-    """``since 09:00:01 UTC (4 min)``; the day instead of the time when it is long ago."""
+    """Format a start time as ``since 09:00:01 UTC (4 min)``, with the date instead if it is a day or more ago."""
     return f"since {clock(at) + ' UTC' if now - at < 86400 else day(at)} ({roughly(now - at)})"
 
 
 def iso(at: float | None) -> str:
-    """For the ``datetime`` attribute of ``<time>``."""
+    """Format a time in ISO 8601, for the ``datetime`` attribute of ``<time>``."""
     return "" if at is None else datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def rarity(years: float | None) -> str:
-    """How often chance alone would show this."""
+    """Describe how often chance alone would produce a result, given the mean years between occurrences."""
     if years is None:
         return ""
-    for size, word in ((1e9, "billion years"), (1e6, "million years"), (1e3, "thousand years")):
+    for size, unit in ((1e9, "billion years"), (1e6, "million years"), (1e3, "thousand years")):
         if years >= size:
             count = years / size
-            return f"once in > 1000 {word}" if count >= 1000 else f"once in {count:.0f} {word}"
+            return f"once in > 1000 {unit}" if count >= 1000 else f"once in {count:.0f} {unit}"
     if years >= 1:
         return f"once in {years:.0f} years"
     return f"{1 / years:.0f} times a year" if years > 0 else ""
 
 
 def scope(parts: Mapping[str, str]) -> str:
-    """A scope in words: ``{"zone": "az1"}`` → zone az1; the widest part first."""
+    """Format a scope, widest element first: ``{"zone": "az1"}`` → zone az1."""
     if not parts:
         return "somewhere"
     known = [key for key in SCOPE_WORDS if key in parts]
@@ -192,33 +192,33 @@ def scope(parts: Mapping[str, str]) -> str:
 
 
 def capital(text: str) -> str:
-    """Begin a sentence of ours. What begins with a name, as a service's, stays as it is."""
+    """Capitalise the first letter only. Do not use this on text that begins with a name, such as a service's."""
     return f"{text[:1].upper()}{text[1:]}"
 
 
 def operation(name: str) -> str:
-    """An operation class in words."""
+    """Return the display name of an operation class."""
     return OPERATIONS.get(name, name.replace("_", " "))
 
 
-def plural(count: int, one: str, many: str | None = None) -> str:
-    """``1 incident``, ``2 incidents``."""
-    return f"{whole(count)} {one if count == 1 else many or one + 's'}"
+def plural(count: int, one: str, plural_form: str | None = None) -> str:
+    """Format a count with its noun: ``1 incident``, ``2 incidents``."""
+    return f"{whole(count)} {one if count == 1 else plural_form or one + 's'}"
 
 
 def listing(names: list[str]) -> str:
-    """``a, b and c``; a dash for none."""
+    """Join names as ``a, b and c``, or return a dash if there are none."""
     if not names:
         return NOTHING
     return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} and {names[-1]}"
 
 
 def phrase(reason: str | None) -> str:
-    """A named reason as a phrase: ``connect_refused`` → connect refused."""
+    """Turn a reason code into a phrase: ``connect_refused`` → connect refused."""
     return (reason or "").replace("_", " ")
 
 
 def failure(reason: str) -> str:
-    """Why an attempt failed, for someone who does not know the names of reasons."""
+    """Describe a failure reason for a reader who does not know the reason codes."""
     words = (word.upper() if word in ("http", "dns", "tls", "json") else word for word in reason.split("_"))
     return FAILURES.get(reason) or " ".join(words)

@@ -1,1 +1,1 @@
-"""Recording and alert rules for people who want the judgement inside Prometheus."""
+"""Generate Prometheus recording and alert rules, for users who want alerts evaluated in Prometheus itself."""

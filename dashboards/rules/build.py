@@ -1,4 +1,4 @@
-"""Writes the rules and their tests as files, and asks promtool about them (shell)."""
+"""Write the Prometheus rules and their unit tests to files, and check them with promtool (shell)."""
 
 import shutil
 import subprocess
@@ -16,7 +16,7 @@ _PATIENCE_SECONDS = 300.0
 
 
 def texts() -> dict[str, str]:
-    """File name → content; the same code gives the same bytes."""
+    """Return the content of each generated file, by name. The output is deterministic."""
     files: dict[str, Any] = {"availability.yaml": {"groups": recording.groups()}}
     for objective in OBJECTIVES:
         files[f"alerts-{objective}.yaml"] = {"groups": alerting.groups(objective)}
@@ -34,7 +34,7 @@ def texts() -> dict[str, str]:
 
 
 def build(out_dir: Path = GENERATED) -> list[Path]:
-    """Write every file into ``out_dir``; raises OSError."""
+    """Write every file to ``out_dir``, and return the paths. Raises ``OSError``."""
     out_dir.mkdir(parents=True, exist_ok=True)
     written = []
     for name, text in texts().items():
@@ -45,7 +45,7 @@ def build(out_dir: Path = GENERATED) -> list[Path]:
 
 
 def check(folder: Path = GENERATED) -> list[str]:
-    """Problems in words: files that are not current, and what promtool (where it is installed) says of rules and tests."""
+    """Return a message for each stale file and, if promtool is installed, for each of its checks that fails."""
     problems = []
     for name, text in texts().items():
         path = folder / name
@@ -57,9 +57,9 @@ def check(folder: Path = GENERATED) -> list[str]:
     rules = [str(folder / name) for name in texts() if not name.endswith(".test.yaml")]
     tests = [str(folder / name) for name in texts() if name.endswith(".test.yaml")]
     for command in (["check", "rules", *rules], ["test", "rules", *tests]):
-        done = subprocess.run(  # noqa: S603 (a fixed program with paths that we were given)
+        result = subprocess.run(  # noqa: S603 (a fixed program, with paths from the caller)
             [promtool, *command], capture_output=True, text=True, check=False, timeout=_PATIENCE_SECONDS
         )
-        if done.returncode:
-            problems.append(f"promtool {' '.join(command[:2])}: {(done.stdout + done.stderr).strip()}")
+        if result.returncode:
+            problems.append(f"promtool {' '.join(command[:2])}: {(result.stdout + result.stderr).strip()}")
     return problems

@@ -1,22 +1,25 @@
-"""What is recorded and when someone is told: data, with its sources (pure).
+"""The objectives, windows and burn rates from which the Prometheus rules are generated (pure).
 
-Burn rates and windows: *The Site Reliability Workbook*, chapter 5 "Alerting on SLOs", table 5-8 (recommended parameters for a
-99.9 % SLO; the factors hold for any objective, since they are shares of its budget over 30 days).
+Burn rates and windows come from *The Site Reliability Workbook*, chapter 5 "Alerting on SLOs", table 5-8. It recommends
+them for a 99.9 % SLO, but the factors hold for any objective, since they are fractions of its 30-day budget.
 """
 
 from dataclasses import dataclass
 
 OBJECTIVES = ("99.99", "99.999")
-"""Percent, as people write them: DynamoDB's for regional and for global tables. One file of alerts each."""
+"""DynamoDB's objectives for regional and for global tables, in percent. Each gets its own file of alerts."""
 
 GOOD = ("success",)
 BAD = ("server_fault", "timeout", "unreachable", "wrong_answer")
-"""As in ``fivenines_core/wire/observation.py``; ``throttled`` and ``customer_fault`` are neither."""
+"""The bad outcomes, as in ``fivenines_core/wire/observation.py``. ``throttled`` and ``customer_fault`` are neutral."""
 
 SHORT_WINDOWS = ("5m", "30m", "1h")
 STEPS: dict[str, str] = {"6h": "5m", "1d": "1h", "3d": "1h", "7d": "1h", "30d": "1h"}
-"""Longer windows are added up from counts of this length, each once, at its whole multiples: a month of raw samples for each series
-would be too much to read again and again. A long window therefore moves by its step."""
+"""Long windows, mapped to the shorter window from whose recorded counts they are summed.
+
+Reading a month of raw samples for each series at every evaluation would cost too much. The short counts are sampled
+once per step, at multiples of it, so a long window advances in steps.
+"""
 WINDOWS = (*SHORT_WINDOWS, *STEPS)
 
 LEVELS: dict[str, tuple[str, ...]] = {
@@ -26,12 +29,15 @@ LEVELS: dict[str, tuple[str, ...]] = {
     "operation": ("region", "operation"),
     "region": ("region",),
 }
-"""What counts are added up by; the name begins the recorded metric's."""
+"""The labels by which each level sums its counts. The level's name is the prefix of the recorded metric."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Burn:
-    """``share`` of a 30-day budget is spent in ``long`` at ``factor``; ``short`` (a twelfth) says that it goes on."""
+    """One burn-rate alert: at ``factor`` times the allowed rate, ``share`` of a 30-day budget is spent in ``long``.
+
+    The ``short`` window, a twelfth as long, confirms that the burn is still going on.
+    """
 
     severity: str
     long: str
@@ -47,19 +53,25 @@ BURNS = (
 )
 
 FAILURES_MIN = 3
-"""Failures in the long window below which nobody is told. The workbook's chapter has a section on low-traffic services: at 99.999 % a
-single failed probe of a thousand in an hour burns a hundred budgets. The figure is ours; the judgement (`cfa`) weighs evidence instead."""
+"""The minimum number of failures in the long window for an alert.
+
+The workbook's chapter discusses low-traffic services: at 99.999 %, one failed probe of a thousand in an hour is a burn
+rate of 100. The value is this project's choice; the alarm engine (`cfa`) weighs statistical evidence instead.
+"""
 
 CAUSE_FACTOR = 2
-"""A cause fails this many times as often as its best peer. Without a margin, chance would name one when all are near the limit."""
+"""The factor by which a cause must exceed its best peer's failure ratio, so that chance cannot name one."""
 
 ALERT_LEVELS = ("region", "zone", "endpoint")
-"""Cells are left to the judgement: a hundred cells with two windows each would page a hundred times."""
+"""The levels that get alerts. Cells (zone × endpoint × operation) are left to the alarm engine.
+
+A hundred cells with two windows each would page a hundred times.
+"""
 EVALUATION_INTERVAL = "30s"
 LONG_EVALUATION_INTERVAL = "2m"
-"""Of windows with a step of an hour; well below the five minutes after which Prometheus takes a series for stale."""
+"""The interval for windows with a one-hour step, well below Prometheus' five-minute staleness limit."""
 
 
 def interval_of(window: str) -> str:
-    """How often a window's counts are recorded."""
+    """Return the evaluation interval of a window's recording rules."""
     return LONG_EVALUATION_INTERVAL if STEPS.get(window) == "1h" else EVALUATION_INTERVAL

@@ -1,6 +1,7 @@
-"""Recording rules: counts of bad and of valid attempts by level and window, and their quotient last (pure).
+"""Generate Prometheus recording rules: bad and valid probe counts by level and window, and availability (pure).
 
-Only counts are ever added up. A ratio is made from counts of its own level and window, never from other ratios.
+A level is a grouping, from cell (zone × endpoint × operation) up to region. Only counts are ever summed. Each ratio is
+computed from the counts of its own level and window, never from other ratios.
 """
 
 from typing import Any
@@ -10,26 +11,26 @@ from dashboards.rules.policy import BAD, GOOD, LEVELS, STEPS, WINDOWS, interval_
 Rule = dict[str, Any]
 ATTEMPTS = "canary_probe_attempts_total"
 SELECTED = 'vantage="canary", recused="false"'
-"""The collector's merged observations; what a recused host says is known, not believed."""
+"""Selects the collector's merged canary results, without those of untrusted (``recused``) hosts."""
 
 
 def bad(level: str, window: str) -> str:
-    """The recorded count of bad attempts."""
+    """Return the name of the recorded count of bad attempts."""
     return f"{level}:canary_probe_bad:increase{window}"
 
 
 def valid(level: str, window: str) -> str:
-    """The recorded count of good and bad attempts."""
+    """Return the name of the recorded count of good and bad attempts."""
     return f"{level}:canary_probe_valid:increase{window}"
 
 
 def availability(level: str, window: str) -> str:
-    """The recorded quotient."""
+    """Return the name of the recorded availability ratio."""
     return f"{level}:canary_probe_availability:ratio{window}"
 
 
 def groups() -> list[dict[str, Any]]:
-    """One group a window, so that each is evaluated in its order: counts by cell, then by level, then ratios."""
+    """Return one rule group per window, so that its rules run in order: counts by cell, then by level, then ratios."""
     return [
         {"name": f"fivenines_availability_{window}", "interval": interval_of(window), "rules": _rules(window)}
         for window in WINDOWS
@@ -52,16 +53,16 @@ def _rules(window: str) -> list[Rule]:
 
 
 def _cells(window: str) -> list[Rule]:
-    """Where nothing was bad there is a zero, so that a quotient exists; where nothing was asked there is none."""
+    """Return the per-cell count rules. A probed cell without failures records zero; an unprobed one nothing."""
     if step := STEPS.get(window):
         return [
             {"record": name("cell", window), "expr": f"sum_over_time({name('cell', step)}[{window}:{step}])"}
             for name in (valid, bad)
         ]
-    everything = _increase((*GOOD, *BAD), window)
+    valid_count = _increase((*GOOD, *BAD), window)
     return [
-        {"record": valid("cell", window), "expr": everything},
-        {"record": bad("cell", window), "expr": f"{_increase(BAD, window)} or 0 * {everything}"},
+        {"record": valid("cell", window), "expr": valid_count},
+        {"record": bad("cell", window), "expr": f"{_increase(BAD, window)} or 0 * {valid_count}"},
     ]
 
 

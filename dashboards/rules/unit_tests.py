@@ -1,4 +1,4 @@
-"""Unit tests of the rules, in the form of ``promtool test rules`` (pure): generated with the rules, so that they go together."""
+"""Generate ``promtool test rules`` test cases together with the rules, so that the two stay in step (pure)."""
 
 from collections.abc import Iterable
 from typing import Any
@@ -12,7 +12,7 @@ _CELL = {"region": "eu", "zone": "az1", "endpoint": "standard", "operation": "wr
 
 
 def cases(objective: str) -> list[Case]:
-    """What must be true of the recording rules and of the alerts of one objective."""
+    """Return the test cases for the recording rules and for the alerts of one objective."""
     return [
         _figures(),
         _healthy(objective),
@@ -23,7 +23,7 @@ def cases(objective: str) -> list[Case]:
 
 
 def slow_cases(objective: str) -> list[Case]:
-    """What takes days; evaluated every five minutes."""
+    """Return the test cases that span days, which are evaluated every five minutes."""
     return [_slow(objective)]
 
 
@@ -44,7 +44,7 @@ def _asked(record: str, at: str, samples: Iterable[Case]) -> Case:
 
 
 def _figures() -> Case:
-    """90 good and 10 bad a minute in one zone, 100 good in another; neither throttled nor recused nor servers' counts matter."""
+    """Test the recorded counts and ratios of two zones, ignoring throttled, untrusted and server counts."""
     other = {"zone": "az2"}
     return {
         "name": "counts are added up, ratios are made last",
@@ -74,7 +74,7 @@ def _no_alerts(objective: str, at: str) -> list[Case]:
 
 
 def _healthy(objective: str) -> Case:
-    """A month's worth of objective is kept: nobody is told."""
+    """Test that no alert fires without failures."""
     return {
         "name": f"{objective} %: no failure, no alert",
         "interval": "1m",
@@ -84,25 +84,25 @@ def _healthy(objective: str) -> Case:
 
 
 def _expected(objective: str, level: str, long_window: str) -> Case:
-    found = next(
+    matching_rule = next(
         rule
         for group in alert_groups(objective)
         for rule in group["rules"]
         if rule["labels"].get("long_window") == long_window and rule["labels"]["scope"] == level
     )
-    return {"exp_labels": {**found["labels"], **{name: _CELL[name] for name in LEVELS[level]}}}
+    return {"exp_labels": {**matching_rule["labels"], **{name: _CELL[name] for name in LEVELS[level]}}}
 
 
 def _fires(objective: str, level: str, long_windows: tuple[str, ...], *, cause: bool) -> list[str]:
-    """The alerts that fire, as an expression's samples: annotations with a share in them are not compared."""
-    found = []
+    """Return the ``ALERTS`` series of the firing alerts, which avoids comparing annotations that contain a ratio."""
+    series = []
     for window in long_windows:
         labels = {
             "alertname": f"Fivenines{level.capitalize()}BudgetBurn", "alertstate": "firing",
             **_expected(objective, level, window)["exp_labels"], **({"cause": "true"} if cause else {}),
         }  # fmt: skip
-        found.append("ALERTS{" + ", ".join(f'{name}="{labels[name]}"' for name in sorted(labels)) + "}")
-    return found
+        series.append("ALERTS{" + ", ".join(f'{name}="{labels[name]}"' for name in sorted(labels)) + "}")
+    return series
 
 
 def _firing(objective: str, level: str, at: str, *long_windows: str, cause: bool = False) -> Case:
@@ -115,7 +115,7 @@ def _firing(objective: str, level: str, at: str, *long_windows: str, cause: bool
 
 
 def _zone_down(objective: str) -> Case:
-    """A zone fails wholly after an hour, another goes on: the zone, the endpoint and the region page within minutes, and stop."""
+    """Test an outage of one of two zones: the zone, endpoint and region page within minutes, and later stop."""
     return {
         "name": f"{objective} %: a zone is down for half an hour",
         "interval": "1m",
@@ -137,7 +137,7 @@ def _zone_down(objective: str) -> Case:
 
 
 def _slow(objective: str) -> Case:
-    """Twice the budget for three days: a ticket, no page."""
+    """Test that twice the allowed failure rate for three days opens a ticket but does not page."""
     bad_each_5m = 2 if objective == "99.99" else 0.2
     return {
         "name": f"{objective} %: twice the budget for days",
@@ -151,7 +151,7 @@ def _slow(objective: str) -> Case:
 
 
 def _few(objective: str) -> Case:
-    """One failed probe in an hour with little traffic is no reason to tell anyone."""
+    """Test that one failed probe in an hour of low traffic raises no alert."""
     return {
         "name": f"{objective} %: a single failure",
         "interval": "1m",
@@ -161,11 +161,11 @@ def _few(objective: str) -> Case:
 
 
 def _silent(objective: str) -> Case:
-    """The canaries of a zone stop: it is told as unobserved, and not as bad."""
+    """Test that a zone whose canaries stop is reported as unobserved, not as failing."""
     alert = "FiveninesZoneUnobserved"
     labels = {"alertname": alert, "alertstate": "firing", "severity": "ticket", "objective": objective, "scope": "zone"}
-    where = {**labels, "region": "eu", "zone": "az1"}
-    told = "ALERTS{" + ", ".join(f'{name}="{where[name]}"' for name in sorted(where)) + "}"
+    all_labels = {**labels, "region": "eu", "zone": "az1"}
+    alert_series = "ALERTS{" + ", ".join(f'{name}="{all_labels[name]}"' for name in sorted(all_labels)) + "}"
     return {
         "name": f"{objective} %: nobody asks any more",
         "interval": "1m",
@@ -175,8 +175,10 @@ def _silent(objective: str) -> Case:
         ],
         "promql_expr_test": [
             _asked(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "29m", []),
-            _asked(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "40m", [{"labels": told, "value": 1}]),
-            _asked(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "5h", [{"labels": told, "value": 1}]),
+            _asked(
+                f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "40m", [{"labels": alert_series, "value": 1}]
+            ),
+            _asked(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "5h", [{"labels": alert_series, "value": 1}]),
             _asked(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "345m", []),
             _firing(objective, "zone", "40m"),
         ],
