@@ -65,7 +65,7 @@ class CollectorClient:
         return await self.ask("/v1/unobserved", query, LEDGER_SECONDS, msgspec.json.Decoder(list[UnobservedRow]).decode)
 
     async def ask(self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]) -> T:
-        """GET ``path`` and decode its large response in a thread; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
+        """GET ``path`` and decode the response in a thread; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
         return await asyncio.to_thread(_decoded, path, decode, await self._get(path, query, deadline_seconds))
 
     async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> bytes:

@@ -89,7 +89,7 @@ class Merge:
         return not any(source.up for source in self._sources.values())
 
     def jumped(self, feed: str, oldest: int) -> None:
-        """Continue ``feed`` at ``oldest`` because the requested entries are gone; in a new ledger that may be earlier."""
+        """Continue ``feed`` at ``oldest``, as the requested entries are gone; in a new ledger that may be earlier."""
         source = self._sources[feed]
         source.position = oldest - 1
         source.waiting.clear()

@@ -71,8 +71,9 @@ def _series_of(row: FailureRow, counts: dict[Series, _Counts]) -> Series:
         return matches[0]
     return Series(
         vantage=row.vantage, host=row.host, zone=row.zone, operation=observation.operation, table=observation.table,
-        endpoint=observation.endpoint, connection=observation.connection, partition=observation.partition, router=observation.router,
-        router_zone=observation.router_zone, node=observation.node, node_zone=observation.node_zone,
+        endpoint=observation.endpoint, connection=observation.connection, partition=observation.partition,
+        router=observation.router, router_zone=observation.router_zone,
+        node=observation.node, node_zone=observation.node_zone,
     )  # fmt: skip
 
 

@@ -94,7 +94,7 @@ def refusal(action: Action, at: float, incidents: Mapping[str, Incident], mutes:
 
 
 def about_incident(action: Action, incident: Incident | None) -> Refusal | None:
-    """Return a rejection if the incident cannot be acknowledged, annotated or resolved in its current state, or None."""
+    """Return a rejection if the incident cannot be acknowledged, annotated or resolved at present, or None."""
     if incident is None:
         return Refusal("unknown_incident", f"no incident {action.subject} is known; see: fivenines incidents")
     if action.kind == "note":

@@ -52,7 +52,7 @@ def _log_odds(a: float, b: float, share: float) -> float:
 
 
 def _density(a: float, b: float, x: float) -> float:
-    """Return the density at x times x · (1 − x), computed relative to the mean to avoid cancellation at large counts."""
+    """Return the density at x times x · (1 − x), computed around the mean to avoid cancellation at large counts."""
     mean = a / (a + b)
     log_relative = a * log1p((x - mean) / mean) + b * log1p((mean - x) / (1 - mean))
     correction = _beyond_stirling(a + b) - _beyond_stirling(a) - _beyond_stirling(b)

@@ -61,7 +61,7 @@ class Evidence:
     """The detector states of all nodes and sides, with one array row per cube node."""
 
     def __init__(self, clustering: float = CLUSTERING, *, shared: bool = False) -> None:
-        """Start with no nodes. ``clustering`` is c; with ``shared``, a failure after *any* host's is part of a burst."""
+        """Start empty. ``clustering`` is c; with ``shared``, a failure after *any* host's is part of a burst."""
         self.c, self.shared = clustering, shared
         self.failing: dict[Cell, float] = {}
         width = len(GRID)
@@ -180,7 +180,7 @@ class Evidence:
         self._move(rows, n * np.log(good), bad=0, good=n, at=at if np.ndim(at) == 0 else at.ravel().take(rows))
 
     def _late(self, rows: Any, path: Floats, n: Floats, asked: float) -> NDArray[np.bool_]:
-        """Return a mask of the alternatives with p_k ≥ c whose change began in or after these ``n`` successes' second."""
+        """Mark the alternatives with p_k ≥ c whose change began in or after these ``n`` successes' second."""
         began = np.floor(_by_row(self._since).take(rows, axis=0)[:, :, 0]) >= asked
         return np.asarray(began & (path > 0) & (self._pk.take(rows // 2, axis=0) >= self.c) & (n <= LATE_MOST))
 
@@ -200,7 +200,7 @@ class Evidence:
         return np.log(np.maximum(self._r.mean(axis=2), 1e-300)) if self.size else np.zeros((0, 2))
 
     def change(self, node: int, side: int) -> tuple[float, int, int]:
-        """Return the estimated start of the change, and the failures and successes since, from the highest CUSUM path."""
+        """Return the estimated start of the change, and the failures and successes since, by the best CUSUM path."""
         k = int(np.argmax(self._path[node, side]))
         at, bad, good = self._since[node, side, k]
         return float(at), int(bad), int(good)

@@ -100,7 +100,7 @@ class Windows:
         ring[bucket % resolution.slots] = 0
 
     def add(self, at: float, counts: Counts) -> None:
-        """Add ``counts[node, side, kind]`` at time ``at``; negative counts subtract, and a future time counts as now."""
+        """Add ``counts[node, side, kind]`` at time ``at``; negative counts subtract; a future time counts as now."""
         size = counts.shape[0]
         for i, resolution in enumerate(RESOLUTIONS):
             now = self._now[i]
@@ -115,7 +115,7 @@ class Windows:
                     self.sums[w, :size] += counts
 
     def exclude(self, start: int, counts: Counts) -> None:
-        """Reclassify good and bad counts of the ledger interval beginning at ``start`` as excluded; negative ones undo it.
+        """Reclassify good and bad counts of the ledger interval at ``start`` as excluded; negative ones undo it.
 
         The exact times within the interval are unknown, so each bucket contributes in proportion to its count, and
         never more than it holds.

@@ -92,7 +92,7 @@ class Case:
             self._add([slot for slot in slots if slot[0] >= min(self.since, slots[first][0] if slots else self.since)])
 
     def recount(self, fleet: Fleet, *, after: float, since: float | None = None) -> None:
-        """Recount from ``since`` or, if that is None, from the change point in the last hour's slots after ``after``."""
+        """Recount from ``since`` or, if None, from the change point in the last hour's slots after ``after``."""
         slots = [slot for slot in self._slots(self.rows, fleet) if slot[0] >= (since or after)]
         if since is None:
             slots = slots[change_point([(good, bad) for _, good, bad in slots], fleet.tables.allowed(self.rows)) :]
@@ -134,7 +134,7 @@ class Case:
         self.failed_at = at
 
     def burned(self, fleet: Fleet) -> float:
-        """Return the fraction of the tables' 30-day budget burned since the change point, at the current request rate."""
+        """Return the fraction of the tables' 30-day budget burned since the change point, at the current rate."""
         rate = (self.good + self.bad) / max(self._seconds(fleet), TICK_SECONDS)
         return budget_burned(self.bad, self.attempts, fleet.tables.allowed(self.rows), rate)
 

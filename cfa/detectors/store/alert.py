@@ -209,7 +209,7 @@ class Case:
         self.follow(cube, rows.compress(rows["at"] >= since), failures, others)
 
     def run(self, cube: Cube, rows: Rows, now: float) -> Run | None:
-        """Return the latest run of failures in scope, including confirmation probes, which best show the current state."""
+        """Return the latest run of failures in scope, including confirmation probes, which are the most current."""
         inside = rows.compress(mask_of(cube, rows["place"], self.node, self.connection, self.side))
         return failing_run(inside["at"], inside["good"], inside["bad"], now) if len(inside) else None
 

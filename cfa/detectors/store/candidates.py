@@ -101,7 +101,7 @@ class Candidate:
 def observed(
     known: dict[int, Candidate], explanations: tuple[Explanation, ...], rows: Rows, context: Scene
 ) -> dict[int, Candidate]:
-    """Return the candidates after a scan. Each counts only the ``rows`` not covered by explanations ranked before it."""
+    """Return the candidates after a scan. Each counts only the ``rows`` that higher-ranked explanations leave over."""
     candidates: dict[int, Candidate] = {}
     for i, e in enumerate(explanations):
         before, candidate = explanations[:i], known.get(e.node)

@@ -89,7 +89,7 @@ class Scene:
         return float(both.max() if side is None else both[SIDES.index(side)])
 
     def burn_rule(self, node: int, side: str | None) -> Severity | None:
-        """Return the severity of the burn-rate rules that a node meets on ``side``, or on either side if that is None."""
+        """Return the severity of the burn-rate rules that a node meets on ``side``, or on either side if None."""
         if self.burning is None or node >= len(self.burning):
             return None
         both = self.burning[node]

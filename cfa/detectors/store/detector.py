@@ -159,7 +159,7 @@ class CanaryDetector:
         return self._apply(case, Signal.NEWS, "rescoped", context)
 
     def _is_aftermath(self, e: Explanation, rows: Rows, context: Scene) -> bool:
-        """Return whether ``e`` is a brief storage failure caused by a larger incident; ``rows`` are those supporting it."""
+        """Return whether ``e`` is a brief storage failure caused by a larger incident, judging by its ``rows``."""
         if not KINDS[e.kind].storage:
             return False
         counts = self.candidates[e.node].case.tally
@@ -333,7 +333,7 @@ class CanaryDetector:
         return events
 
     def _refresh(self, case: Case, context: Scene) -> list[IncidentEvent]:
-        """Recompute an incident's details; emit an event if its classification changed, or periodically for the record."""
+        """Recompute an incident's details; emit an event if its classification changed, and also periodically."""
         old = case.incident
         if old is None or context.at - case.refreshed_at < REFRESH_SECONDS:
             return []

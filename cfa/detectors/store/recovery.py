@@ -17,7 +17,7 @@ from cfa.config.policy import (
 
 
 def quiet_needed(returns: int) -> float:
-    """Return the seconds without a failure needed to close; this grows with each return to limit pages from flapping."""
+    """Return the seconds without a failure needed to close; this grows with each return, to damp flapping."""
     return QUIET_SECONDS[min(returns, len(QUIET_SECONDS) - 1)]
 
 

@@ -347,7 +347,7 @@ def _log_ratio(f: Floats, n: Floats, p0: float) -> Floats:
 
 
 def _contrast(f: Floats, n: Floats, total_f: float, total_n: float) -> Floats:
-    """Return Kulldorff's statistic (separate ratios inside and outside against one ratio); −∞ unless inside is worse."""
+    """Return Kulldorff's statistic (two ratios, inside and outside, against one); −∞ unless inside is worse."""
     out_f, out_n = total_f - f, total_n - n
     p_in, p_out, p_all = f / np.maximum(n, 1), out_f / np.maximum(out_n, 1), total_f / max(total_n, 1)
     inside = _xlog(f, p_in) + _xlog(n - f, 1 - p_in)

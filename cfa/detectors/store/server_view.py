@@ -92,7 +92,7 @@ class ServersView:
     def about(
         self, scope: Mapping[str, str], since: float, client_failures: float, beside: Sequence[Mapping[str, str]] = ()
     ) -> Servers:
-        """Return the status of the servers in ``scope``, from scrapes after ``since`` and outside ``excluded_scopes``."""
+        """Return the servers' status in ``scope``, from scrapes after ``since`` and outside ``excluded_scopes``."""
         members = [t for t in self._latest() if _is_asked(t, scope)]
         scraped = [t for t in members if t.at > since]
         if not scraped:
@@ -111,7 +111,7 @@ class ServersView:
         return Servers(verdict="ok" if known else "unknown", detail=detail)
 
     def _counts(self, scope: Mapping[str, str], since: float, beside: Sequence[Mapping[str, str]]) -> tuple[int, int]:
-        """Return failed and valid requests as counted by routers or by nodes, whichever saw more failures; never both."""
+        """Return the failed and valid requests of routers or of nodes, whichever saw more failures; never both."""
         views, within = [], [c for c in self.counted if c.at > since and _matches(c, scope)]
         for other in beside:
             within = [c for c in within if not (_matches(c, other) and other.get("zone") in (None, c.zone))]
@@ -121,7 +121,7 @@ class ServersView:
         return max(views)
 
     def _latest(self) -> list[TargetState]:
-        """Return each target's latest state. States are sent only on change, so newer counts show that a target is up."""
+        """Return each target's latest state. States are sent only on change, so newer counts mean that it is up."""
         states = []
         for name, state in sorted(self.targets.items()):
             last_seen = self.heard_at.get(name, 0.0)

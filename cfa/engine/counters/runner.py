@@ -100,7 +100,7 @@ class TableLane:
         return counter_set, incidents, counter_triage, Planner.restore(self._routes, region, saved[1])
 
     async def live(self) -> None:
-        """Run until cancelled or an error occurs. A later call restarts from the last checkpoint, like a new process."""
+        """Run until cancelled or failed. A later call restarts from the last checkpoint, like a new process."""
         if self._fails:
             async with self.lock:
                 await self._begin()
