@@ -1,131 +1,131 @@
-# Every setting of fivenines with its default. Keep only what you change.
+# Every fivenines setting with its default. In your own file, keep only what you change.
 # `fivenines up` fills in addresses, keys and folders that are null or empty here.
-# The schema for editors is docs/fivenines.schema.json. `fivenines config check` names mistakes with line and remedy.
+# `fivenines config check` validates a file. The JSON Schema for editors is docs/fivenines.schema.json.
 
 # Where `fivenines up` keeps data, logs, certificates and secrets.
 state_dir: .fivenines
 
-# What is watched: name → its URLs, or its checks and their objective (docs/guide/services.md).
+# The services to monitor: name → URLs, or checks with an objective (docs/guide/services.md).
 services: {}
-# Who is told of pages and tickets, in a few words, e.g. {mail: ops@example.org}; cfa.destinations has every setting.
+# Where to send pages and tickets, e.g. {mail: ops@example.org}. Shorthand for cfa.destinations.
 notify: []
 # The weekly report (docs/guide/report.md), e.g. {every: monday 08:00, time_zone: Europe/Berlin, to: [boss@example.org, ./reports]}.
 report: null
 
-# One region: zones, routers, storage nodes, names, tables.
+# The bundled demo store: its zones, routers, storage nodes, DNS names and tables.
 cluster:
   region: local
   # The regions of tables with `global: eventual` or `global: strong`. `region` is one of them, by default the first.
   regions: []
-  # One of three regions that votes, but serves no global table.
+  # With three regions, the one that votes but serves no global table.
   witness: null
   zones: [az1, az2, az3]
   routers_per_zone: 2
   nodes_per_zone: 3
-  # Many: 127.0.<zone>.<n> as on Linux; single: 127.0.0.1 and ports, as on macOS; auto: look.
+  # many: addresses 127.0.<zone>.<n> (Linux); single: 127.0.0.1 with different ports (macOS); auto: detect.
   loopback: auto
   endpoints: [standard, fips, dualstack, account]
   account: "000000000001"
   domain: fivenines.test
-  # Plain HTTP of the first endpoint; the others take the ports after it.
+  # Plain HTTP port of the first endpoint; the others use the following ports.
   http_port: 8000
-  # HTTPS of every endpoint, told apart by SNI.
+  # HTTPS port shared by all endpoints, which are distinguished by SNI.
   https_port: 8443
-  # Zone to zone.
+  # Port for traffic between zones.
   transport_port: 7000
-  # Each zone process: /ready, /state, /faults.
+  # Port of each zone process's /ready, /state and /faults.
   admin_port: 7001
-  # Region to region.
+  # Port for traffic between regions.
   gateway_port: 7002
-  # /metrics of every storage node.
+  # Port of each storage node's /metrics.
   metrics_port: 9100
-  # UDP and TCP, on 127.0.0.1.
+  # Port of the name server (UDP and TCP, on 127.0.0.1).
   dns_port: 10053
   dns_admin_port: 10054
   data_dir: .fivenines/cluster
   certificates_dir: .fivenines/certificates
   admin_token_file: null
-  # Shared secret of the zones' transport.
+  # File with the shared secret for traffic between zones.
   transport_token_file: null
   tables:
     - {name: "canary", partitions: 9, sort_key: true, write_units_per_partition: 1000.0, read_units_per_partition: 3000.0}
     - {name: "orders", partitions: 3, sort_key: true, write_units_per_partition: 100.0, read_units_per_partition: 300.0}
     - {name: "sessions", partitions: 3, sort_key: true, write_units_per_partition: 100.0, read_units_per_partition: 300.0}
-  # Partitions of a table made by CreateTable.
+  # Number of partitions of a table created with CreateTable.
   default_partitions: 3
   credentials: []
   signatures: verify
-  # constant: a hit in a router's cache also asks MemDS. bimodal: only a miss does.
+  # constant: routers query MemDS even on a cache hit; bimodal: only on a miss.
   metadata_cache: constant
   admission:
     # false: only partitions and storage nodes throttle.
     table_limits: true
-    # A provisioned table saves unused units for so long.
+    # How long a provisioned table can save up unused capacity.
     burst_seconds: 300.0
-    # So long after a peak, an on-demand table may take twice as much.
+    # Time after a traffic peak until an on-demand table may use twice that peak.
     peak_after_seconds: 1800.0
-    # Units a second of one storage node. Beyond them, partitions get only their allocation.
+    # Capacity units per second of one storage node. Above this, partitions get only their allocation.
     node_read_units: 30000.0
     node_write_units: 10000.0
   timing:
     heartbeat_seconds: 0.5
-    # Silence that makes a follower ask its peers.
+    # Missed heartbeats after which a follower checks with its peers.
     missed_heartbeats: 3
-    # Granted from the send time of the renewal.
+    # Length of the leader's lease, counted from when the renewal was sent.
     lease_seconds: 3.0
-    # The leader stops this much early, a successor waits this much longer.
+    # Allowance for clock drift: the leader stops this much earlier, and a successor waits this much longer.
     drift_bound_seconds: 0.1
-    # A router's patience with the storage nodes, in all.
+    # Total time that a router waits for the storage nodes.
     request_timeout_seconds: 1.5
   healing:
-    # A member that is silent for this long is replaced by a log replica; at least timing.lease_seconds.
+    # A member that is unresponsive for this long is replaced by a log replica; at least timing.lease_seconds.
     dead_after_seconds: 3.0
-    # A storage replica that is missing so long is built anew on another node (or its own).
+    # A storage replica that is missing for this long is rebuilt, on another node or the same one.
     rebuild_after_seconds: 5.0
-    # A zone without any node is waited for so long, before another zone gets its log replicas.
+    # How long to wait for a zone with no live node before another zone takes over its log replicas.
     zone_after_seconds: 600.0
   # Where committed log entries are kept for restores: docs/dynamodb/archive.md.
   archive:
     # directory, s3, or off: nothing is archived, no point-in-time restore.
     store: directory
-    # The folder; none: 'archive' beside data_dir.
+    # The archive folder; null: 'archive' next to data_dir.
     directory: null
     bucket: null
-    # Names in the bucket begin with it.
+    # Prefix of the object names in the bucket.
     prefix: ""
-    # Another store than Amazon's that speaks its protocol.
+    # URL of an S3-compatible store; null: Amazon S3.
     endpoint_url: null
     region: null
-    # In the format of ~/.aws/credentials; none: the usual environment.
+    # File in the format of ~/.aws/credentials; null: the standard AWS credential lookup.
     credentials_file: null
-    # An entry waits at most so long for others to be archived with.
+    # Maximum time that an entry waits to be archived together with others.
     seal_seconds: 10.0
-    # A segment is sealed when it is so large, or has so many entries.
+    # A segment is sealed when it reaches this size or this number of entries.
     seal_bytes: 4194304
     seal_entries: 5000
-    # A snapshot of the rows after so many segments.
+    # Number of segments between snapshots of the rows.
     snapshot_segments: 100
     # How far back a restore is possible; null: no limit.
     retention_days: 35.0
-    # Limit of a node's log while the archive does not take it; at 95 % writes are refused. Keep it well below the disk's size.
+    # Maximum size of a node's unarchived log; writes are rejected at 95 %. Keep it well below the disk size.
     wal_budget_bytes: 268435456
-  # How often the replicas of a group, and its archive, are compared row by row, and a node's pages are looked at.
+  # Background checks that compare a group's replicas and archive row by row, and verify each node's database pages.
   scrub:
-    # Each group is scrubbed so often.
+    # Interval between scrubs of a group.
     every_seconds: 60.0
-    # Every so many scrubs of a group compare with the archive as well, which reads it from its last snapshot on.
+    # Every Nth scrub also compares with the archive, which it reads from the last snapshot onwards.
     reference_every: 10
-    # Every page of a node's item table is looked at so often.
+    # Interval between checks of all pages in a node's item table.
     pages_every_seconds: 300.0
   # When a partition is split in two (docs/dynamodb/partitions.md).
   splits:
-    # false: no new split begins. The first split rules out a downgrade to format 3.
+    # false: start no new splits. After the first split, a downgrade to format 3 is impossible.
     enabled: true
-    # A partition that throttles for so long is split, if that helps.
+    # A partition that is throttled for this long is split, if splitting would help.
     hot_seconds: 20.0
-    # A larger partition is split.
+    # A partition larger than this is split.
     partition_bytes: 33554432
-    # A table with so many partitions is not split further.
+    # A table with this many partitions is not split further.
     max_partitions: 64
 
 # Where canaries run, what they probe, how often, and where they report.
@@ -135,81 +135,81 @@ canary:
   zones: [az1, az2, az3]
   hosts_per_zone: 2
   endpoints: []
-  # IP or IP:port of the DNS server to ask; none: the machine's own.
+  # IP or IP:port of the DNS server to use; null: the system resolver.
   resolver: null
-  # Domain → IP or IP:port of the DNS server that is asked for it and for all names below it instead.
+  # Domain → IP or IP:port of the DNS server to use for that domain and its subdomains.
   domain_resolvers: {}
-  # Certificate authority of the endpoints; none: the machine's own.
+  # Certificate authority for the endpoints; null: the system's trust store.
   ca_file: null
   table: canary
   # How many partitions to look for when choosing keys.
   partitions: 9
   path_hops: []
-  # Transactions are asked when listed here.
+  # Operations to probe. Add `transaction` to probe transactions too.
   operations: [write, strong_read, eventual_read, query, batch, control]
   connections: [fresh, pooled]
-  # Each cell (endpoint × operation × connection) of a host is asked this often.
+  # Interval at which a host probes each cell (endpoint × operation × connection).
   cadence_seconds: 2.0
-  # Operations with a cadence of their own.
+  # Intervals for individual operations, overriding cadence_seconds.
   operation_cadence_seconds: {"query": 20.0, "transaction": 20.0, "batch": 20.0, "control": 30.0}
-  # Cells on fresh connections are asked no more often than this; up sets 6 for its store.
+  # Minimum interval for cells with fresh connections; `fivenines up` sets 6 for the bundled store.
   fresh_cadence_seconds: null
-  # An attempt without an answer by then is a timeout.
+  # Timeout of each attempt.
   deadline_seconds: 2.0
-  # An eventually consistent read that is further behind is a stale_read.
+  # An eventually consistent read that lags by more than this fails with stale_read.
   eventual_age_seconds: 60.0
-  # A ticket when another region's heartbeat in a global table is so much overdue.
+  # Open a ticket when another region's heartbeat in a global table is overdue by this much.
   freshness_seconds: 60.0
-  # How often a host repeats its own failed probes, at most; 0: never.
+  # Maximum rate at which a host repeats its own failed probes; 0: disabled.
   extra_probes_per_second: 1.0
-  # How often a host probes at once what has just failed for another zone, at most; 0: never.
+  # Maximum rate of immediate probes to confirm a failure seen in another zone; 0: disabled.
   confirm_probes_per_minute: 60
-  # How often a host repeats probes of what has failed lately in any zone, at most; 0: never.
+  # Maximum rate of follow-up probes of targets that failed recently in any zone; 0: disabled.
   close_probes_per_second: 4.0
-  # One stream of calls a zone that does what an SDK does by default: several attempts a call, backing off between them.
+  # One stream of calls per zone that behaves like a default SDK client, with retries and backoff.
   sdk:
-    # A call this often, endpoints and operations in turn; 0: none.
+    # Interval between calls, which rotate through the endpoints and operations; 0: disabled.
     cadence_seconds: 5.0
     retry_mode: standard
-    # None: the mode's default, 4 or 10 for DynamoDB.
+    # null: DynamoDB's default for the mode, 4 for standard and 10 for legacy.
     max_attempts: null
-  # Probes of anything else: docs/reference/canary.md.
+  # HTTP, TCP, TLS, DNS and Python checks (docs/reference/canary.md).
   checks: []
   access_key_id: fivenines
   secret_access_key_file: null
   signing_region: local
   collectors: ["http://127.0.0.1:8081"]
   collector_token_file: null
-  # How collectors at https addresses are known, and how the canary shows who it is.
+  # TLS settings for collectors with https URLs.
   collector_tls:
-    # Certificate authority of the collectors; none: the machine's own.
+    # Certificate authority for the collectors; null: the system's trust store.
     ca_file: null
-    # The canary's own certificate, where collectors ask for one.
+    # The canary's client certificate, if collectors require one.
     certificate_file: null
     # The certificate's key.
     key_file: null
-  # A NATS stream in place of collectors: docs/reference/collectors.md.
+  # Send results to a NATS stream instead of directly to collectors (docs/reference/collectors.md).
   jetstream: null
-  # Where reports wait that no collector has taken yet.
+  # Buffer for results that no collector has accepted yet.
   spool:
-    # One folder a host is made in it; null: in memory only.
+    # Each host gets a subfolder here; null: buffer in memory only.
     dir: .fivenines/canary
-    # Of each host, on disk; the oldest is dropped first, and counted.
+    # Disk limit per host. The oldest results are dropped first, and the loss is counted.
     max_bytes: 67108864
-    # Survive a power cut, too, not only a kill; costs an fsync a batch.
+    # true: survive a power failure as well as a kill, at the cost of one fsync per batch.
     fsync: false
-    # After this a batch whose collector does not come back is told as unobserved by another.
+    # If a batch's collector stays unreachable for this long, the batch is reported to another one as unobserved.
     doubt_seconds: 900.0
   admin_host: 127.0.0.1
-  # Zone → port of /ready, /metrics, /echo and /faults; of a zone that is not named: the next from 8091 on that no other has.
+  # Zone → port of /ready, /metrics, /echo and /faults. An unlisted zone gets the next unassigned port from 8091.
   admin_ports: {"az1": 8091, "az2": 8092, "az3": 8093}
-  # Zone → HOST or HOST:PORT where the other zones reach its canary; of a zone that is not named: admin_host.
+  # Zone → HOST or HOST:PORT at which other zones reach its canary. An unlisted zone uses admin_host.
   peers: {}
   admin_token_file: null
   # File with the token for /metrics; null: everyone who can connect may read.
   read_token_file: null
 
-# Where observations arrive, what servers are scraped, where the ledger lives.
+# The collector receives probe results, scrapes servers' metrics and keeps the ledger.
 collector:
   # Address to listen on.
   host: 127.0.0.1
@@ -221,170 +221,170 @@ collector:
   token_file: null
   # File with a second token, for reading only; needs token_file.
   read_token_file: null
-  # Certificate with its chain, and its key; none: plain HTTP.
+  # TLS certificate with its chain, and its key; null: plain HTTP.
   tls_certificate_file: null
   tls_key_file: null
-  # Clients must show a certificate from this authority (mTLS); needs tls_certificate_file.
+  # Clients must present a certificate from this authority (mTLS); needs tls_certificate_file.
   client_ca_file: null
-  # Servers' /metrics pages; the embedded stack fills this in.
+  # Servers' /metrics pages to scrape; `fivenines up` fills this in for the bundled store.
   scrape: []
-  # What the servers of your own services count; `services` fills this in (docs/reference/servers.md).
+  # Request counters of your own services; derived from `services` (docs/reference/servers.md).
   service_counters: []
-  # With several collectors and the same list: which part is this one's, e.g. {of: 2, mine: 0}; null: all of it.
+  # This collector's share of a scrape list that several collectors use, e.g. {of: 2, mine: 0}; null: all of it.
   scrape_share: null
   scrape_interval_seconds: 2.0
   scrape_timeout_seconds: 1.0
-  # How long the alarm engine may be away and still catch up entry by entry.
+  # How long the alarm engine can be offline and still catch up on every entry.
   feed_retention_seconds: 21600.0
-  # A five-minute interval stays open this long after its end; later data makes a new version.
+  # A five-minute interval stays open for this long after it ends; later data creates a new version.
   seal_after_seconds: 600.0
-  # Readings older than this are refused (a canary's spool is shorter).
+  # Readings older than this are rejected (a canary's spool covers less time).
   late_seconds: 604800.0
-  # How long failed attempts are kept whole; counts stay.
+  # How long the details of failed attempts are kept; their counts are kept longer.
   failure_retention_seconds: 2592000.0
-  # Batches from a NATS stream as well as over HTTP: docs/reference/collectors.md.
+  # Receive batches from a NATS stream as well as over HTTP (docs/reference/collectors.md).
   jetstream: null
-  # How long counts, unobserved probes and health statements are kept.
+  # How long counts, unobserved probes and health reports are kept.
   interval_retention_seconds: 34560000.0
-  # Sealed hours as Parquet files, for reports and for whoever reads Parquet.
+  # Export of sealed hours to Parquet files, for reports and external tools.
   history:
-    # False: everything stays in the ledger's own file.
+    # false: keep everything in the ledger's database file.
     enabled: true
-    # s3://BUCKET/PREFIX, file:///PATH or a path; none: the folder history in data_dir.
+    # s3://BUCKET/PREFIX, file:///PATH or a path; null: the folder 'history' in data_dir.
     url: null
-    # s3: another store than Amazon's that speaks its protocol; the bucket's region.
+    # For s3: the URL of an S3-compatible store (null: Amazon S3), and the bucket's region.
     endpoint_url: null
     region: null
-    # How long a sealed hour stays in the ledger's own file as well; never shorter than late_seconds.
+    # How long a sealed hour also stays in the ledger's database file; at least late_seconds.
     local_seconds: 691200.0
-  # Series of counters by columns (POST /v1/counters); more are refused.
+  # Maximum number of bulk counter series (POST /v1/counters); further series are rejected.
   counters_series_max: 4000000
-  # How much of the log of counters by columns is kept for readers of its feed.
+  # Size of the bulk counter log that is kept for readers of its feed.
   counters_feed_bytes: 1073741824
-  # Who the customers are, and how much they may say: docs/dynamodb/customers.md.
+  # Results reported by customers' programs, and their limits (docs/dynamodb/customers.md).
   customers:
-    # Customers by name (name, ids, table, zone); others are named by what they say.
+    # Known customers (name, ids, table, zone). Others are named after the identity that they report.
     known: []
-    # Whether customers that are not in `known` are taken at all.
+    # Whether to accept customers that are not in `known`.
     others: true
-    # What is beyond is counted together as 'other'.
+    # Further customers are counted together as 'other'.
     customers_max: 200
-    # Per customer; what is beyond is the table 'other'.
+    # Per customer. Further tables are counted together as 'other'.
     tables_max: 200
-    # SDK events hold access keys in clear: leave it on loopback.
+    # SDK events contain access keys in clear text, so keep this on loopback.
     csm_host: 127.0.0.1
-    # UDP port of SDK client-side monitoring; SDKs send to 31000, and the embedded stack listens there; 0: off.
+    # UDP port for SDK client-side monitoring; 0: off. SDKs send to 31000, where the demo listens.
     csm_port: null
     csm_buffer_bytes: 8388608
     # Events of other services are ignored, and counted.
     csm_services: [DynamoDB]
-    # Host or host:port that programs ask → endpoint's name.
+    # Host or host:port that clients connect to → endpoint name.
     endpoints: {}
-    # Prometheus counters taken by remote write, and what their labels mean.
+    # Prometheus counters accepted through remote write, and the meaning of their labels.
     counters:
       - {metric: fivenines_customer_attempts_total, level: attempt}
       - {metric: fivenines_customer_calls_total, level: call}
-    # External labels by which the Prometheus servers of a pair differ: what both tell counts once.
+    # External labels that distinguish the Prometheus servers of an HA pair, so that duplicates count once.
     replica_labels: [__replica__, prometheus_replica]
-    # Metric streams remembered (OTLP and remote write).
+    # Maximum number of metric streams tracked (OTLP and remote write).
     streams_max: 20000
-  # How often canaries of other zones are asked to probe an endpoint that has failed for one; 0: never.
+  # Maximum rate of requests to canaries in other zones to confirm an endpoint's failure; 0: disabled.
   confirm_asks_per_minute: 12
-  # Connections at a time; then an idle one gives way.
+  # Maximum number of open connections. At the limit, an idle connection is closed to make room.
   connections_max: 256
-  # Patience with a request's headers and with its body.
+  # Timeout for reading a request's headers, and for reading its body.
   request_seconds: 10.0
-  # Show the merged observations on /metrics, to those who may read.
+  # Expose the merged results on /metrics to clients with read access.
   expose_merged: true
-  # Receivers of Prometheus remote write 1.0 that the merged observations are pushed to (docs/guide/deploy.md).
+  # Prometheus remote write 1.0 receivers to push the merged results to (docs/guide/deploy.md).
   remote_write: []
 
-# What is judged, how rarely a page may be false, and where pages go.
+# The alarm engine: objectives, the acceptable rate of false pages, and where pages go.
 cfa:
   # The name of the region in incidents and reports.
   region: local
-  # These two have no effect: the results name zones and endpoints.
+  # These two have no effect: zones and endpoints are taken from the results.
   zones: [az1, az2, az3]
   endpoints: [standard, fips, dualstack, account]
-  # Canaries' endpoint → the one whose host it asks; its attempts count for both.
+  # Canary endpoint → the endpoint whose host it probes; its attempts count for both.
   endpoint_via: {}
   host: 127.0.0.1
   port: 8082
   collector: "http://127.0.0.1:8081"
   collector_token_file: null
-  # URLs of the collectors whose feeds are judged; empty: collector and more_ledgers.
+  # URLs of the collectors whose feeds are evaluated; empty: collector and more_ledgers.
   feeds: []
-  # How collectors at https addresses are known (ca_file), and our own certificate, where they ask for one.
+  # TLS for collectors with https URLs: their certificate authority, and a client certificate if they require one.
   collector_tls: {ca_file: null, certificate_file: null, key_file: null}
-  # URLs of more collectors. Their results are judged and reported together with those of collector; same token.
+  # URLs of additional collectors, with the same token. Their results are evaluated and reported with those of collector.
   more_ledgers: []
   data_dir: .fivenines/cfa
   objectives:
     # 99.99 % for regional tables, 0.99999 for global ones.
     default: 0.9999
     tables: {}
-    # Table or service → within how many milliseconds what share of good answers must come, e.g. {shop: {limit_ms: 500, objective: 0.99}}.
+    # Latency objectives: table or service → limit and ratio of successful responses, e.g. {shop: {limit_ms: 500, objective: 0.99}}.
     slow: {}
-    # OpenSLO v1 files with objectives (docs/internals/alarms.md); values in this file win.
+    # OpenSLO v1 files with objectives (docs/internals/alarms.md); values in this file take precedence.
     openslo: []
-  # dynamodb: reports also show uptime and service credits by the letter of DynamoDB's SLA (docs/reference/sla.md); null: what customers had.
+  # dynamodb: reports also show uptime and service credits as DynamoDB's SLA defines them (docs/reference/sla.md); null: measured availability only.
   sla: null
-  # For the whole fleet; the thresholds follow from it (docs/internals/alarms.md).
+  # Acceptable false pages per year across all services; it determines the thresholds (docs/internals/alarms.md).
   false_pages_per_year: 1.0
-  # true: a service that meets its objective has bursts of failures that all canary hosts see.
+  # Set to true if a service that meets its objective still has bursts of failures that all canary hosts see.
   shared_bursts: false
-  # Burn-rate rules beside the detector: none, builtin, or a file like cfa/config/burn_rates.yaml that replaces the built-in ones.
+  # Burn-rate rules in addition to the detector: none, builtin, or your own file modelled on cfa/config/burn_rates.yaml.
   burn_rate_rules: none
-  # URL of the collector whose counters of single tables are judged; none: no tables (docs/dynamodb/tables.md).
+  # URL of the collector whose per-table counters are evaluated; null: disabled (docs/dynamodb/tables.md).
   counters_feed: null
-  # A regular expression whose first group, found in a table's name, is the group it is added up in.
+  # Regular expression searched in each table's name; its first capture group names the table's group.
   table_groups: null
   durability:
-    # A ticket when an entry has waited so long for the archive; 600 in production.
+    # Open a ticket when a log entry has waited this long to be archived; use 600 in production.
     unarchived_seconds: 60.0
-    # A page when so much of a node's log budget is spent; at 0.95 it refuses writes.
+    # Page when this fraction of a node's log budget is used; at 0.95 the node rejects writes.
     wal_budget_ratio: 0.5
-  # Where pages and tickets go beside the log: pagerduty, alertmanager, slack, webhook, smtp, apprise (docs/guide/delivery.md).
+  # Where pages and tickets go besides the log: pagerduty, alertmanager, slack, webhook, smtp, apprise (docs/guide/delivery.md).
   destinations: []
-  # Put before PagerDuty's dedup_key and a webhook's Idempotency-Key, where regions share a receiver.
+  # Prefix for PagerDuty's dedup_key and a webhook's Idempotency-Key, for regions that share a receiver.
   dedup_prefix: ""
-  # Which incidents go where; none: pages to all that want pages.
+  # Rules that route incidents to destinations; empty: pages go to every destination that accepts pages.
   routes: []
-  # Who also gets a page that nobody acknowledges.
+  # Additional destinations for a page that nobody acknowledges.
   escalations: []
-  # A sign of life to a dead-man's switch outside.
+  # Heartbeat sent to an external dead-man's switch.
   heartbeat: null
   # Hooks that act on a page, such as shifting traffic: docs/reference/mitigation.md.
   mitigation: {mode: dry_run, hooks: [], after_seconds: 3.0, most_per_hour: 3, zones_out_at_most: 1, undo_after_seconds: 30.0}
   # A test page on a schedule, e.g. {at: "10:00", days: [tue]}; null: only on request.
   fire_drill: null
-  # The top-level report fills this in.
+  # Derived from the top-level `report`.
   report: null
-  # The second alarm engine beside this one; null: there is none.
+  # The other alarm engine of an active and standby pair; null: no pair.
   pair: null
   # File with the token for acknowledging, resolving and silencing; null: only programs on this machine may.
   operator_token_file: null
   # File with the token for reading; null: everyone who can connect may read.
   read_token_file: null
-  # Links in pages start with it.
+  # Base URL of the links in pages.
   console_url: "http://127.0.0.1:8080"
-  # Operations that canaries probe seldom, and how often in seconds; `fivenines up` copies canary.operation_cadence_seconds.
+  # Rarely probed operation → its interval in seconds; `fivenines up` copies canary.operation_cadence_seconds.
   seldom_asked_seconds: {}
-  # How many (zone, endpoint, operation, connection) cells must have answered before /ready; 0: any.
+  # Number of (zone, endpoint, operation, connection) cells that must have reported before /ready succeeds; 0: any.
   matrix_cells: 0
-  services: {}                      # seconds between two probes of each service; fivenines fills this in
-  removed: {}                       # services and checks that left this file, whose incidents end; fivenines fills this in
+  services: {}                      # probe interval of each service in seconds; fivenines fills this in
+  removed: {}                       # services and checks removed from this file, whose incidents are closed; fivenines fills this in
 
-# The built-in console: it shows what the alarm engine's HTTP API says.
+# The web console, which displays data from the alarm engine's HTTP API.
 console:
   host: 127.0.0.1
   port: 8080
   cfa: "http://127.0.0.1:8082"
   # File with the alarm engine's read token, if it has one.
   cfa_token_file: null
-  # File with the password that browsers are asked for; null: no login.
+  # File with the password for browser logins; null: no login.
   read_token_file: null
-  # Region → URL of its console, for links in the header, and which one this is; `fivenines up` fills these in.
+  # Region → console URL, for the links in the header, and this console's region; `fivenines up` fills these in.
   regions: {}
   region: null
   # The heading of /status, the page for your customers.
@@ -392,25 +392,25 @@ console:
   # The services that /status shows, without a login; empty: all services, behind the login if there is one.
   public_services: []
 
-# Where ``fivenines dashboards push`` sends the dashboards.
+# Where `fivenines dashboards push` uploads the dashboards.
 grafana:
   url: "http://127.0.0.1:3000"
   token_file: null
   folder: fivenines
 
-# Light sample traffic of two make-believe applications, so that the store has customers.
+# Light sample traffic from two simulated applications, which act as the bundled store's customers.
 traffic:
   tables: [orders, sessions]
-  # Over all tables; 0: none.
+  # Total across all tables; 0: disabled.
   requests_per_second: 4.0
   admin_host: 127.0.0.1
   admin_port: 8094
   admin_token_file: null
-  # Base URLs to ask in turn; the embedded stack fills this in.
+  # Base URLs to send requests to in turn; `fivenines up` fills this in.
   routers: []
   access_key_id: fivenines
   secret_access_key_file: null
-  # Where the first application's SDK events go, and what the second one's hook posts to; the embedded stack fills this in.
+  # Targets for the first application's SDK events and the second one's hook; `fivenines up` fills these in.
   csm_host: 127.0.0.1
   csm_port: null
   collector: null
