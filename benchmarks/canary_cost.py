@@ -90,7 +90,7 @@ class Target:
         tls = ssl.create_default_context(cafile=str(self.authority)) if self.authority else None
         connection = await open_http(loop, await open_tcp(loop, "127.0.0.1", self.port), tls, "127.0.0.1")
         try:
-            return int((await connection.ask(b"GET /count HTTP/1.1\r\nHost: target\r\n\r\n")).body)
+            return int((await connection.request(b"GET /count HTTP/1.1\r\nHost: target\r\n\r\n")).body)
         finally:
             connection.abort()
 
@@ -209,7 +209,7 @@ async def drive(port: int, at: Target, rate: int) -> None:
             connection = (
                 idle.pop() if idle else await open_http(loop, await open_tcp(loop, "127.0.0.1", port), None, "")
             )
-            answer = await connection.ask(f"GET {url} HTTP/1.1\r\nHost: blackbox\r\n\r\n".encode())
+            answer = await connection.request(f"GET {url} HTTP/1.1\r\nHost: blackbox\r\n\r\n".encode())
             assert b"probe_success 1" in answer.body, answer.body
             idle.append(connection)
 

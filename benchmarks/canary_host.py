@@ -20,7 +20,7 @@ from canary import process
 from canary.config import CanaryConfig
 from canary.reporting.metrics import Metrics
 from canary.schedule.schedule import Schedule, Step
-from fivenines.embedded.part import settle
+from fivenines.embedded.part import tune_gc
 
 
 async def until_told(work: Coroutine[None, None, None]) -> None:
@@ -88,7 +88,7 @@ async def tick(rate: float, kept: list[float]) -> None:
 def main(arguments: list[str]) -> None:
     """See above."""
     notes = Notes()
-    settle()
+    tune_gc()
     if arguments[0] == "ticker":
         uvloop.run(until_told(tick(float(arguments[1]), notes.lateness)))
     else:

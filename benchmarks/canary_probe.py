@@ -9,11 +9,11 @@ from multiprocessing.connection import Connection as Pipe
 import aiohttp
 
 from benchmarks.figures import Result
-from canary.client.attempt import Asker, Request
+from canary.client.attempt import AttemptRequest, HttpClient
 from canary.client.faults import Component
 from canary.client.network import Network
-from canary.client.path import Map
-from canary.client.pool import Pool
+from canary.client.path import PathMap
+from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.config import CanaryConfig, EndpointConfig
 from fivenines_core.wire.observation import Connection
@@ -60,14 +60,16 @@ async def cpu_per(ask: Callable[[], Awaitable[None]]) -> float:
 
 def canary(port: int) -> Callable[[Connection], Callable[[], Awaitable[None]]]:
     """Attempts of one host at the server."""
-    network = Network(Component("az1-canary-1", "az1", "canary"), {}, Map(CanaryConfig()))
-    asker = Asker(Resolver(None), network, Pool(), None)
+    network = Network(Component("az1-canary-1", "az1", "canary"), {}, PathMap(CanaryConfig()))
+    asker = HttpClient(Resolver(None), network, ConnectionPool(), None)
     endpoint = EndpointConfig(name="standard", host="127.0.0.1", port=port, tls=False)
     message = b"POST / HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: %d\r\n\r\n" % len(BODY) + BODY
 
     def on(connection: Connection) -> Callable[[], Awaitable[None]]:
         async def ask() -> None:
-            trace = await asker.attempt(Request(endpoint, connection, 0, lambda _host: message, time.monotonic() + 2))
+            trace = await asker.attempt(
+                AttemptRequest(endpoint, connection, 0, lambda _host: message, time.monotonic() + 2)
+            )
             assert trace.status == 200, trace
 
         return ask

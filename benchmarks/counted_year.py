@@ -3,7 +3,7 @@
 Twenty tables, four reads and four writes a second each. Requests fail by chance, one by one or in bursts, and once a week each table's
 leader dies: then all its writes of 3 to 5 seconds fail. Both together are what the objective allows.
 
-The detector goes through all failures. Wherever it comes near its threshold, :class:`cfa.detectors.counters.counters.Counters` lives through the time with
+The detector goes through all failures. Wherever it comes near its threshold, :class:`cfa.detectors.counters.request_failures.RequestFailureDetector` lives through the time with
 all gates, ten seconds by ten seconds, from five minutes before until nothing is open.
 """
 
@@ -14,10 +14,10 @@ import numpy as np
 
 from benchmarks.probe_streams import Chain, Ints
 from cfa.config import CfaConfig
-from cfa.detectors.counters.detector import Detector, log_threshold
+from cfa.detectors.counters.evidence import BulkSequentialTest, log_threshold
 from cfa.detectors.counters.policy import TICK_SECONDS
-from cfa.detectors.counters.roster import VANTAGES
-from cfa.engine.evaluator import Judgement
+from cfa.detectors.counters.table_index import VANTAGES
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
@@ -99,11 +99,11 @@ class Stack:
         order = np.lexsort((tick, place))
         tick, bad, place = tick[order], bad[order], place[order]
         first = np.searchsorted(place, np.arange(self.weeks * len(JUDGED) + 1))
-        fleet, detector = _judgement(self.allowed).counters.fleet, Detector()
+        fleet, detector = _judgement(self.allowed).counters.counter_set, BulkSequentialTest()
         detector.level_of(self.allowed)
         detector.reserve(len(first) - 1)
         rate = np.tile(JUDGED, self.weeks) * TICK_SECONDS
-        enough = log_threshold(rate / TICK_SECONDS, fleet.sharers, fleet.false_pages)
+        enough = log_threshold(rate / TICK_SECONDS, fleet.total_rows, fleet.false_pages)
         told = np.repeat(np.arange(self.weeks) * (WEEK // TICK_SECONDS), len(JUDGED)) - 86_400 // TICK_SECONDS
         found: set[int] = set()
         for k in range(int(np.diff(first).max())):
@@ -111,11 +111,11 @@ class Stack:
             now, failed = tick[first[rows] + k], bad[first[rows] + k]
             detector.good[rows] += (now - told[rows]) * rate[rows]
             good = rate[rows] - failed
-            log_e = detector.weigh(rows, failed, good) - enough[rows]
+            log_e = detector.update_rows(rows, failed, good) - enough[rows]
             detector.good[rows] += good
             told[rows] = now + 1
-            found |= set(now[log_e >= -log(fleet.sharers)].tolist())
-            detector.forget(rows[log_e >= 0])
+            found |= set(now[log_e >= -log(fleet.total_rows)].tolist())
+            detector.reset(rows[log_e >= 0])
         return sorted(found)
 
     def _live(self, suspicious: int, tick: int) -> int:
@@ -129,23 +129,23 @@ class Stack:
             tick += ticks
             at = BEGIN + tick * TICK_SECONDS
             failed = dict(zip(self.row[here:later].tolist(), self.bad[here:later].tolist(), strict=True))
-            counters.take(_entry(at - 1, ticks, failed))
-            events = judgement.triage.tell(counters.evaluate(at), at)
+            counters.ingest(_entry(at - 1, ticks, failed))
+            events = judgement.triage.process_events(counters.evaluate(at), at)
             self.tickets += sum(event.event == "opened" for event in events)
             self.pages += sum(event.notify == "trigger" for event in events)
             self.told += events
         return tick
 
 
-def _judgement(allowed: float) -> Judgement:
+def _judgement(allowed: float) -> Evaluator:
     """Of a stack that was well for a day."""
-    judgement = Judgement(CfaConfig.model_validate({"objectives": {"default": 1 - allowed}}))
-    fleet = judgement.counters.fleet
+    judgement = Evaluator(CfaConfig.model_validate({"objectives": {"default": 1 - allowed}}))
+    fleet = judgement.counters.counter_set
     for series in SERIES[::2]:
-        fleet.roster.enrol(VANTAGES.index(series.vantage), series.table)
+        fleet.table_index.register(VANTAGES.index(series.vantage), series.table)
     fleet.reserve()
     for block in (fleet.tables, fleet.rollups):
-        block.detector.count(np.full(block.rows, 86_400))
+        block.detector.add_successes(np.full(block.rows, 86_400))
     return judgement
 
 

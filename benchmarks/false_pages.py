@@ -2,8 +2,8 @@
 
 Half of it is the canaries', half the counters' (:mod:`benchmarks.counted_year`).
 
-Canaries: 10,000 series with the real detector's arrays (:class:`cfa.statistics.evidence.Evidence`) and the real gates
-(:func:`cfa.statistics.impact.decide`), one probe a second of each. Independent failures, and bursts: a failure is followed by a failure
+Canaries: 10,000 series with the real detector's arrays (:class:`cfa.statistics.evidence.SequentialTest`) and the real gates
+(:func:`cfa.statistics.impact.decide_severity`), one probe a second of each. Independent failures, and bursts: a failure is followed by a failure
 with probability 0.3 while the share of failures stays that of the objective. Only failures are simulated one by one: the k-th of all series
 at once; successes between them go in closed form.
 """
@@ -22,16 +22,16 @@ from benchmarks.probe_streams import Chain, Ints
 from cfa.config import CfaConfig
 from cfa.config.policy import RETENTION_SECONDS, SECONDS_PER_YEAR
 from cfa.detectors.store.recovery import successes_needed
-from cfa.statistics.evidence import Evidence, lent
+from cfa.statistics.evidence import SequentialTest, shared_threshold
 from cfa.statistics.impact import (
-    Course,
-    Decision,
-    Weight,
+    FailureTrend,
+    SeverityDecision,
+    SeverityInputs,
     budget_burned,
-    budget_foreseen,
-    decide,
-    failing_run,
-    worst_stretch,
+    decide_severity,
+    latest_failure_run,
+    max_failures_in_burst,
+    projected_budget_burn,
 )
 
 SERIES = 10_000
@@ -65,9 +65,9 @@ class Fleet:
 
     def __post_init__(self) -> None:
         nodes = self.series // 2
-        self.evidence = Evidence()
+        self.evidence = SequentialTest()
         self.evidence.reserve([self.allowed] * nodes)
-        self.host = self.evidence.host("canary")
+        self.host = self.evidence.host_index("canary")
         self.clock = np.zeros((nodes, 2), np.int64)
         self.recent = np.full((REMEMBERED, nodes, 2), -1e9)
         self.open = np.zeros((nodes, 2), np.bool_)
@@ -87,14 +87,14 @@ class Fleet:
     def step(self, gaps: Ints, alive: NDArray[np.bool_]) -> None:
         """The next failure of every series that is ``alive``, after so many successes."""
         self.clock += gaps
-        self.evidence.successes(gaps, self.host, self.clock.astype(np.float64))
+        self.evidence.add_successes(gaps, self.host, self.clock.astype(np.float64))
         for node, side in np.argwhere(self.open & alive):
             self._perhaps_over(int(node), int(side), int(gaps[node, side]))
         slot = self.recent[self.step_number % REMEMBERED]
         for side in (0, 1):
             nodes = np.nonzero(alive[:, side])[0].astype(np.int32)
             at = self.clock[nodes, side].astype(np.float64)
-            self.evidence.failures(nodes, side, self.host, 1, at)
+            self.evidence.add_failures(nodes, side, self.host, 1, at)
             slot[nodes, side] = at
         self.step_number += 1
         self.failures += int(alive.sum())
@@ -102,7 +102,7 @@ class Fleet:
         self._judge(alive)
 
     def _perhaps_over(self, node: int, side: int, gap: int) -> None:
-        _, bad, good = self.evidence.change(node, side)
+        _, bad, good = self.evidence.change_point(node, side)
         if gap >= successes_needed(bad / max(1, bad + good)):
             self._close(node, side)
 
@@ -119,7 +119,7 @@ class Fleet:
             above = log_m >= base - lower
             self.crossings[i] += int((above & ~self.above[i]).sum())
             self.above[i] = above | (self.above[i] & (log_m >= base - lower - log(100)))
-        threshold = lent(log_m, base)
+        threshold = shared_threshold(log_m, base)
         for node, side in np.argwhere(alive & (log_m >= threshold)):
             self._look(int(node), int(side), float(log_m[node, side]), threshold)
 
@@ -131,30 +131,30 @@ class Fleet:
             self.paged[node, side] = True
             self.pages += 1
 
-    def decide(self, node: int, side: int, log_m: float, threshold: float) -> Decision:
+    def decide(self, node: int, side: int, log_m: float, threshold: float) -> SeverityDecision:
         """The page gates of one series, which is taken to be a zone × endpoint that has a budget of its own."""
         now = float(self.clock[node, side])
-        since, bad, good = self.evidence.change(node, side)
+        since, bad, good = self.evidence.change_point(node, side)
         at = np.arange(now - min(RETENTION_SECONDS, now), now)
         failed = np.isin(at, self.recent[:, node, side])
-        run = failing_run(at, (~failed).astype(np.int32), failed.astype(np.int32), now)
+        run = latest_failure_run(at, (~failed).astype(np.int32), failed.astype(np.int32), now)
         last = float(self.recent[:, node, side].max())
-        course = Course(
+        course = FailureTrend(
             failures=bad,
             attempts=bad + good,
             tail=0,
-            worst=worst_stretch(at, failed.astype(np.int32)),
+            worst=max_failures_in_burst(at, failed.astype(np.int32)),
             seconds=now - since,
         )
-        return decide(
-            Weight(
+        return decide_severity(
+            SeverityInputs(
                 kind="zone_endpoint",
                 log_evidence=log_m,
                 log_threshold=threshold,
                 run=run,
                 span=last - since,
                 burned=budget_burned(bad, bad + good, self.allowed, 1.0),
-                foreseen=budget_foreseen(course, self.allowed),
+                foreseen=projected_budget_burn(course, self.allowed),
             )
         )
 

@@ -3,7 +3,7 @@
 from benchmarks.feeds import calm_minute, dark_minute
 from benchmarks.figures import Result, cpu_of
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from fivenines_core.wire.series import FeedEntry
 
 SECONDS = 60
@@ -11,7 +11,7 @@ SECONDS = 60
 
 def steps(entries: list[FeedEntry]) -> None:
     """Step a fresh judgement through all entries."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     for entry in entries:
         judgement.step(entry)
 

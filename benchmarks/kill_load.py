@@ -17,11 +17,11 @@ import msgspec
 from canary.client.clock import Clock
 from canary.config import CanaryConfig
 from canary.config.transport import JetStreamConfig, SpoolConfig
-from canary.reporting.backlog import Bound
-from canary.reporting.choice import Way, way_of
-from canary.reporting.port import Answer, Transport
+from canary.reporting.backlog import BoundBatch
+from canary.reporting.counts import ResultCounts
 from canary.reporting.reporter import Reporter
-from canary.reporting.tally import Tally
+from canary.reporting.transport import SendResult, Transport
+from canary.reporting.transport_setup import ResultTransport, build_result_transport
 from canary.schedule.plan import Host
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
@@ -66,12 +66,12 @@ class Watched:
         self._account = account
         self.name = transport.name
 
-    async def offer(self, bound: Bound) -> Answer:
+    async def offer(self, bound: BoundBatch) -> SendResult:
         """Pass it on."""
         answer = await self._transport.offer(bound)
         answers = self._account.answers
         answers[answer] = answers.get(answer, 0) + 1
-        if answer is Answer.TAKEN:
+        if answer is SendResult.TAKEN:
             now = time.time()
             failures = [f.at for reading in bound.batch.readings for f in reading.failures]
             self._account.failure_delays += [now - at for at in failures]
@@ -111,11 +111,11 @@ def series_of(host: str, operation: OperationClass, partition: str) -> Series:
 class SyntheticHost:
     """Observes at a steady rate; keeps its own count."""
 
-    def __init__(self, host: Host, order: Order, way: Way, account: Account) -> None:
+    def __init__(self, host: Host, order: Order, way: ResultTransport, account: Account) -> None:
         self._series = [series_of(host.name, o, f"p-{p}") for o in OPERATIONS for p in range(3)]
         self._dice = random.Random(f"{order.seed}/{host.name}")
         self._rate = order.rate
-        self.tally = Tally()
+        self.tally = ResultCounts()
         self.spool = way.spool
         self.seen: Counter[tuple[Series, int, Outcome]] = Counter()
         ways: Sequence[Transport] = [Watched(transport, account) for transport in way.transports]
@@ -139,7 +139,7 @@ class SyntheticHost:
             return
         self.tally.failure(series, _failure(series, at))
         self.seen[series, interval_of(int(at)), Outcome.TIMEOUT] += 1
-        self.reporter.hurry()
+        self.reporter.flush_now()
 
 
 def _failure(series: Series, at: float) -> Observation:
@@ -160,7 +160,10 @@ async def run(order: Order) -> Account:
     account = Account([], 0, {}, [])
     boot = f"{time.time_ns():x}"
     names = [Host(name, name[:3], order.first_rank + i) for i, name in enumerate(order.hosts)]
-    hosts = [SyntheticHost(host, order, way_of(config_of(order), host, boot, lambda: None), account) for host in names]
+    hosts = [
+        SyntheticHost(host, order, build_result_transport(config_of(order), host, boot, lambda: None), account)
+        for host in names
+    ]
     reporting = [asyncio.create_task(host.reporter.run()) for host in hosts]
     stop = asyncio.Event()
     told = asyncio.create_task(_told_to_stop(stop))

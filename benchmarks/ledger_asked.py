@@ -14,7 +14,7 @@ import aiohttp
 from benchmarks.processes import cpu_seconds
 from benchmarks.target_files import free_port
 from collector.config import CollectorConfig, HistoryConfig
-from collector.ledger.file import database_of
+from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
 
 PROGRAM = """
@@ -29,7 +29,7 @@ STARTS = 5
 def settings(folder: Path, history: Path, ledger: str) -> CollectorConfig:
     """A collector over ``history``, as whose writer it takes itself."""
     Ledger(folder).close()
-    with contextlib.closing(sqlite3.connect(database_of(folder))) as database, database:
+    with contextlib.closing(sqlite3.connect(database_path(folder))) as database, database:
         database.execute("UPDATE identity SET name = ?", (ledger,))
     return CollectorConfig(
         port=free_port(), data_dir=folder, history=HistoryConfig(url=str(history)), interval_retention_seconds=1e10

@@ -14,12 +14,12 @@ from benchmarks import ledger_asked
 from benchmarks.figures import Result
 from benchmarks.ledger_week import DAY_SECONDS, LEDGER, START, TABLES, Week
 from cfa.config import CfaConfig
-from cfa.reports.compute import week_report
+from cfa.reports.compute import compute_report
 from cfa.reports.period import Period
-from collector.history.index import Index
+from collector.history.index import HistoryIndex
 from collector.history.reading import History
 from collector.history.store import open_store
-from collector.ledger.availability import of_shares
+from collector.ledger.availability import combine_partial_counts
 from fivenines.commands.history_report import HistorySource
 
 SERIES, DAYS, EARLIER_DAYS, EARLIER_SHARE = 100_000, 7, 23, 0.1
@@ -37,9 +37,9 @@ def timed(work: Callable[[], object]) -> tuple[float, float]:
 
 def opened(root: Path, folder: Path | None = None) -> History:
     """A history as a process finds it that has just started; ``folder``: where its index is."""
-    history = History(open_store(str(root)), Index(folder) if folder else None)
-    history.recall()
-    history.know()
+    history = History(open_store(str(root)), HistoryIndex(folder) if folder else None)
+    history.load_from_index()
+    history.ensure_loaded()
     return history
 
 
@@ -54,14 +54,14 @@ def indexed(root: Path, folder: Path) -> None:
 def ask(history: History, table: str) -> object:
     """Thirty days of one table."""
     start = END - 30 * DAY_SECONDS
-    found = history.shares(LEDGER, start, END, version=None, where={"table": table}, leave=frozenset())
+    found = history.read_partial_counts(LEDGER, start, END, version=None, where={"table": table}, leave=frozenset())
     assert found
-    return of_shares(found, start, END)
+    return combine_partial_counts(found, start, END)
 
 
 def report(root: Path) -> object:
     """The region's report of the week, all tables in it, from nothing."""
-    return asyncio.run(week_report(CfaConfig(), Period.parse(WEEK), HistorySource(opened(root)), (), float(END + 1)))
+    return asyncio.run(compute_report(CfaConfig(), Period.parse(WEEK), HistorySource(opened(root)), (), float(END + 1)))
 
 
 def with_duckdb(root: Path, table: str | None) -> object:

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import numpy as np
 
-from collector.history.arrow import Dimensions
+from collector.history.arrow import DimensionCodes
 from collector.history.layout import DAY_SECONDS, HOUR_SECONDS
 from collector.history.reading import History
 from collector.history.store import open_store
-from collector.history.writing import HistoryWriter, Place, SealedTable
+from collector.history.writing import ChainPosition, HistoryWriter, SealedTable
 from collector.ledger.columns import COLUMNS, Table
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.interval import INTERVAL_SECONDS
@@ -51,8 +51,8 @@ class Week:
         self._count = count
         self.history = History(open_store(str(root)))
         self._writer = HistoryWriter(self.history.store)
-        self._dimensions = Dimensions()
-        self._dimensions.learn(series(number) for number in range(count))
+        self._dimensions = DimensionCodes()
+        self._dimensions.add_series(series(number) for number in range(count))
         self._serial, self._previous = 0, ""
         self._load = self._dice.integers(20, 100, count)
         self._active = np.arange(count)
@@ -68,9 +68,9 @@ class Week:
             self._day(day)
             print(f"  {self.rows:,} rows after {time.monotonic() - began:.0f} s", file=sys.stderr)
 
-    def _place(self) -> Place:
+    def _place(self) -> ChainPosition:
         self._serial += 1
-        return Place(LEDGER, self._serial, self._previous)
+        return ChainPosition(LEDGER, self._serial, self._previous)
 
     def _hour(self, hour: int) -> None:
         sealed = [
@@ -81,11 +81,11 @@ class Week:
         self._previous = one.digest
         self.history.add(one)
         self.rows += sum(version.rows for version in one.versions)
-        self.bytes += sum(part.bytes for part in one.of_kind("intervals"))
+        self.bytes += sum(part.bytes for part in one.files_of_kind("intervals"))
 
     def _day(self, day: int) -> None:
-        rollups = self.history.day_rollups(LEDGER, day)
-        versions = self.history.known.newest_of_day(LEDGER, day)
+        rollups = self.history.build_day_rollups(LEDGER, day)
+        versions = self.history.catalog.newest_of_day(LEDGER, day)
         one = self._writer.write_day(self._place(), day, 1, versions, rollups, at=day + 90_000.0)
         self._previous = one.digest
         self.history.add(one)

@@ -11,8 +11,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from benchmarks.localization_cases import BACKGROUND, CELLS, SIZES, TYPES, VALUES, Bools, Ints, Scope, covered
-from cfa.detectors.store.scan import Explanation, Scan
-from cfa.statistics.cube import Cube, Path, scope_of
+from cfa.detectors.store.scan import Explanation, ScopeScan
+from cfa.statistics.cube import AttemptPath, Cube, scope_of
 
 Answer = frozenset[Scope]
 Localizer = Callable[[Ints, Ints], Answer]
@@ -25,17 +25,17 @@ _NAMES = {"zone": "az"}
 
 
 class Ours:
-    """:class:`cfa.detectors.store.scan.Scan`, as the judgement calls it, with an objective that the background just meets."""
+    """:class:`cfa.detectors.store.scan.ScopeScan`, as the judgement calls it, with an objective that the background just meets."""
 
     def __init__(self, allowed: float = BACKGROUND) -> None:
         self._allowed = allowed
         self._cube = Cube("all")
-        self._places = np.array([self._cube.place(_path(cell)) for cell in range(CELLS)], np.int32)
+        self._places = np.array([self._cube.path_index(_path(cell)) for cell in range(CELLS)], np.int32)
 
     def __call__(self, attempts: Ints, failures: Ints) -> Answer:
         """See above."""
         seen = np.flatnonzero(attempts)
-        scan = Scan(self._cube, self._places[seen], failures[seen], attempts[seen], allowed=self._allowed)
+        scan = ScopeScan(self._cube, self._places[seen], failures[seen], attempts[seen], allowed=self._allowed)
         return frozenset(self._scope(one) for one in scan.explain())
 
     def _scope(self, one: Explanation) -> Scope:
@@ -46,9 +46,9 @@ class Ours:
         return frozenset(values.items())
 
 
-def _path(cell: int) -> Path:
+def _path(cell: int) -> AttemptPath:
     value = {name: str(int(values[cell])) for name, values in VALUES.items()}
-    return Path(
+    return AttemptPath(
         host="0",
         observer_zone="0",
         endpoint=value["endpoint"],

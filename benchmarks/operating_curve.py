@@ -17,8 +17,16 @@ from numpy.typing import NDArray
 
 from benchmarks.figures import Result
 from cfa.config.policy import SECONDS_PER_YEAR
-from cfa.statistics.evidence import Evidence
-from cfa.statistics.impact import Course, Weight, budget_burned, budget_foreseen, decide, failing_run, worst_stretch
+from cfa.statistics.evidence import SequentialTest
+from cfa.statistics.impact import (
+    FailureTrend,
+    SeverityInputs,
+    budget_burned,
+    decide_severity,
+    latest_failure_run,
+    max_failures_in_burst,
+    projected_budget_burn,
+)
 
 HOSTS = 3
 NODES = 10_000
@@ -111,10 +119,10 @@ class Ours:
 
     def __init__(self, streams: list[Stream], p0: float) -> None:
         self.p0, self.streams = p0, streams
-        self.evidence = Evidence()
+        self.evidence = SequentialTest()
         self.evidence.reserve([p0] * len(streams))
         for host in range(HOSTS):
-            self.evidence.host(str(host))
+            self.evidence.host_index(str(host))
         width = max(len(s.at) for s in streams)
         self.probe = np.full((len(streams), width), -1, np.int64)
         for row, s in enumerate(streams):
@@ -131,7 +139,7 @@ class Ours:
         counts = np.zeros((len(self.streams), 2), np.int64)
         counts[:, 0] = seconds
         for host in range(HOSTS):
-            self.evidence.successes(counts, host, -1.0)
+            self.evidence.add_successes(counts, host, -1.0)
 
     def run(self, *, until_all_paged: bool) -> None:
         """All failures; or as many as the strictest setting needs."""
@@ -145,11 +153,11 @@ class Ours:
         for host in range(HOSTS):
             counts = np.zeros((len(self.streams), 2), np.int64)
             counts[rows, 0] = (probe - 1 - host) // HOSTS - (self.last[rows] - host) // HOSTS
-            self.evidence.successes(counts, host, 0.0)
+            self.evidence.add_successes(counts, host, 0.0)
         self.last[rows] = probe
         for host in range(HOSTS):
             of_host = rows[probe % HOSTS == host]
-            self.evidence.failures(of_host.astype(np.int32), 0, host, 1, self.last[of_host] / HOSTS)
+            self.evidence.add_failures(of_host.astype(np.int32), 0, host, 1, self.last[of_host] / HOSTS)
         log_m = self.evidence.log_evidence()[:, 0]
         self.told &= log_m >= (self.thresholds - log(100))[:, None]
         wanted = (log_m >= self.thresholds[:, None]) & ~self.told
@@ -163,27 +171,27 @@ class Ours:
     def _is_material(self, row: int, k: int, log_m: float) -> bool:
         at = self.probe[row, max(0, k - 600) : k + 1] / HOSTS
         now, recent = at[-1], at[at > at[-1] - 180.0]
-        since, bad, good = self.evidence.change(row, 0)
+        since, bad, good = self.evidence.change_point(row, 0)
         seconds = np.arange(np.floor(now) - 180.0, np.floor(now) + 1)
         bads = np.bincount((np.floor(recent) - seconds[0]).astype(np.int64), minlength=len(seconds)).astype(np.int32)
         goods = np.where(seconds >= 0, HOSTS - bads, 0).astype(np.int32)
         seen = seconds >= min(0.0, since)
-        course = Course(
+        course = FailureTrend(
             failures=bad,
             attempts=bad + good,
             tail=0,
-            worst=worst_stretch(recent, np.ones(len(recent), np.int32)),
+            worst=max_failures_in_burst(recent, np.ones(len(recent), np.int32)),
             seconds=now - since,
         )
-        decision = decide(
-            Weight(
+        decision = decide_severity(
+            SeverityInputs(
                 kind="zone_endpoint",
                 log_evidence=log_m,
                 log_threshold=0.0,
-                run=failing_run(seconds[seen], goods[seen], bads[seen], now),
+                run=latest_failure_run(seconds[seen], goods[seen], bads[seen], now),
                 span=now - since,
                 burned=budget_burned(bad, bad + good, self.p0, float(HOSTS)),
-                foreseen=budget_foreseen(course, self.p0),
+                foreseen=projected_budget_burn(course, self.p0),
             )
         )
         return decision.severity == "page"

@@ -14,8 +14,8 @@ from canary.schedule.extra_probes import CloseWatch
 from canary.schedule.plan import Cell
 from cfa.config import CfaConfig
 from cfa.config.policy import SECONDS_PER_YEAR
-from cfa.engine.evaluator import Judgement
-from collector.api.confirmation_requests import Board
+from cfa.engine.evaluator import Evaluator
+from collector.api.confirmation_requests import ConfirmationBoard
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
@@ -55,9 +55,9 @@ class Region:
     ) -> None:
         self._rng = np.random.default_rng([seed, round(share * 100), round(cadence * 10)])
         self._share, self._cadence = share, cadence
-        self._board = Board(ASKS_PER_MINUTE if burst else 0, 0)
+        self._board = ConfirmationBoard(ASKS_PER_MINUTE if burst else 0, 0)
         settings = {"false_pages_per_year": 1.0, "objectives": {"default": objective}}
-        self._judgement = Judgement(CfaConfig.model_validate(settings))
+        self._judgement = Evaluator(CfaConfig.model_validate(settings))
         # One region of a large fleet: the threshold is that of 10,000 nodes with one probe a second each.
         self._judgement.intake.evidence.updates_per_year = lambda: FLEET_UPDATES_PER_SECOND * SECONDS_PER_YEAR  # type: ignore[method-assign]
         self._due: list[tuple[float, int, str, Any]] = []
@@ -119,7 +119,7 @@ class Region:
         reading = Reading(series=series, at=int(START + asked), counts={Outcome.SERVER_FAULT: 1}, failures=(failure,))
         self._step(at, series.zone, (reading,))
         batch = Batch(host=series.host, zone=series.zone, boot="b", sequence=1, sent_at=START + at, readings=(reading,))
-        for ask in self._board.hear(batch, START + at):
+        for ask in self._board.create_requests(batch, START + at):
             self.asks += 1
             for watch in self._watches.values():
                 watch.failed(CELLS[ask.endpoint], series.router_zone, at)

@@ -15,13 +15,13 @@ import numpy as np
 from benchmarks.figures import Result
 from cfa.config import CfaConfig
 from cfa.config.report import FORMATS, ReportConfig
-from cfa.reports.job_process import in_child
+from cfa.reports.job_process import run_in_child
 from cfa.reports.period import Period
 from collector import process
-from collector.bulk.admission import Limits
-from collector.bulk.dictionary import DIMENSIONS, keys_of
+from collector.bulk.admission import AdmissionLimits
+from collector.bulk.counts import IntervalCounts
+from collector.bulk.dictionary import DIMENSIONS, make_keys
 from collector.bulk.store import CounterStore
-from collector.bulk.tally import Tally
 from collector.config import CollectorConfig
 
 TABLES = 100_000
@@ -30,17 +30,17 @@ SHAPE = {"vantage": "customer", "host": "lb", "zone": "az1", "operation": "write
 
 def write(folder: Path, week: Period, tables: int) -> None:
     """A week of counters, sealed by the collector's own code; ``truth.npy`` gets each table's requests and failures."""
-    store, dice = CounterStore(folder / "counters", Limits()), np.random.default_rng(5)
+    store, dice = CounterStore(folder / "counters", AdmissionLimits()), np.random.default_rng(5)
     names = store.admission.dictionary
     shape = names.shapes.intern([tuple(SHAPE.get(name) for name in DIMENSIONS)])
-    names.register(keys_of(np.array(names.tables.intern(f"table-{n:06}" for n in range(tables))), np.array(shape)))
+    names.register(make_keys(np.array(names.tables.intern(f"table-{n:06}" for n in range(tables))), np.array(shape)))
     load, truth = dice.integers(20, 2000, tables), np.zeros((2, tables), dtype=np.int64)
     for start in week.starts_until(week.end):
         good, bad = load + dice.integers(0, 8, tables), np.zeros(tables, dtype=np.int64)
         bad[dice.integers(0, tables, tables // 1000 + 1)] = dice.integers(1, 20)
-        store.seal(start, Tally({"success": good, "server_fault": bad}), 0)
+        store.seal(start, IntervalCounts({"success": good, "server_fault": bad}), 0)
         truth += [good + bad, bad]
-    store.write(store.keep(forget_before=0))
+    store.write_checkpoint(store.begin_checkpoint(forget_before=0))
     store.close()
     np.save(folder / "truth.npy", truth)
 
@@ -54,7 +54,7 @@ async def measure(folder: Path, week: Period) -> dict[str, float]:
     await asyncio.wait_for(ready.wait(), 120)
     config = CfaConfig(collector=url, counters_feed=url, report=ReportConfig(formats=FORMATS))
     before = os.times()
-    await in_child("publish", config, week, [], time.time(), folder / week.name)
+    await run_in_child("publish", config, week, [], time.time(), folder / week.name)
     after = os.times()
     collector.cancel()
     await asyncio.gather(collector, return_exceptions=True)

@@ -13,13 +13,13 @@ from pathlib import Path
 import numpy as np
 
 from benchmarks.bulk_frames import BOOT, HOST, OPERATIONS, ZONE, table
-from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.incidents import TableIncidents
 from cfa.detectors.counters.policy import SEGMENTS, TICK_SECONDS
 from cfa.statistics.objective import Objective
-from collector.bulk.admission import Limits
+from collector.bulk.admission import AdmissionLimits
 from collector.bulk.store import CounterStore
-from collector.queries.counters import names_page
+from collector.queries.counters import encode_series_page
 from fivenines_core.wire.column_batch import Counts, Increments, decode, decode_told, encode, encode_names, sections_of
 
 NAMES_AT_ONCE = 50_000
@@ -80,7 +80,7 @@ class Load:
         return found
 
 
-def fill(fleet: Fleet, load: Load, now: int) -> None:
+def fill(fleet: CounterSet, load: Load, now: int) -> None:
     """Thirty days of history, one part a slot."""
     rings = fleet.tables.rings
     rings.advance(now)
@@ -109,12 +109,12 @@ def fill(fleet: Fleet, load: Load, now: int) -> None:
 def main() -> None:
     """Measure and print."""
     tables, ticks, folder = int(sys.argv[1]), int(sys.argv[2]), Path(sys.argv[3])
-    load, store = Load(tables), CounterStore(folder, Limits())
-    fleet, incidents = Fleet(Objective(0.9999, {}), 1.0), TableIncidents("local")
+    load, store = Load(tables), CounterStore(folder, AdmissionLimits())
+    fleet, incidents = CounterSet(Objective(0.9999, {}), 1.0), TableIncidents("local")
     for first in range(0, load.series, NAMES_AT_ONCE):
         store.apply([load.names(first)], at=float(BEGIN))
-    while fleet.roster.series < load.series:
-        fleet.learn(decode(names_page(store, fleet.roster.series, 65_536)))
+    while fleet.table_index.series < load.series:
+        fleet.add_series(decode(encode_series_page(store, fleet.table_index.series, 65_536)))
     fill(fleet, load, BEGIN)
     used: dict[str, list[float]] = {name: [] for name in ("collector", "feed", "judging", "tick")}
     sent, cursor, hot = 0, 0, 0
@@ -129,9 +129,9 @@ def main() -> None:
         taken = time.process_time()
         while data := store.log.read(cursor, FEED_BYTES):
             for told, increments in decode_told(data):
-                if fleet.due(told.received_at):
+                if fleet.is_tick_due(told.received_at):
                     raise AssertionError("the tick is called below")
-                fleet.count(told, increments)
+                fleet.ingest(told, increments)
                 cursor = told.cursor
         counted = time.process_time()
         tick = fleet.tick(float(at + TICK_SECONDS))

@@ -20,12 +20,12 @@ from benchmarks.figures import Result
 from cfa.config.destinations import Destination
 from cfa.delivery.time_to_page import summary
 from cluster.faults.fault import Fault
-from fivenines.clients.alarm_engine import JudgementClient
+from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.config import Config
-from fivenines.drills.watch import until_calm
+from fivenines.drills.watch import wait_until_steady
 from fivenines.embedded.fault_control import FaultControl
-from fivenines.embedded.stack import running
-from fivenines.embedded.zone_states import ZoneStates, admin_headers
+from fivenines.embedded.stack import running_stack
+from fivenines.embedded.zone_states import ZoneAdminClient, admin_headers
 
 RUNS = int(os.environ.get("BENCH_RUNS", "20"))
 PATIENCE_SECONDS = 30.0
@@ -74,7 +74,7 @@ async def _listen(receiver: Receiver) -> tuple[web.AppRunner, int]:
     return runner, runner.addresses[0][1]
 
 
-async def _one(name: str, faults: FaultControl, judgement: JudgementClient, receiver: Receiver) -> Run:
+async def _one(name: str, faults: FaultControl, judgement: AlarmEngineClient, receiver: Receiver) -> Run:
     while not receiver.arrived.empty():
         receiver.arrived.get_nowait()
     added = await faults.add(Fault.model_validate(FAULTS[name]), None)
@@ -97,11 +97,11 @@ async def _all(folder: Path) -> list[Run]:
     webhook = Destination(kind="webhook", url=f"http://127.0.0.1:{port}/")
     config = base.model_copy(update={"cfa": base.cfa.model_copy(update={"destinations": (webhook,)})})
     try:
-        async with running(config, lambda _line: None) as stack:
-            judgement = JudgementClient(stack.state()["cfa"])
-            zones = ZoneStates(stack.topology, admin_headers(stack.config))
+        async with running_stack(config, lambda _line: None) as stack:
+            judgement = AlarmEngineClient(stack.state()["cfa"])
+            zones = ZoneAdminClient(stack.topology, admin_headers(stack.config))
             for number in range(RUNS):
-                await until_calm(zones, judgement, lambda _line: None)
+                await wait_until_steady(zones, judgement, lambda _line: None)
                 name = list(FAULTS)[number % len(FAULTS)]
                 runs.append(await _one(name, stack.faults, judgement, receiver))
                 print(f"  {number + 1}/{RUNS} {name}: {runs[-1].whole:.2f} s", flush=True)

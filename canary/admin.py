@@ -12,15 +12,15 @@ from pydantic import ValidationError
 from canary.client.faults import Fault, Installation
 from canary.config import CanaryConfig
 from canary.reporting.metrics import Metrics
-from fivenines_core.io.access import Access, Token
-from fivenines_core.io.listener import Options, listening
-from fivenines_core.io.responses import Refused
+from fivenines_core.io.access import AccessPolicy, Token
+from fivenines_core.io.listener import ListenerOptions, listening
+from fivenines_core.io.responses import RequestRejected
 
 MAX_BODY_BYTES = 64 * 1024
 MAX_FAULTS = 1000
 
 
-class Admin:
+class AdminServer:
     """Serves the supervisor, Prometheus and the other zones' canaries."""
 
     def __init__(
@@ -29,7 +29,7 @@ class Admin:
         hosts: frozenset[str],
         metrics: Metrics,
         config: CanaryConfig,
-        missing: Callable[[], str | None],
+        not_ready_reason: Callable[[], str | None],
     ) -> None:
         self._faults = faults
         self._hosts = hosts
@@ -38,10 +38,10 @@ class Admin:
             Token("canary.admin_token_file", config.admin_token_file),
             Token("canary.read_token_file", config.read_token_file),
         )
-        self._access = Access(admin, read, public=("/ready", "/echo"))
+        self._access = AccessPolicy(admin, read, public=("/ready", "/echo"))
         self._access.load()
-        self._fault_access = Access(admin, admin if admin.file else read)
-        self._missing = missing
+        self._fault_access = AccessPolicy(admin, admin if admin.file else read)
+        self._not_ready_reason = not_ready_reason
 
     async def run(self, host: str, port: int, started: Callable[[], None]) -> None:
         """Serve until cancelled."""
@@ -52,7 +52,7 @@ class Admin:
         app.router.add_get("/faults", self._list)
         app.router.add_post("/faults", self._install)
         app.router.add_delete("/faults/{id}", self._remove)
-        options = Options(on_dropped=lambda reason: self._metrics.refused.labels(reason).inc())
+        options = ListenerOptions(on_dropped=lambda reason: self._metrics.refused.labels(reason).inc())
         async with listening(app, host, port, options):
             started()
             await asyncio.get_running_loop().create_future()
@@ -62,18 +62,18 @@ class Admin:
         try:
             (self._fault_access if request.path.startswith("/faults") else self._access).check(request)
             return await handler(request)
-        except Refused:
+        except RequestRejected:
             self._metrics.refused.labels("no_token").inc()
             raise
         except web.HTTPException as error:
-            return self._refuse(error.status, f"http_{error.status}", error.reason)
+            return self._reject(error.status, f"http_{error.status}", error.reason)
 
-    def _refuse(self, status: int, reason: str, text: str) -> web.Response:
+    def _reject(self, status: int, reason: str, text: str) -> web.Response:
         self._metrics.refused.labels(reason).inc()
         return web.json_response({"error": text}, status=status)
 
     async def _ready(self, _: web.Request) -> web.Response:
-        reason = self._missing()
+        reason = self._not_ready_reason()
         return web.json_response({"ready": reason is None, "reason": reason}, status=503 if reason else 200)
 
     async def _show_metrics(self, _: web.Request) -> web.Response:
@@ -92,17 +92,17 @@ class Admin:
             wanted = Installation.model_validate_json(await request.read())
         except ValidationError as error:
             problems = "; ".join(f"{'.'.join(map(str, e['loc']))}: {e['msg']}" for e in error.errors())
-            return self._refuse(400, "malformed", problems)
+            return self._reject(400, "malformed", problems)
         fault = wanted.fault
         if fault.canary is not None and fault.canary not in self._hosts:
             known_hosts = ", ".join(sorted(self._hosts))
-            return self._refuse(422, "unknown_host", f"{fault.canary} does not live here; here live {known_hosts}")
+            return self._reject(422, "unknown_host", f"{fault.canary} does not live here; here live {known_hosts}")
         if len(self._faults) >= MAX_FAULTS:
-            return self._refuse(422, "too_many_faults", f"{MAX_FAULTS} faults are in force already")
+            return self._reject(422, "too_many_faults", f"{MAX_FAULTS} faults are in force already")
         self._faults[wanted.id] = fault
         return web.json_response({"in_force_at": time.time()})
 
     async def _remove(self, request: web.Request) -> web.Response:
         if self._faults.pop(request.match_info["id"], None) is None:
-            return self._refuse(404, "no_such_fault", "no such fault")
+            return self._reject(404, "no_such_fault", "no such fault")
         return web.json_response({"removed": request.match_info["id"]})

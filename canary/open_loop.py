@@ -45,21 +45,21 @@ class OpenLoop(Generic[P]):
             return
         loop = asyncio.get_running_loop()
         over: asyncio.Future[None] = loop.create_future()
-        self._turn(loop, over)
+        self._run_due(loop, over)
         try:
             await over
         finally:
             if self._timer is not None:
                 self._timer.cancel()
 
-    def _turn(self, loop: asyncio.AbstractEventLoop, over: "asyncio.Future[None]") -> None:
+    def _run_due(self, loop: asyncio.AbstractEventLoop, over: "asyncio.Future[None]") -> None:
         """Start the due probes and set the timer for the next. A callback costs half as much as a sleeping task."""
         if over.done():  # cancelled just now, when this callback was already due
             return
         ready, now = self._ready, monotonic()
         try:
             if not ready:
-                self._look_ahead(now)
+                self._prepare_upcoming(now)
             while ready and ready[0][0] <= now:
                 self._start(ready.popleft()[1])
                 now = monotonic()
@@ -68,9 +68,9 @@ class OpenLoop(Generic[P]):
             over.set_exception(error)
             return
         # uvloop rounds timers to milliseconds. Add half of one, or it wakes early and spins.
-        self._timer = loop.call_later(max(0.0, next_at - now) + 0.0005, self._turn, loop, over)
+        self._timer = loop.call_later(max(0.0, next_at - now) + 0.0005, self._run_due, loop, over)
 
-    def _look_ahead(self, now: float) -> None:
+    def _prepare_upcoming(self, now: float) -> None:
         ticks: list[Tick] = []
         for schedule in self._schedules:
             step = schedule.step(now, AHEAD_SECONDS)

@@ -13,28 +13,28 @@ from typing import Any
 
 from prometheus_client import CollectorRegistry
 
-from canary.admin import Admin
-from canary.client.attempt import Asker, tls_context
+from canary.admin import AdminServer
+from canary.client.attempt import HttpClient, tls_context
 from canary.client.clock import Clock
 from canary.client.faults import Component, Fault
 from canary.client.network import Network
-from canary.client.path import Map
-from canary.client.pool import Pool
+from canary.client.path import PathMap
+from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.config import CanaryConfig
 from canary.config.tables import tables
-from canary.kinds.checks import Checks
-from canary.kinds.dynamodb.history import History
-from canary.kinds.dynamodb.host_parts import HostParts
+from canary.kinds.checks import CheckRunner
+from canary.kinds.dynamodb.history import WriteHistory
+from canary.kinds.dynamodb.host_parts import HostComponents
 from canary.kinds.dynamodb.replication_lag import exchange_heartbeats
 from canary.kinds.dynamodb.sdk_stream import SdkStream
 from canary.kinds.dynamodb.store import open_store, renewed_secret
-from canary.reporting.choice import Secret, Way, confirmation_sources, way_of
 from canary.reporting.confirmation_requests import ConfirmationSource
+from canary.reporting.counts import ResultCounts
 from canary.reporting.metrics import Metrics
 from canary.reporting.recorder import Recorder
 from canary.reporting.reporter import Reporter
-from canary.reporting.tally import Tally
+from canary.reporting.transport_setup import ResultTransport, Secret, build_result_transport, confirmation_sources
 from canary.schedule.extra_probes import CloseWatch, Confirmer, Quarantine
 from canary.schedule.plan import Host, cells, hosts
 from canary.schedule.rechecks import Rechecks
@@ -52,9 +52,9 @@ class Ports:
     ``serve`` runs the admin HTTP server, and ``faults`` holds the active faults.
     """
 
-    way: Callable[[CanaryConfig, Host, str, Secret], Way] = way_of
+    way: Callable[[CanaryConfig, Host, str, Secret], ResultTransport] = build_result_transport
     confirmations: Callable[[CanaryConfig, Secret], Sequence[ConfirmationSource]] = confirmation_sources
-    serve: Callable[[Admin, str, int, Callable[[], None]], Coroutine[Any, Any, None]] = Admin.run
+    serve: Callable[[AdminServer, str, int, Callable[[], None]], Coroutine[Any, Any, None]] = AdminServer.run
     faults: dict[str, Fault] = field(default_factory=dict)
 
 
@@ -93,31 +93,32 @@ class Process:
         self._zone = zone
         self._ports = ports
         self._loopback, self._loopback_port = loopback
-        self._everyone = hosts(config)
+        self._all_hosts = hosts(config)
         self._faults = ports.faults
-        self._paths = Map(config)
+        self._paths = PathMap(config)
         self._metrics = Metrics(CollectorRegistry())
         self._ticker = LagTicker()
         _secret(config, "secret_access_key_file")  # report a missing file even if no endpoint needs it
-        clients: list[Asker] = []
+        clients: list[HttpClient] = []
         """The clients of all hosts, any of which may be used to discover partition keys."""
         self._stores = tuple(open_store(table, config, clients) for table in tables(config))
-        self._hosts = [self._host(host) for host in self._everyone if host.zone == zone]
+        self._hosts = [self._build_host(host) for host in self._all_hosts if host.zone == zone]
         self._checks = {
-            parts.host.name: Checks(config.checks, parts.host, parts.network, parts.resolver) for parts in self._hosts
+            parts.host.name: CheckRunner(config.checks, parts.host, parts.network, parts.resolver)
+            for parts in self._hosts
         }
         clients += [parts.asker for parts in self._hosts]
-        self._metrics.show_asks([parts.confirmer.counts for parts in self._hosts])
+        self._metrics.export_confirmation_counts([parts.confirmer.counts for parts in self._hosts])
 
-    def _host(self, host: Host) -> HostParts:
+    def _build_host(self, host: Host) -> HostComponents:
         config = self._config
         boot = f"{int(time.time() * 1000):x}-{random.getrandbits(32):08x}"
         network = Network(Component(host.name, host.zone, "canary"), self._faults, self._paths, boot)
-        resolver, pool, counts = Resolver(config.resolver, config.domain_resolvers), Pool(), Tally()
+        resolver, pool, counts = Resolver(config.resolver, config.domain_resolvers), ConnectionPool(), ResultCounts()
         clock = Clock(lambda: network.skew_seconds)
         transport = self._ports.way(config, host, boot, _secret(config, "collector_token_file"))
-        reporter, selfcheck = self._reporting(host, network, clock, counts, transport)
-        history = History(
+        reporter, selfcheck = self._build_reporting(host, network, clock, counts, transport)
+        history = WriteHistory(
             boot,
             first_version=int(time.time() * 1000),
             began=time.monotonic(),
@@ -127,20 +128,20 @@ class Process:
             host,
             clock=clock,
             paths=self._paths,
-            tally=counts,
+            counts=counts,
             ticker=self._ticker,
             metrics=self._metrics,
             selfcheck=selfcheck,
-            hurry=reporter.hurry,
+            flush_now=reporter.flush_now,
         )
-        return HostParts(
+        return HostComponents(
             config=config,
             host=host,
-            everyone=self._everyone,
+            everyone=self._all_hosts,
             history=history,
             resolver=resolver,
             pool=pool,
-            asker=Asker(resolver, network, pool, tls_context(str(config.ca_file) if config.ca_file else None)),
+            asker=HttpClient(resolver, network, pool, tls_context(str(config.ca_file) if config.ca_file else None)),
             clock=clock,
             stores=self._stores,
             network=network,
@@ -148,7 +149,7 @@ class Process:
             quarantine=Quarantine(config.extra_probes_per_second),
             confirmer=Confirmer(host.zone, cells(config), config.confirm_probes_per_minute),
             close_watch=CloseWatch(config.close_probes_per_second),
-            rechecks=_rechecks(config),
+            rechecks=_build_rechecks(config),
             confirmations=self._ports.confirmations(config, _secret(config, "collector_token_file")),
             way=transport,
             reporter=reporter,
@@ -156,16 +157,16 @@ class Process:
             metrics=self._metrics,
         )
 
-    def _reporting(
-        self, host: Host, network: Network, clock: Clock, tally: Tally, way: Way
+    def _build_reporting(
+        self, host: Host, network: Network, clock: Clock, counts: ResultCounts, transport: ResultTransport
     ) -> tuple[Reporter, SelfCheckRunner]:
         """Build the host's reporter and self-check, which depend on each other."""
         config = self._config
         selfcheck: SelfCheckRunner
         reporter = Reporter(
-            tally,
-            way.spool,
-            way.transports,
+            counts,
+            transport.spool,
+            transport.transports,
             clock,
             lambda: selfcheck.health(),  # noqa: PLW0108 - the self-check is made after its reporter
         )
@@ -177,7 +178,7 @@ class Process:
             ticker=self._ticker,
             loopback_port=self._loopback_port,
             echoes=config.echoes(host.zone),
-            on_change=reporter.hurry,
+            on_change=reporter.flush_now,
             peers=config.peers,
         )
         return reporter, selfcheck
@@ -185,7 +186,7 @@ class Process:
     async def run(self, ready: asyncio.Event) -> None:
         """Run the admin server and all hosts' tasks until cancelled."""
         names = frozenset(parts.host.name for parts in self._hosts)
-        admin = Admin(self._faults, names, self._metrics, self._config, self._missing)
+        admin = AdminServer(self._faults, names, self._metrics, self._config, self._not_ready_reason)
         listening = asyncio.Event()
         async with asyncio.TaskGroup() as group:
             host, port = self._config.admin_host, self._config.admin_port(self._zone)
@@ -198,17 +199,17 @@ class Process:
                 if store.table.other_regions:
                     group.create_task(exchange_heartbeats(self._hosts[0], store))
                 if store.credentials is not None:
-                    group.create_task(store.credentials.keep(store.signer))
+                    group.create_task(store.credentials.keep_updated(store.signer))
             group.create_task(SdkStream(self._hosts[0], seed=random.getrandbits(64)).run())
             for parts in self._hosts:
                 group.create_task(parts.selfcheck.run())
                 group.create_task(parts.reporter.run())
                 group.create_task(Worker(parts, self._checks[parts.host.name]).run())
             group.create_task(self._report_absence())
-            group.create_task(self._gauge())
-            group.create_task(self._announce(ready))
+            group.create_task(self._update_gauges())
+            group.create_task(self._signal_ready(ready))
 
-    def _missing(self) -> str | None:
+    def _not_ready_reason(self) -> str | None:
         """Return the reason that the process is not ready yet, or None if it is."""
         unknown = [f"{s.table.label}: {s.keys.problem}" for s in self._stores if not s.keys.found.is_set()]
         if unknown:
@@ -221,9 +222,9 @@ class Process:
         for store in self._stores:
             await store.keys.planned.wait()
         for parts in self._hosts:
-            parts.way.report_absence(self._config, parts.host, len(self._everyone), parts.clock.wall())
+            parts.way.report_absence(self._config, parts.host, len(self._all_hosts), parts.clock.wall())
 
-    async def _announce(self, ready: asyncio.Event) -> None:
+    async def _signal_ready(self, ready: asyncio.Event) -> None:
         for store in self._stores:
             await store.keys.found.wait()
         for parts in self._hosts:
@@ -231,7 +232,7 @@ class Process:
         logger.info("%s is ready", self._zone)
         ready.set()
 
-    async def _gauge(self) -> None:
+    async def _update_gauges(self) -> None:
         """Update the Prometheus gauges every second."""
         while True:
             for parts in self._hosts:
@@ -258,7 +259,7 @@ class Process:
             parts.resolver.close()
 
 
-def _rechecks(config: CanaryConfig) -> Rechecks:
+def _build_rechecks(config: CanaryConfig) -> Rechecks:
     deadlines = {check.name: check.deadline_seconds or config.deadline_seconds for check in config.checks}
     return Rechecks(deadlines, config.close_probes_per_second)
 

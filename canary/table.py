@@ -8,26 +8,26 @@ from typing import Any
 
 import msgspec
 
-from canary.client.attempt import Asker, Request, tls_context
-from canary.client.classify import SUCCESS, answered, error_type
+from canary.client.attempt import AttemptRequest, HttpClient, tls_context
+from canary.client.classify import SUCCESS, classify_response, error_type
 from canary.client.credentials import NoCredentials, SdkCredentials
 from canary.client.faults import Component
 from canary.client.network import Network
-from canary.client.path import Map
-from canary.client.pool import Pool
+from canary.client.path import PathMap
+from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.client.signature import Signer
 from canary.config import CanaryConfig
 from canary.config.tables import Table
 from canary.kinds.dynamodb import requests
-from canary.kinds.dynamodb.requests import Question
+from canary.kinds.dynamodb.requests import UnsignedRequest
 from canary.kinds.dynamodb.store import signer_of
 from fivenines_core.wire.observation import Connection
 from fivenines_core.wire.own_faults import OWN_FAULTS
 
-ANSWER_SECONDS = 30.0
+REQUEST_TIMEOUT_SECONDS = 30.0
 """Generous, because some stores take many seconds for a schema change."""
-LOOK_SECONDS = 1.0
+POLL_SECONDS = 1.0
 
 # "Actions, resources, and condition keys for Amazon DynamoDB" (Service Authorization Reference). A transaction needs
 # the permissions of the operations in it.
@@ -71,9 +71,9 @@ class TableMaker:
 
     def __init__(self, table: Table, config: CanaryConfig, profile: str | None = None) -> None:
         self._table = table
-        self._resolver, self._pool = Resolver(config.resolver, config.domain_resolvers), Pool()
-        network = Network(Component("table", "", "canary"), {}, Map(config))
-        self._asker = Asker(
+        self._resolver, self._pool = Resolver(config.resolver, config.domain_resolvers), ConnectionPool()
+        network = Network(Component("table", "", "canary"), {}, PathMap(config))
+        self._client = HttpClient(
             self._resolver, network, self._pool, tls_context(str(config.ca_file) if config.ca_file else None)
         )
         if profile is None:
@@ -85,12 +85,12 @@ class TableMaker:
         """Create the table and wait until it is active. Return (is new, ARN). Raises :class:`TableFailed`."""
         async with self._with_key():
             is_new = await self._create()
-            return is_new, await self._until_active(monotonic() + seconds)
+            return is_new, await self._wait_until_active(monotonic() + seconds)
 
-    async def look(self) -> None:
+    async def verify(self) -> None:
         """Check the table once. Raises :class:`TableFailed` if it is missing, inactive, unreachable or wrongly keyed."""
         async with self._with_key():
-            await self._until_active(monotonic())
+            await self._wait_until_active(monotonic())
 
     @contextlib.asynccontextmanager
     async def _with_key(self) -> AsyncIterator[None]:
@@ -105,12 +105,14 @@ class TableMaker:
             self._resolver.close()
 
     async def _create(self) -> bool:
-        name, _ = await self._ask(requests.create_table(self._table.name), but="ResourceInUseException")
+        name, _ = await self._send(requests.create_table(self._table.name), tolerated="ResourceInUseException")
         return not name
 
-    async def _until_active(self, deadline: float) -> str | None:
+    async def _wait_until_active(self, deadline: float) -> str | None:
         while True:
-            name, body = await self._ask(requests.describe_table(self._table.name), but="ResourceNotFoundException")
+            name, body = await self._send(
+                requests.describe_table(self._table.name), tolerated="ResourceNotFoundException"
+            )
             description = {} if name else msgspec.json.decode(body)["Table"]
             if description.get("TableStatus") == "ACTIVE":
                 self._check_keys(description)
@@ -119,29 +121,31 @@ class TableMaker:
                 raise TableFailed(
                     f"the table is {description.get('TableStatus', 'not there')}; `fivenines canary table` creates it and waits"
                 )
-            await asyncio.sleep(LOOK_SECONDS)
+            await asyncio.sleep(POLL_SECONDS)
 
-    def _check_keys(self, found: dict[str, Any]) -> None:
+    def _check_keys(self, description: dict[str, Any]) -> None:
         types = {
             attribute["AttributeName"]: attribute["AttributeType"]
-            for attribute in found.get("AttributeDefinitions", ())
+            for attribute in description.get("AttributeDefinitions", ())
         }
-        keys = [(key["AttributeName"], types.get(key["AttributeName"])) for key in found.get("KeySchema", ())]
+        keys = [(key["AttributeName"], types.get(key["AttributeName"])) for key in description.get("KeySchema", ())]
         if keys != [("pk", "S"), ("sk", "S")]:
             key_list = ", ".join(f"{name} ({kind})" for name, kind in keys)
             raise TableFailed(f"there is such a table with other keys: {key_list}; canaries need a table of their own")
 
-    async def _ask(self, request: Question, but: str) -> tuple[str, bytes]:
+    async def _send(self, request: UnsignedRequest, tolerated: str) -> tuple[str, bytes]:
         """Send a request, and return ("", body), or (error type, body) for the one tolerated error."""
         endpoint, signer = self._table.endpoints[0], self._signer
         build = lambda host: requests.request(request, host, signer, time(), call_id="table")  # noqa: E731
-        trace = await self._asker.attempt(Request(endpoint, Connection.FRESH, 0, build, monotonic() + ANSWER_SECONDS))
+        trace = await self._client.attempt(
+            AttemptRequest(endpoint, Connection.FRESH, 0, build, monotonic() + REQUEST_TIMEOUT_SECONDS)
+        )
         if trace.verdict is not None:
             raise TableFailed(
                 f"{endpoint.host} is not reached: {trace.verdict.reason} {trace.verdict.detail or ''}".strip()
             )
-        verdict, (name, _) = answered(trace.status or 0, trace.headers, trace.body), error_type(trace.body)
-        if verdict is SUCCESS or name == but:
+        verdict, (name, _) = classify_response(trace.status or 0, trace.headers, trace.body), error_type(trace.body)
+        if verdict is SUCCESS or name == tolerated:
             return ("" if verdict is SUCCESS else name), trace.body
         message = OWN_FAULTS.get(verdict.reason, "the store refuses")
         if verdict.reason == "permission_missing" and request.target == "CreateTable":

@@ -10,73 +10,76 @@ from collections.abc import Callable, Container, Coroutine
 from time import monotonic
 from typing import Any
 
-from canary.kinds.checks import Checks
-from canary.kinds.dynamodb.host_parts import HostParts
+from canary.kinds.checks import CheckRunner
+from canary.kinds.dynamodb.host_parts import HostComponents
 from canary.kinds.dynamodb.old_items import remove_old_items
-from canary.kinds.dynamodb.store import Store
-from canary.kinds.dynamodb.table_probes import StoreProbes
+from canary.kinds.dynamodb.store import ProbedTable
+from canary.kinds.dynamodb.table_probes import TableProber
 from canary.open_loop import OpenLoop
-from canary.reporting.recorder import Seen
+from canary.reporting.recorder import ProbeResult
 from canary.schedule.extra_probes import CloseWatch, Confirmation
 from canary.schedule.plan import groups, phases
 from canary.schedule.rechecks import Rechecks
 from canary.schedule.schedule import Missed, Schedule, Tick
-from fivenines_core.wire.confirmation import Ask
+from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Level, OperationClass
 
 logger = logging.getLogger("canary")
 
 REFRESH_SECONDS = 10.0
-QUARANTINE_LOOK_SECONDS = 0.25
-CLOSE_LOOK_SECONDS = 0.1
+QUARANTINE_POLL_SECONDS = 0.25
+WATCH_POLL_SECONDS = 0.1
 Spawn = Callable[[Coroutine[Any, Any, None]], object]
 
 
 class Worker:
     """Runs all probe loops of one canary host."""
 
-    def __init__(self, parts: HostParts, runner: Checks) -> None:
+    def __init__(self, parts: HostComponents, runner: CheckRunner) -> None:
         self._parts = parts
         self._runner = runner
         self._checks = {check.name: check for check in parts.config.checks}
-        self._ill = asyncio.Event()
-        self._suspicious = asyncio.Event()
-        self._failing = asyncio.Event()
+        self._quarantine_wakeup = asyncio.Event()
+        self._close_watch_wakeup = asyncio.Event()
+        self._recheck_wakeup = asyncio.Event()
         self._extra_number = itertools.count()
-        self._probes: dict[str, StoreProbes] = {}
+        self._probes: dict[str, TableProber] = {}
         """Table probes by endpoint name, added once the table has partition keys to probe."""
 
     async def run(self) -> None:
         """Run until cancelled, which also ends probes in flight. Checks start at once, table probes once keys exist."""
         async with asyncio.TaskGroup() as group:
-            group.create_task(self._ask_checks(group.create_task))
-            group.create_task(self._look_again(self._parts.rechecks, self._failing, group.create_task))
+            group.create_task(self._run_checks(group.create_task))
+            group.create_task(self._run_watch(self._parts.rechecks, self._recheck_wakeup, group.create_task))
             for source in self._parts.confirmations:
-                group.create_task(source.run(lambda request: self._asked(group.create_task, request)))
-            group.create_task(self._look_again(self._parts.close_watch, self._suspicious, group.create_task))
-            group.create_task(self._ask_again())
+                group.create_task(source.run(lambda request: self._on_confirmation_request(group.create_task, request)))
+            group.create_task(self._run_watch(self._parts.close_watch, self._close_watch_wakeup, group.create_task))
+            group.create_task(self._run_quarantine())
             group.create_task(self._refresh())
             for store in self._parts.stores:
-                group.create_task(self._ask_store(store, group.create_task))
+                group.create_task(self._run_table_probes(store, group.create_task))
                 group.create_task(remove_old_items(self._parts, store))
 
-    async def _ask_checks(self, spawn: Spawn) -> None:
+    async def _run_checks(self, spawn: Spawn) -> None:
         def start(tick: Tick) -> None:
-            spawn(self._check(tick, Level.ATTEMPT))
+            spawn(self._run_check_safely(tick, Level.ATTEMPT))
 
         schedules = self._schedules(self._checks)
-        await OpenLoop(schedules, prepare=lambda tick: tick, start=start, missed=self._missed).run()
+        await OpenLoop(schedules, prepare=lambda tick: tick, start=start, missed=self._record_missed).run()
 
-    async def _ask_store(self, store: Store, spawn: Spawn) -> None:
+    async def _run_table_probes(self, store: ProbedTable, spawn: Spawn) -> None:
         await store.keys.planned.wait()
-        probes, names = StoreProbes(self._parts, store, spawn, self._ill.set), {e.name for e in store.table.endpoints}
+        probes, names = (
+            TableProber(self._parts, store, spawn, self._quarantine_wakeup.set),
+            {e.name for e in store.table.endpoints},
+        )
         self._probes |= dict.fromkeys(names, probes)
         try:
             await OpenLoop(
-                self._schedules(names), prepare=probes.prepare, start=probes.start, missed=self._missed
+                self._schedules(names), prepare=probes.prepare, start=probes.start, missed=self._record_missed
             ).run()
         finally:
-            probes.judge()
+            probes.evaluate_finished()
 
     def _schedules(self, names: Container[str]) -> list[Schedule]:
         """Return the schedules of the cells that belong to these endpoints or checks."""
@@ -90,14 +93,14 @@ class Worker:
                 schedule = Schedule(
                     *zip(*selected, strict=True),
                     cadence_seconds=group.cadence_seconds,
-                    patience_seconds=parts.config.deadline_seconds,
+                    max_lateness_seconds=parts.config.deadline_seconds,
                     origin=now - parts.clock.wall(now),
                     start=now,
                 )
                 schedules.append(schedule)
         return schedules
 
-    def _missed(self, missed: Missed) -> None:
+    def _record_missed(self, missed: Missed) -> None:
         self._parts.recorder.unobserved(missed.cell, missed.intended, "late", missed.count)
 
     async def _refresh(self) -> None:
@@ -108,23 +111,23 @@ class Worker:
             stores = (parts.asker.refresh(endpoint, seconds) for endpoint in parts.config.endpoints)
             await asyncio.gather(*stores, self._runner.refresh(seconds))
 
-    async def _ask_again(self) -> None:
+    async def _run_quarantine(self) -> None:
         """Start the quarantine's extra probes, sleeping while it is empty."""
         quarantine = self._parts.quarantine
         while True:
             if not len(quarantine):
-                self._ill.clear()
-                await self._ill.wait()
-            quarantine.keep(frozenset(key for store in self._parts.stores for key in store.keys.keys))
+                self._quarantine_wakeup.clear()
+                await self._quarantine_wakeup.wait()
+            quarantine.retain_keys(frozenset(key for store in self._parts.stores for key in store.keys.keys))
             now = monotonic()
             for target in quarantine.due(now):
                 probes = self._probes[target.cell.endpoint]
                 probe = probes.prepare(Tick(target.cell, next(self._extra_number), now), target)
                 if probe is not None:
                     probes.start(probe)
-            await asyncio.sleep(QUARANTINE_LOOK_SECONDS)
+            await asyncio.sleep(QUARANTINE_POLL_SECONDS)
 
-    async def _look_again(self, watch: CloseWatch | Rechecks, failed: asyncio.Event, spawn: Spawn) -> None:
+    async def _run_watch(self, watch: CloseWatch | Rechecks, failed: asyncio.Event, spawn: Spawn) -> None:
         """Start the extra probes that ``watch`` schedules after a failure, sleeping while it is empty."""
         while True:
             if not len(watch):
@@ -132,10 +135,10 @@ class Worker:
                 await failed.wait()
             now = monotonic()
             for confirmation in watch.due(now):
-                self._look(spawn, confirmation, now)
-            await asyncio.sleep(CLOSE_LOOK_SECONDS)
+                self._start_confirmation(spawn, confirmation, now)
+            await asyncio.sleep(WATCH_POLL_SECONDS)
 
-    def _asked(self, spawn: Spawn, request: Ask) -> None:
+    def _on_confirmation_request(self, spawn: Spawn, request: ConfirmationRequest) -> None:
         """Handle a collector's report of a failure.
 
         If another zone saw it, probe the same cell at once. If it concerns a table, also watch the cell closely for a
@@ -143,37 +146,37 @@ class Worker:
         """
         now, confirmer = monotonic(), self._parts.confirmer
         probes = self._probes.get(request.endpoint)
-        confirmation = confirmer.take(request, probes.keys if probes else (), now)
+        confirmation = confirmer.accept(request, probes.keys if probes else (), now)
         if confirmation is not None:
-            self._look(spawn, confirmation, now)
+            self._start_confirmation(spawn, confirmation, now)
         cell = confirmer.cell(request)
         if cell is not None and cell.operation is not OperationClass.CHECK:
             self._parts.close_watch.failed(cell, request.address, now)
-            self._suspicious.set()
+            self._close_watch_wakeup.set()
 
-    def _look(self, spawn: Spawn, what: Confirmation, now: float) -> None:
-        tick = Tick(what.cell, next(self._extra_number), now)
-        if what.cell.operation is OperationClass.CHECK:
-            spawn(self._check(tick, Level.CONFIRM, what.address))
-        elif probes := self._probes.get(what.cell.endpoint):
-            probe = probes.prepare(tick, extra=what)
+    def _start_confirmation(self, spawn: Spawn, confirmation: Confirmation, now: float) -> None:
+        tick = Tick(confirmation.cell, next(self._extra_number), now)
+        if confirmation.cell.operation is OperationClass.CHECK:
+            spawn(self._run_check_safely(tick, Level.CONFIRM, confirmation.address))
+        elif probes := self._probes.get(confirmation.cell.endpoint):
+            probe = probes.prepare(tick, extra=confirmation)
             if probe is not None:
                 probes.start(probe)
 
-    async def _check(self, tick: Tick, level: Level, address: str | None = None) -> None:
+    async def _run_check_safely(self, tick: Tick, level: Level, address: str | None = None) -> None:
         try:
-            await self._ask_check(tick, level, address)
+            await self._run_check(tick, level, address)
         except Exception:
             logger.exception("check %s failed by our own fault", tick.cell)
             if level is Level.ATTEMPT:
                 self._parts.recorder.unobserved(tick.cell, tick.intended, "canary_fault")
 
-    async def _ask_check(self, tick: Tick, level: Level, address: str | None) -> None:
+    async def _run_check(self, tick: Tick, level: Level, address: str | None) -> None:
         parts, check = self._parts, self._checks[tick.cell.endpoint]
         started = parts.recorder.started(tick.intended)
         deadline = tick.intended + (check.deadline_seconds or parts.config.deadline_seconds)
         trace, verdict = await self._runner.run(check, tick.number + parts.host.rank, deadline, address)
-        result = Seen(
+        result = ProbeResult(
             cell=tick.cell,
             table=check.service or check.name,
             intended=tick.intended,
@@ -182,9 +185,9 @@ class Worker:
             trace=trace,
             verdict=verdict,
             level=level,
-            asked=check.asked,
+            asked=check.request_summary,
         )
         if parts.recorder.record(result):
-            parts.rechecks.answered(tick.cell, trace.address, is_bad=verdict.outcome.is_bad, at=monotonic())
+            parts.rechecks.record_result(tick.cell, trace.address, is_bad=verdict.outcome.is_bad, at=monotonic())
             if len(parts.rechecks):
-                self._failing.set()
+                self._recheck_wakeup.set()

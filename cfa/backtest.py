@@ -1,6 +1,6 @@
 """Replay a recorded feed under another alerting policy to find its pages, delays, misses and false pages (pure).
 
-A :class:`Trial` runs the real evaluator (:class:`cfa.engine.evaluator.Judgement`) over recorded feed entries, using
+A :class:`Backtest` runs the real evaluator (:class:`cfa.engine.evaluator.Evaluator`) over recorded feed entries, using
 their timestamps as its clock. The recorded incidents are the best available ground truth, so the trial's pages are
 compared with them. The result of the current policy on the same entries is shown alongside.
 """
@@ -12,7 +12,7 @@ import msgspec
 
 from cfa.config import CfaConfig
 from cfa.config.policy import BLIND_SECONDS
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident, IncidentEvent
 from fivenines_core.wire.series import FeedEntry
 
@@ -25,7 +25,7 @@ OVERLAP_SECONDS = 60.0
 Verdict = Literal["paged", "missed", "no_page_needed"]
 
 
-class Page(msgspec.Struct, frozen=True, kw_only=True):
+class BacktestPage(msgspec.Struct, frozen=True, kw_only=True):
     """A page that would have been sent ``at``; ``ended_at`` is None when the incident was open at the end."""
 
     incident: str
@@ -36,7 +36,7 @@ class Page(msgspec.Struct, frozen=True, kw_only=True):
     ended_at: float | None = None
 
 
-class Held(msgspec.Struct, frozen=True, kw_only=True):
+class IncidentComparison(msgspec.Struct, frozen=True, kw_only=True):
     """The outcome of a policy for one recorded incident.
 
     Delays are in seconds from the first failure. None means that nobody was, or would have been, paged.
@@ -52,72 +52,75 @@ class Held(msgspec.Struct, frozen=True, kw_only=True):
     pages: int
 
 
-class Finding(msgspec.Struct, frozen=True, kw_only=True):
+class BacktestResult(msgspec.Struct, frozen=True, kw_only=True):
     """One policy's pages compared with the recorded incidents. ``false_pages`` overlap no recorded incident."""
 
     policy: str
-    pages: tuple[Page, ...]
-    incidents: tuple[Held, ...]
-    false_pages: tuple[Page, ...]
+    pages: tuple[BacktestPage, ...]
+    incidents: tuple[IncidentComparison, ...]
+    false_pages: tuple[BacktestPage, ...]
     entries: int
     judged_seconds: float
 
     @property
-    def missed(self) -> tuple[Held, ...]:
+    def missed(self) -> tuple[IncidentComparison, ...]:
         """The recorded incidents that paged someone but would not have under this policy."""
         return tuple(incident for incident in self.incidents if incident.verdict == "missed")
 
 
-class Trial:
+class Backtest:
     """A replay of one policy over one time span. Feed entries must be passed in order."""
 
     def __init__(self, name: str, config: CfaConfig, *, since: float, until: float) -> None:
         self.name = name
-        self._judge = Judgement(config)
+        self._evaluator = Evaluator(config)
         self._since, self._until = since, until
-        self._began: float | None = None
+        self._first_entry_at: float | None = None
         self._at = 0.0
         self._entries = 0
-        self._pages: list[Page] = []
-        self._ended: dict[str, float] = {}
+        self._pages: list[BacktestPage] = []
+        self._closed_at: dict[str, float] = {}
 
-    def take(self, entry: FeedEntry) -> None:
+    def ingest(self, entry: FeedEntry) -> None:
         """Evaluate the next entry, after ticking through any idle seconds before it as the engine would."""
-        if self._began is None:
-            self._began = entry.received_at
+        if self._first_entry_at is None:
+            self._first_entry_at = entry.received_at
         else:
-            self._wait(entry.received_at)
+            self._tick_until(entry.received_at)
         self._at = max(self._at, entry.received_at)
         self._entries += 1
-        self._note(self._judge.step(entry))
+        self._record_events(self._evaluator.step(entry))
 
-    def _wait(self, until: float) -> None:
+    def _tick_until(self, until: float) -> None:
         """Tick through a gap in the feed, but only until the evaluator goes blind: nothing changes after that."""
         at = self._at + TICK_SECONDS
         last = min(until, self._at + BLIND_SECONDS + 2 * TICK_SECONDS)
         while at < last:
-            self._note(self._judge.tick(at))
+            self._record_events(self._evaluator.tick(at))
             at += TICK_SECONDS
 
-    def _note(self, events: Iterable[IncidentEvent]) -> None:
+    def _record_events(self, events: Iterable[IncidentEvent]) -> None:
         for event in events:
             if event.event == "closed":
-                self._ended[event.incident.id] = event.at
+                self._closed_at[event.incident.id] = event.at
             if event.notify == "trigger" and self._since <= event.at < self._until:
-                self._pages.append(_page(event))
+                self._pages.append(_build_page(event))
 
-    def finding(self, recorded: Sequence[Incident]) -> Finding:
+    def result(self, recorded: Sequence[Incident]) -> BacktestResult:
         """Compare the pages so far with the recorded incidents."""
-        pages = tuple(msgspec.structs.replace(page, ended_at=self._ended.get(page.incident)) for page in self._pages)
-        seconds = max(0.0, self._at - (self._began or 0.0)) if self._entries else 0.0
+        pages = tuple(
+            msgspec.structs.replace(page, ended_at=self._closed_at.get(page.incident)) for page in self._pages
+        )
+        seconds = max(0.0, self._at - (self._first_entry_at or 0.0)) if self._entries else 0.0
         in_span = [incident for incident in recorded if overlaps(incident, self._since, self._until)]
-        return Finding(
+        return BacktestResult(
             policy=self.name,
             pages=pages,
             incidents=tuple(
-                _held(incident, pages) for incident in sorted(in_span, key=lambda incident: incident.first_failure_at)
+                _compare_incident(incident, pages)
+                for incident in sorted(in_span, key=lambda incident: incident.first_failure_at)
             ),
-            false_pages=tuple(page for page in pages if not any(_belongs(page, incident) for incident in in_span)),
+            false_pages=tuple(page for page in pages if not any(_belongs_to(page, incident) for incident in in_span)),
             entries=self._entries,
             judged_seconds=seconds,
         )
@@ -128,9 +131,9 @@ def overlaps(incident: Incident, since: float, until: float) -> bool:
     return incident.first_failure_at < until and (incident.closed_at is None or incident.closed_at >= since)
 
 
-def _page(event: IncidentEvent) -> Page:
+def _build_page(event: IncidentEvent) -> BacktestPage:
     incident = event.incident
-    return Page(
+    return BacktestPage(
         incident=incident.id,
         at=event.at,
         scope=incident.scope,
@@ -139,17 +142,17 @@ def _page(event: IncidentEvent) -> Page:
     )
 
 
-def _belongs(page: Page, incident: Incident) -> bool:
+def _belongs_to(page: BacktestPage, incident: Incident) -> bool:
     end = float("inf") if incident.closed_at is None else incident.closed_at + OVERLAP_SECONDS
     return incident.first_failure_at - OVERLAP_SECONDS <= page.at <= end
 
 
-def _held(incident: Incident, pages: Sequence[Page]) -> Held:
+def _compare_incident(incident: Incident, pages: Sequence[BacktestPage]) -> IncidentComparison:
     """Compare a recorded incident with the earliest page that belongs to it, preferring pages of the same scope."""
-    matching = sorted((p for p in pages if _belongs(p, incident)), key=lambda p: (p.scope != incident.scope, p.at))
+    matching = sorted((p for p in pages if _belongs_to(p, incident)), key=lambda p: (p.scope != incident.scope, p.at))
     was_paged = incident.paged_at is not None
     verdict: Verdict = "paged" if matching else "missed" if was_paged else "no_page_needed"
-    return Held(
+    return IncidentComparison(
         incident=incident.id,
         scope=incident.scope,
         first_failure_at=incident.first_failure_at,

@@ -10,24 +10,24 @@ from typing import TYPE_CHECKING, Any
 import aiohttp
 from prometheus_client import CollectorRegistry
 
-from collector.api.confirmations import BoardApi
+from collector.api.confirmations import ConfirmationApi
 from collector.api.counters import CountersApi
-from collector.api.http import access_of, listening
+from collector.api.http import listening, load_access
 from collector.api.jetstream import JetStreamIntake
-from collector.api.routes import Api
+from collector.api.routes import CollectorApi
 from collector.config import CollectorConfig
 from collector.customers.receivers import CustomerReceivers
-from collector.export.metrics import RemoteWriteFigures
-from collector.export.page import MergedPage
-from collector.export.sender import Sender
+from collector.export.metrics import RemoteWriteMetrics
+from collector.export.page import TotalsCollector
+from collector.export.sender import RemoteWriteSender
 from collector.ingest.metrics import Metrics
 from collector.ingest.submission import Submission
 from collector.ledger.housekeeping import Housekeeper
 from collector.ledger.ledger import Ledger
-from collector.ledger.writer import Writer
-from collector.queries.ledger import Reader
-from collector.scrape.request_fates import Joiner
+from collector.ledger.writer import LedgerWriter
+from collector.queries.ledger import LedgerReader
 from collector.scrape.scraper import Scraper
+from collector.scrape.server_outcomes import ServerOutcomeJoiner
 
 if TYPE_CHECKING:
     from collector.history.reading import History
@@ -43,13 +43,13 @@ class Collector:
     config: CollectorConfig
     metrics: Metrics
     ledger: Ledger
-    writer: Writer
+    writer: LedgerWriter
     history: "History | None"
-    reader: Reader
-    board: BoardApi
+    reader: LedgerReader
+    board: ConfirmationApi
     customers: CustomerReceivers
     counters: CountersApi
-    api: Api
+    api: CollectorApi
     tasks: tuple[Callable[[], Coroutine[Any, Any, None]], ...]
 
     async def close(self) -> None:
@@ -60,8 +60,8 @@ class Collector:
         self.ledger.close()
 
 
-def _over_http(collector: Collector) -> AbstractAsyncContextManager[None]:
-    return listening(collector.config, collector.api.application(), collector.metrics)
+def _listen_http(collector: Collector) -> AbstractAsyncContextManager[None]:
+    return listening(collector.config, collector.api.build_application(), collector.metrics)
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,7 +74,7 @@ class Ports:
 
     clock: Callable[[], float] = time.time
     session: Callable[..., aiohttp.ClientSession] = aiohttp.ClientSession
-    listen: Callable[[Collector], AbstractAsyncContextManager[None]] = _over_http
+    listen: Callable[[Collector], AbstractAsyncContextManager[None]] = _listen_http
 
 
 async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports: Ports | None = None) -> None:
@@ -87,7 +87,7 @@ async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports
     collector = build(config, ports)
     try:
         if collector.history is not None:  # load it before the first query can arrive
-            await asyncio.to_thread(collector.history.recall)
+            await asyncio.to_thread(collector.history.load_from_index)
         await collector.counters.start()
         async with ports.listen(collector), asyncio.TaskGroup() as group:
             for task in collector.tasks:
@@ -100,33 +100,37 @@ async def run(config: CollectorConfig, ready: asyncio.Event | None = None, ports
 
 def build(config: CollectorConfig, ports: Ports) -> Collector:
     """Create and wire all components without starting any. Call it on the loop, and close the result afterwards."""
-    clock, access = ports.clock, access_of(config)
+    clock, access = ports.clock, load_access(config)
     ledger = Ledger(config.data_dir)
-    history = _opened_history(config)
-    writer, reader = Writer(ledger, clock=clock), Reader(config.data_dir, history)
+    history = _open_history_if_enabled(config)
+    writer, reader = LedgerWriter(ledger, clock=clock), LedgerReader(config.data_dir, history)
     registry = CollectorRegistry()
     metrics = Metrics(registry)
-    board = BoardApi(config.confirm_asks_per_minute, registry, clock)
-    joiner = Joiner(config, writer, metrics, session=ports.session)
+    board = ConfirmationApi(config.confirm_asks_per_minute, registry, clock)
+    joiner = ServerOutcomeJoiner(config, writer, metrics, session=ports.session)
     scraper = Scraper(config, writer, metrics, clock=clock, session=ports.session)
     customers = CustomerReceivers(config, writer, registry, ledger, clock=clock)
     counters = CountersApi(config, registry, clock)
-    merged = MergedPage() if config.expose_merged else None
-    writer.figures.on_commit = metrics.committed
-    writer.figures.on_stored = _each(joiner.stored, board.stored, *([merged.stored] if merged else []))
+    merged = TotalsCollector() if config.expose_merged else None
+    writer.status.on_commit = metrics.record_commit
+    writer.status.on_stored = _combine_listeners(
+        joiner.on_stored, board.on_stored, *([merged.record] if merged else [])
+    )
     housekeeper = Housekeeper(config, writer, metrics, clock=clock)
     tasks = [counters.run, scraper.run, joiner.run, customers.run, housekeeper.run]
     if history is not None:
-        from collector.history.retention import Keeper  # noqa: PLC0415 (loaded with the history)
+        from collector.history.retention import HistoryMaintainer  # noqa: PLC0415 (loaded with the history)
 
-        tasks.append(Keeper(config, history, writer, metrics, clock=clock).run)
+        tasks.append(HistoryMaintainer(config, history, writer, metrics, clock=clock).run)
     if config.jetstream is not None:
         folder, late = config.data_dir, config.late_seconds
         intake = JetStreamIntake(config.jetstream, writer, metrics, data_dir=folder, late_seconds=late, clock=clock)
-        board.listen(intake.ask)
+        board.add_listener(intake.queue_confirmations)
         tasks.append(intake.run)
-    tasks += [sender.run for sender in _senders(config, ledger.name, reader, writer, registry, clock=clock)]
-    api = Api(
+    tasks += [
+        sender.run for sender in _build_remote_write_senders(config, ledger.name, reader, writer, registry, clock=clock)
+    ]
+    api = CollectorApi(
         writer=writer,
         reader=reader,
         metrics=metrics,
@@ -144,17 +148,17 @@ def build(config: CollectorConfig, ports: Ports) -> Collector:
     return Collector(config, metrics, ledger, writer, history, reader, board, customers, counters, api, tuple(tasks))
 
 
-def _opened_history(config: CollectorConfig) -> "History | None":
+def _open_history_if_enabled(config: CollectorConfig) -> "History | None":
     """Open the history if it is enabled. It is imported late, because the Parquet library takes 30 MB of memory."""
     if not config.history.enabled:
         return None
-    from collector.history.index import Index  # noqa: PLC0415
+    from collector.history.index import HistoryIndex  # noqa: PLC0415
     from collector.history.retention import open_history  # noqa: PLC0415
 
-    return open_history(config, Index(config.data_dir))
+    return open_history(config, HistoryIndex(config.data_dir))
 
 
-def _each(*listeners: Callable[[Submission, float], None]) -> Callable[[Submission, float], None]:
+def _combine_listeners(*listeners: Callable[[Submission, float], None]) -> Callable[[Submission, float], None]:
     """Return one callback that passes each durably stored submission to all ``listeners``."""
 
     def notify_all(submission: Submission, received_at: float) -> None:
@@ -164,24 +168,24 @@ def _each(*listeners: Callable[[Submission, float], None]) -> Callable[[Submissi
     return notify_all
 
 
-def _senders(
+def _build_remote_write_senders(
     config: CollectorConfig,
     ledger: str,
-    reader: Reader,
-    writer: Writer,
+    reader: LedgerReader,
+    writer: LedgerWriter,
     registry: CollectorRegistry,
     *,
     clock: Callable[[], float],
-) -> list[Sender]:
+) -> list[RemoteWriteSender]:
     """Create the remote-write senders.
 
     This happens before any batch is accepted, so that a new receiver misses none.
     """
     if not config.remote_write:
         return []
-    stats = RemoteWriteFigures(registry)
+    stats = RemoteWriteMetrics(registry)
     return [
-        Sender(
+        RemoteWriteSender(
             receiver, folder=config.data_dir, ledger=ledger, reader=reader, writer=writer, figures=stats, clock=clock
         )
         for receiver in config.remote_write

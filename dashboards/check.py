@@ -4,7 +4,7 @@ import importlib
 from pathlib import Path
 from typing import Any
 
-from dashboards.boards.queries import filled
+from dashboards.boards.queries import substitute_variables
 from dashboards.build import BOARDS, GENERATED, to_text
 from dashboards.lint import lint
 
@@ -13,7 +13,7 @@ def check(generated: Path = GENERATED) -> list[str]:
     """Return a message for each lint violation, stale file and (if promql-parser is installed) invalid query."""
     problems = []
     for name, board in BOARDS.items():
-        problems += [f"{name}: {problem}" for problem in [*lint(board), *_unparsable(board)]]
+        problems += [f"{name}: {problem}" for problem in [*lint(board), *_syntax_errors(board)]]
         path = generated / f"{name}.json"
         if not path.is_file() or path.read_text(encoding="utf-8") != to_text(board):
             problems.append(f"{name}: {path} is not current; run: fivenines dashboards build")
@@ -26,7 +26,7 @@ def expressions(dashboard: dict[str, Any]) -> list[tuple[str, str]]:
     return panels + [(annotation["name"], annotation["expr"]) for annotation in dashboard["annotations"]["list"]]
 
 
-def _unparsable(dashboard: dict[str, Any]) -> list[str]:
+def _syntax_errors(dashboard: dict[str, Any]) -> list[str]:
     """Return the PromQL syntax errors, or none if the parser (a development dependency) is not installed."""
     try:
         parser = importlib.import_module("promql_parser")
@@ -35,7 +35,7 @@ def _unparsable(dashboard: dict[str, Any]) -> list[str]:
     problems = []
     for title, expression in expressions(dashboard):
         try:
-            parser.parse(filled(expression))
+            parser.parse(substitute_variables(expression))
         except ValueError as error:
             problems.append(f"{title}: {error}")
     return problems

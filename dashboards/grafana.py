@@ -1,6 +1,6 @@
 """Push the dashboards to Grafana with the ``grafana-api`` client (shell).
 
-Any client that satisfies :class:`Face` works, so a maintained fork can replace it. Pushing is idempotent.
+Any client that satisfies :class:`GrafanaClient` works, so a maintained fork can replace it. Pushing is idempotent.
 """
 
 import re
@@ -16,10 +16,10 @@ from grafana_api.grafana_face import GrafanaFace
 from dashboards.boards.board import Json
 from dashboards.build import BOARDS
 from dashboards.config import GrafanaConfig
-from fivenines_core.io.secret_file import token_in
+from fivenines_core.io.secret_file import read_token
 
-PATIENCE_SECONDS = 10.0
-GRAFANAS_OWN = ("id", "version")
+TIMEOUT_SECONDS = 10.0
+GRAFANA_MANAGED_KEYS = ("id", "version")
 """The keys that Grafana adds to a dashboard. They differ between Grafana instances."""
 
 
@@ -39,7 +39,7 @@ class TokenMissing(GrafanaError):
     """The token file cannot be read or is empty."""
 
 
-class Folders(Protocol):
+class FolderApi(Protocol):
     """The client's methods for Grafana folders."""
 
     def get_folder(self, uid: str) -> Json:
@@ -55,7 +55,7 @@ class Folders(Protocol):
         ...
 
 
-class Dashboards(Protocol):
+class DashboardApi(Protocol):
     """The client's methods for Grafana dashboards."""
 
     def get_dashboard(self, dashboard_uid: str) -> Json:
@@ -67,14 +67,14 @@ class Dashboards(Protocol):
         ...
 
 
-class Face(Protocol):
+class GrafanaClient(Protocol):
     """The subset of ``grafana_api.GrafanaFace`` that this module uses."""
 
-    folder: Folders
-    dashboard: Dashboards
+    folder: FolderApi
+    dashboard: DashboardApi
 
 
-def push(config: GrafanaConfig, client: Face | None = None) -> list[str]:
+def push(config: GrafanaConfig, client: GrafanaClient | None = None) -> list[str]:
     """Push every dashboard to the configured folder, returning a status line each. Raises :class:`GrafanaError`."""
     try:
         client = client or connect(config)
@@ -83,7 +83,7 @@ def push(config: GrafanaConfig, client: Face | None = None) -> list[str]:
     except GrafanaUnauthorizedError as error:
         raise GrafanaRefused(f"{config.url} does not accept the token; is grafana.token_file current?") from error
     except GrafanaClientError as error:
-        raise GrafanaRefused(_refusal(config, error)) from error
+        raise GrafanaRefused(_rejection_message(config, error)) from error
     except GrafanaServerError as error:
         raise GrafanaUnreachable(f"{config.url} answered {error.status_code}; try again when it is well") from error
     except (requests.RequestException, ValueError, KeyError, TypeError) as error:
@@ -93,40 +93,40 @@ def push(config: GrafanaConfig, client: Face | None = None) -> list[str]:
         raise GrafanaUnreachable(f"{config.url} {reason}: {error}; is grafana.url right?") from error
 
 
-def connect(config: GrafanaConfig) -> Face:
+def connect(config: GrafanaConfig) -> GrafanaClient:
     """Create a client with a timeout, anonymous if no token file is configured. Raises :class:`TokenMissing`."""
     parts = urlsplit(config.url)
     if parts.scheme not in ("http", "https") or not parts.hostname:
         raise GrafanaError(f"grafana.url must be http:// or https:// and a host, not {config.url!r}")
     path = parts.path.strip("/")
-    token = _token(config.token_file)
+    token = _read_token(config.token_file)
     client = GrafanaFace(
         auth=token,
         host=f"[{parts.hostname}]" if ":" in parts.hostname else parts.hostname,
         port=parts.port,
         url_path_prefix=f"{path}/" if path else "",
         protocol=parts.scheme,
-        timeout=PATIENCE_SECONDS,
+        timeout=TIMEOUT_SECONDS,
     )
     if not token:
         client.api.auth = None
-    return cast("Face", client)
+    return cast("GrafanaClient", client)
 
 
-def _token(path: Path | None) -> str:
+def _read_token(path: Path | None) -> str:
     """Read the token, or return "" if none is configured."""
     if path is None:
         return ""
     try:
-        return token_in(path)
+        return read_token(path)
     except (OSError, ValueError) as error:
         raise TokenMissing(f"grafana.token_file {error}") from error
 
 
-def _folder_uid(client: Face, title: str) -> str:
+def _folder_uid(client: GrafanaClient, title: str) -> str:
     """Return the uid of the folder from an earlier push (even if renamed), else one with this title, else a new one."""
     uid = re.sub(r"[^A-Za-z0-9_-]+", "-", title)[:40]
-    if _found(client.folder.get_folder, uid) is not None:
+    if _get_or_none(client.folder.get_folder, uid) is not None:
         return uid
     for folder in client.folder.get_all_folders():
         if folder["title"] == title:
@@ -134,18 +134,18 @@ def _folder_uid(client: Face, title: str) -> str:
     return str(client.folder.create_folder(title, uid=uid)["uid"])
 
 
-def _upsert(client: Face, config: GrafanaConfig, folder: str, dashboard: Json) -> str:
+def _upsert(client: GrafanaClient, config: GrafanaConfig, folder: str, dashboard: Json) -> str:
     """Create or update a dashboard unless it is unchanged, and return a status line."""
-    existing = _found(client.dashboard.get_dashboard, dashboard["uid"])
+    existing = _get_or_none(client.dashboard.get_dashboard, dashboard["uid"])
     address = f"{config.url.rstrip('/')}/d/{dashboard['uid']}"
-    if existing is not None and _same(existing, dashboard, folder):
+    if existing is not None and _is_unchanged(existing, dashboard, folder):
         return f"{dashboard['title']}: unchanged, {address}"
     message = {"dashboard": dashboard, "folderUid": folder, "overwrite": True, "message": "pushed by fivenines"}
     client.dashboard.update_dashboard(message)
     return f"{dashboard['title']}: {'created' if existing is None else 'updated'}, {address}"
 
 
-def _found(get: Callable[[str], Json], uid: str) -> Json | None:
+def _get_or_none(get: Callable[[str], Json], uid: str) -> Json | None:
     """Return the object with this uid, or None if Grafana responds with 404."""
     try:
         return get(uid)
@@ -155,14 +155,16 @@ def _found(get: Callable[[str], Json], uid: str) -> Json | None:
         raise
 
 
-def _same(known: Json, dashboard: Json, folder: str) -> bool:
+def _is_unchanged(existing: Json, dashboard: Json, folder: str) -> bool:
     """Return True if Grafana already has this dashboard in this folder."""
-    stored: dict[str, Any] = {key: value for key, value in known["dashboard"].items() if key not in GRAFANAS_OWN}
-    wanted = {key: value for key, value in dashboard.items() if key not in GRAFANAS_OWN}
-    return stored == wanted and known.get("meta", {}).get("folderUid") == folder
+    stored: dict[str, Any] = {
+        key: value for key, value in existing["dashboard"].items() if key not in GRAFANA_MANAGED_KEYS
+    }
+    wanted = {key: value for key, value in dashboard.items() if key not in GRAFANA_MANAGED_KEYS}
+    return stored == wanted and existing.get("meta", {}).get("folderUid") == folder
 
 
-def _refusal(config: GrafanaConfig, error: GrafanaClientError) -> str:
+def _rejection_message(config: GrafanaConfig, error: GrafanaClientError) -> str:
     """Explain a 4xx response from Grafana to the user."""
     if error.status_code == 403:
         return f"{config.url}: the token may not do this; it needs the Editor role ({error.message})"

@@ -15,9 +15,9 @@ COUNTER = re.compile(r"\b[a-z_]+(?:_total|_bucket)\b")
 def lint(dashboard: Json) -> list[str]:
     """Return a message for each rule that the dashboard violates."""
     panels = [panel for panel in dashboard["panels"] if panel["type"] != "row"]
-    problems = [*_board(dashboard), *_layout(dashboard["panels"])]
+    problems = [*_lint_board(dashboard), *_lint_layout(dashboard["panels"])]
     for panel in panels:
-        problems += [f"{panel['title'] or 'a panel'}: {problem}" for problem in _panel(panel)]
+        problems += [f"{panel['title'] or 'a panel'}: {problem}" for problem in _lint_panel(panel)]
     titles = [panel["title"] for panel in panels]
     problems += [
         f"{title}: two panels have this title" for title in sorted({name for name in titles if titles.count(name) > 1})
@@ -25,7 +25,7 @@ def lint(dashboard: Json) -> list[str]:
     return problems
 
 
-def _board(dashboard: Json) -> list[str]:
+def _lint_board(dashboard: Json) -> list[str]:
     """Check the rules that apply to the dashboard as a whole."""
     variables = dashboard["templating"]["list"]
     rules = {
@@ -38,7 +38,7 @@ def _board(dashboard: Json) -> list[str]:
     return [problem for problem, passed in rules.items() if not passed]
 
 
-def _panel(panel: Json) -> list[str]:
+def _lint_panel(panel: Json) -> list[str]:
     """Check the rules that apply to one panel."""
     unit = panel["fieldConfig"]["defaults"].get("unit")
     rules = {
@@ -50,10 +50,10 @@ def _panel(panel: Json) -> list[str]:
         "a missing value is not gray": panel["fieldConfig"]["defaults"]["thresholds"]["steps"][0]["color"] == GRAY,
     }
     problems = [problem for problem, passed in rules.items() if not passed]
-    return problems + [problem for target in panel.get("targets", []) for problem in expression(target["expr"])]
+    return problems + [problem for target in panel.get("targets", []) for problem in lint_expression(target["expr"])]
 
 
-def expression(promql: str) -> list[str]:
+def lint_expression(promql: str) -> list[str]:
     """Check the rules for a PromQL expression that need no parser."""
     problems = [
         f"range [{window}] is not $__rate_interval"
@@ -70,7 +70,7 @@ def expression(promql: str) -> list[str]:
     return problems
 
 
-def _layout(panels: list[Json]) -> list[str]:
+def _lint_layout(panels: list[Json]) -> list[str]:
     """Check that panel ids are unique and that no panel overlaps another or exceeds the page's width."""
     problems = [] if len({panel["id"] for panel in panels}) == len(panels) else ["panel ids are not unique"]
     occupied: set[tuple[int, int]] = set()

@@ -58,7 +58,7 @@ def prometheus_config(
                 "job_name": job,
                 "honor_labels": True,
                 **({"authorization": {"credentials_file": token_file}} if job == "collector" else {}),
-                "static_configs": [_static(target, region) for target in members],
+                "static_configs": [_static_config(target, region) for target in members],
             }
             for job, members in jobs.items()
         ],
@@ -66,7 +66,7 @@ def prometheus_config(
     return HEADER + yaml.safe_dump(config, sort_keys=False)
 
 
-def _static(target: ScrapeTarget, region: str) -> dict[str, object]:
+def _static_config(target: ScrapeTarget, region: str) -> dict[str, object]:
     """Return the static config of one target. A component that is in no zone gets no zone label."""
     labels = {"region": region, "component": target.component} | ({"zone": target.zone} if target.zone else {})
     return {"targets": [target.address], "labels": labels}

@@ -13,6 +13,7 @@ from fivenines.commands import (
     archive,
     backtest,
     canary_table,
+    components,
     config,
     dashboards,
     demo,
@@ -23,7 +24,6 @@ from fivenines.commands import (
     ledger,
     maintenance,
     mitigation,
-    parts,
     reload,
     report,
     rules,
@@ -33,10 +33,10 @@ from fivenines.commands import (
     up,
     watch,
 )
-from fivenines.commands.repeated import OnceGroup
+from fivenines.commands.repeated_options import NoRepeatedOptionsGroup
 
 app = typer.Typer(
-    cls=OnceGroup,
+    cls=NoRepeatedOptionsGroup,
     name="fivenines",
     help="fivenines is an availability monitor for any service. It probes your services, measures their availability and pages you when they fail.\n\nExample: fivenines up",
     no_args_is_help=True,
@@ -46,8 +46,8 @@ app = typer.Typer(
 )
 
 
-def _print_version(wanted: bool) -> None:
-    if wanted:
+def _print_version(requested: bool) -> None:
+    if requested:
         typer.echo(f"fivenines {version('fivenines')}")
         raise typer.Exit
 
@@ -81,14 +81,14 @@ app.add_typer(dashboards.app, name="dashboards")
 app.add_typer(rules.app, name="rules")
 app.add_typer(silence.silence, name="silence")
 app.add_typer(maintenance.maintenance, name="maintenance")
-parts.cluster.add_typer(archive.archive, name="archive")
-parts.cluster.command("restore")(archive.restore)
-app.add_typer(parts.cluster, name="cluster")
-parts.canary.command("table")(canary_table.table)
-app.add_typer(parts.canary, name="canary")
-app.add_typer(parts.collector, name="collector")
-app.add_typer(parts.cfa, name="cfa")
-app.add_typer(parts.console, name="console")
+components.cluster.add_typer(archive.archive, name="archive")
+components.cluster.command("restore")(archive.restore)
+app.add_typer(components.cluster, name="cluster")
+components.canary.command("table")(canary_table.table)
+app.add_typer(components.canary, name="canary")
+app.add_typer(components.collector, name="collector")
+app.add_typer(components.cfa, name="cfa")
+app.add_typer(components.console, name="console")
 
 
 def main() -> None:

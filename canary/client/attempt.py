@@ -18,19 +18,19 @@ from canary.client.classify import timeout_reason
 from canary.client.connection import HttpConnection, MalformedHttp, connect
 from canary.client.deadlines import Deadlines
 from canary.client.network import Network
-from canary.client.pool import Pool
-from canary.client.pooled_attempt import PooledAttempt, Ways, address_of, explain
-from canary.client.resolver import Places, Resolver
+from canary.client.pool import ConnectionPool
+from canary.client.pooled_attempt import ClientResources, PooledAttempt, format_address, record_failure
+from canary.client.resolver import Addresses, Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
-from fivenines_core.io.certificates import verifying
-from fivenines_core.io.renewal import Renewed
+from fivenines_core.io.certificates import verifying_context
+from fivenines_core.io.reloading import ReloadingValue
 from fivenines_core.wire.observation import Connection, Phase
 
 logger = logging.getLogger("canary")
 
 
-class Request(msgspec.Struct, frozen=True):
+class AttemptRequest(msgspec.Struct, frozen=True):
     """The parameters of one attempt.
 
     ``turn`` selects one of the endpoint's addresses in rotation. ``address`` (``IP:port``) overrides that, if the
@@ -47,11 +47,11 @@ class Request(msgspec.Struct, frozen=True):
     address: str | None = None
 
 
-class Asker:
+class HttpClient:
     """Makes the HTTP attempts of one canary host."""
 
     def __init__(
-        self, resolver: Resolver, network: Network, pool: Pool, tls: Callable[[], ssl.SSLContext] | None
+        self, resolver: Resolver, network: Network, pool: ConnectionPool, tls: Callable[[], ssl.SSLContext] | None
     ) -> None:
         """Create a client. ``tls`` supplies the context that verifies certificates; None disables TLS."""
         self._resolver = resolver
@@ -59,50 +59,50 @@ class Asker:
         self._pool = pool
         self._tls = tls
         self._deadlines = Deadlines()
-        self._ways = Ways(network, pool, self._deadlines)
+        self._resources = ClientResources(network, pool, self._deadlines)
 
     @property
     def tls(self) -> ssl.SSLContext | None:
         """The TLS context for the CA file's current contents."""
         return None if self._tls is None else self._tls()
 
-    async def attempt(self, request: Request) -> Trace:
+    async def attempt(self, request: AttemptRequest) -> Trace:
         """Make the attempt and return its trace. A failure is recorded in the trace, never raised."""
         trace = Trace(call_id=request.call_id)
         guard = self._deadlines.begin(request.deadline)
         try:
-            await self._go(request, trace)
+            await self._run_steps(request, trace)
         except asyncio.CancelledError:
             if not guard.ran_out():
                 raise
             trace.fail(timeout_reason(trace.phase))
         except (AttemptFailed, MalformedHttp, OSError) as error:
-            explain(trace, error)
+            record_failure(trace, error)
         finally:
             guard.end()
         trace.ended = monotonic()
         return trace
 
-    def prepare(self, request: Request, on_done: Callable[[], None]) -> PooledAttempt | None:
+    def prepare(self, request: AttemptRequest, on_done: Callable[[], None]) -> PooledAttempt | None:
         """Prepare an attempt on a pooled connection. Return None if it needs the full path of :meth:`attempt`."""
-        addresses = self._pool.places(request.endpoint.name) if request.connection is Connection.POOLED else None
+        addresses = self._pool.addresses(request.endpoint.name) if request.connection is Connection.POOLED else None
         if addresses is None or request.address is not None:
             return None
         ip, port = addresses[request.turn % len(addresses)]
         message = request.build(_host_header(request.endpoint, port))
-        return PooledAttempt(self._ways, (request.endpoint.name, ip, port), message, request.deadline, on_done)
+        return PooledAttempt(self._resources, (request.endpoint.name, ip, port), message, request.deadline, on_done)
 
-    async def _go(self, request: Request, trace: Trace) -> None:
+    async def _run_steps(self, request: AttemptRequest, trace: Trace) -> None:
         pooled = request.connection is Connection.POOLED
-        addresses = self._pool.places(request.endpoint.name) if pooled else None
+        addresses = self._pool.addresses(request.endpoint.name) if pooled else None
         if addresses is None:
             addresses = await self.resolve(request.endpoint, trace)
             if pooled:
-                self._pool.learn(request.endpoint.name, addresses)
-        ip, port = place(addresses, request.turn, request.address)
-        trace.address = address_of(ip, port)
+                self._pool.set_addresses(request.endpoint.name, addresses)
+        ip, port = choose_address(addresses, request.turn, request.address)
+        trace.address = format_address(ip, port)
         slot = (request.endpoint.name, ip, port)
-        connection = self._pool.take(slot, monotonic()) if pooled else None
+        connection = self._pool.acquire(slot, monotonic()) if pooled else None
         if connection is None:
             connection = await self._connect(request, trace, ip, port)
         try:
@@ -111,16 +111,16 @@ class Asker:
             connection.abort()
             raise
         if pooled:
-            self._pool.give(slot, connection, monotonic())
+            self._pool.release(slot, connection, monotonic())
         else:
             connection.abort()
 
-    async def resolve(self, endpoint: EndpointConfig, trace: Trace) -> Places:
+    async def resolve(self, endpoint: EndpointConfig, trace: Trace) -> Addresses:
         """Resolve the endpoint's addresses without a cache, and record the time taken in ``trace``."""
         trace.phase = Phase.DNS
         began = monotonic()
         await self._network.name_service()
-        addresses = await self._resolver.places(endpoint)
+        addresses = await self._resolver.resolve(endpoint)
         trace.dns_ms = (monotonic() - began) * 1000
         return addresses
 
@@ -132,9 +132,9 @@ class Asker:
         except (AttemptFailed, OSError) as error:
             logger.debug("%s keeps its addresses: %r", endpoint.name, error)
             return
-        self._pool.learn(endpoint.name, addresses)
+        self._pool.set_addresses(endpoint.name, addresses)
 
-    async def _connect(self, request: Request, trace: Trace, ip: str, port: int) -> HttpConnection:
+    async def _connect(self, request: AttemptRequest, trace: Trace, ip: str, port: int) -> HttpConnection:
         address = trace.address or ""
         trace.phase = Phase.TCP
         began = monotonic()
@@ -160,7 +160,7 @@ class Asker:
         if network.faults:  # checked here, because there are usually none and a coroutine costs more than the check
             await network.outbound(address)
         trace.phase = Phase.WAIT
-        response = await connection.ask(message)
+        response = await connection.request(message)
         if network.faults:
             await network.inbound(address)
         trace.http_ms = (monotonic() - began) * 1000
@@ -168,10 +168,12 @@ class Asker:
         trace.status, trace.headers, trace.body = response.status, response.headers, response.body
 
 
-def place(places: Places, turn: int, address: str | None) -> tuple[str, int]:
+def choose_address(addresses: Addresses, turn: int, address: str | None) -> tuple[str, int]:
     """Return ``address`` if it is still among ``addresses``, else the one that ``turn`` selects."""
-    wanted = next((candidate for candidate in places if address_of(*candidate) == address), None) if address else None
-    return wanted or places[turn % len(places)]
+    wanted = (
+        next((candidate for candidate in addresses if format_address(*candidate) == address), None) if address else None
+    )
+    return wanted or addresses[turn % len(addresses)]
 
 
 def new_call_id() -> str:
@@ -186,17 +188,17 @@ def _host_header(endpoint: EndpointConfig, port: int) -> str:
 
 
 @cache
-def tls_context(ca_file: str | None) -> Renewed[ssl.SSLContext]:
+def tls_context(ca_file: str | None) -> ReloadingValue[ssl.SSLContext]:
     """Return a verifying TLS context that reloads when ``ca_file`` changes. Raises OSError if it is unusable at first.
 
     All hosts of a process share it, because loading the system's CAs blocks the event loop for a quarter of a second.
     """
-    return Renewed(lambda: _verifying(ca_file), Path(ca_file) if ca_file else None)
+    return ReloadingValue(lambda: _build_tls_context(ca_file), Path(ca_file) if ca_file else None)
 
 
-def _verifying(ca_file: str | None) -> ssl.SSLContext:
+def _build_tls_context(ca_file: str | None) -> ssl.SSLContext:
     """Build a context that never resumes a session, so that every fresh handshake is a full one."""
-    context = verifying(Path(ca_file) if ca_file else None)
+    context = verifying_context(Path(ca_file) if ca_file else None)
     # Verify alike in every Python: 3.13 rejects certificates that customers' programs accept ("What's New In Python
     # 3.13", ssl).
     context.verify_flags = (context.verify_flags | ssl.VERIFY_X509_PARTIAL_CHAIN) & ~ssl.VERIFY_X509_STRICT

@@ -87,7 +87,7 @@ TIMEOUT_REASONS = frozenset(reason for reason, outcome in OUTCOMES.items() if ou
 THROTTLES = frozenset({"ProvisionedThroughputExceededException", "ThrottlingException", "RequestLimitExceeded"})
 
 # "Common errors" of the AWS API references, "Error handling with DynamoDB"; ScyllaDB's alternator/auth.cc uses the same.
-_REFUSALS = {
+_BY_ERROR_TYPE = {
     "ExpiredTokenException": "key_expired",
     "ExpiredToken": "key_expired",
     "UnrecognizedClientException": "key_refused",
@@ -174,13 +174,13 @@ def rcode_reason(rcode: int) -> str | None:
     return None if rcode == 0 else _BY_RCODE.get(rcode, "dns_servfail")
 
 
-def answered(status: int, headers: dict[str, str], body: bytes) -> Verdict:
+def classify_response(status: int, headers: dict[str, str], body: bytes) -> Verdict:
     """Classify an HTTP response without validating its content. ``SUCCESS`` means a 200 that passes the checksum."""
     if status == 200:
-        return _whole(headers.get("x-amz-crc32"), body)
+        return _verify_checksum(headers.get("x-amz-crc32"), body)
     if 400 <= status < 500:
         name, message = error_type(body)
-        return failed(_refusal(name, message), Phase.HTTP, f"{status} {name}: {message}")
+        return failed(_client_error_reason(name, message), Phase.HTTP, f"{status} {name}: {message}")
     if status >= 500:
         name, message = error_type(body)
         reason = f"http_{status}" if status in _KNOWN_FAULTS else "http_5xx"
@@ -188,10 +188,10 @@ def answered(status: int, headers: dict[str, str], body: bytes) -> Verdict:
     return failed("http_unexpected", Phase.HTTP, f"status {status}")
 
 
-def _refusal(name: str, message: str) -> str:
+def _client_error_reason(name: str, message: str) -> str:
     if name in THROTTLES:
         return "throttled"
-    return "clock_refused" if message.startswith(_CLOCK_MESSAGES) else _REFUSALS.get(name, "unexpected_4xx")
+    return "clock_refused" if message.startswith(_CLOCK_MESSAGES) else _BY_ERROR_TYPE.get(name, "unexpected_4xx")
 
 
 def error_type(body: bytes) -> tuple[str, str]:
@@ -206,7 +206,7 @@ def error_type(body: bytes) -> tuple[str, str]:
     return name, str(document.get("message") or document.get("Message") or "")
 
 
-def _whole(claimed: str | None, body: bytes) -> Verdict:
+def _verify_checksum(claimed: str | None, body: bytes) -> Verdict:
     """Compare the body with its CRC-32 header. A response without that header passes."""
     if claimed is None or claimed == str(zlib.crc32(body)):
         return SUCCESS

@@ -16,7 +16,7 @@ from canary.client.resolver import is_address
 MAX_BODY_BYTES = 1024 * 1024
 MAX_HEADERS = 100
 MAX_NAMES = 500
-_LENGTHS = frozenset({b"content-length", b"transfer-encoding"})
+_LENGTH_HEADERS = frozenset({b"content-length", b"transfer-encoding"})
 
 
 class ConnectionLost(ConnectionError):
@@ -37,10 +37,12 @@ class Response(msgspec.Struct):
     @property
     def headers(self) -> dict[str, str]:
         """The headers with lower-case names, decoded on each access."""
-        return {_NAMES.get(name) or _name(name): value.decode("latin-1") for name, value in self.fields.items()}
+        return {
+            _NAMES.get(name) or _normalize_name(name): value.decode("latin-1") for name, value in self.fields.items()
+        }
 
 
-Heard = Callable[[Response | Exception], None]
+ResponseCallback = Callable[[Response | Exception], None]
 """A callback that receives the response, or else an ``OSError`` or :class:`MalformedHttp`."""
 
 
@@ -69,7 +71,7 @@ class HttpConnection(asyncio.Protocol):
         self.on_header = self._fields.__setitem__
         """The callback that httptools calls for each header. A built-in method is faster than any Python function."""
         self._parser = httptools.HttpResponseParser(self)
-        self._heard: Heard | None = None
+        self._heard: ResponseCallback | None = None
         self._answer: Response | None = None
         self._body: list[bytes] = []
         self._size = 0
@@ -77,17 +79,17 @@ class HttpConnection(asyncio.Protocol):
         self.usable = False
         self.idle_since = 0.0
 
-    def send(self, request: bytes, heard: Heard) -> None:
+    def send(self, request: bytes, on_result: ResponseCallback) -> None:
         """Send one request, and call ``on_result`` once with its result. Raises ConnectionLost if it cannot be sent."""
         if self._transport is None or not self.usable:
             raise ConnectionLost("closed")
-        self._heard = heard
+        self._heard = on_result
         self._fields.clear()
         self._body, self._size, self._headed = [], 0, False
         self.usable = False
         self._transport.write(request)
 
-    async def ask(self, request: bytes) -> Response:
+    async def request(self, request: bytes) -> Response:
         """Send one request and return the complete response. Raises OSError or MalformedHttp."""
         future: asyncio.Future[Response] = self._loop.create_future()
 
@@ -148,15 +150,15 @@ class HttpConnection(asyncio.Protocol):
             if len(self._fields) > MAX_HEADERS:
                 raise MalformedHttp("too many headers")  # noqa: TRY301
         except (httptools.HttpParserError, MalformedHttp) as error:
-            self._tell(error if isinstance(error, MalformedHttp) else MalformedHttp(str(error)))
+            self._deliver(error if isinstance(error, MalformedHttp) else MalformedHttp(str(error)))
             self.abort()
             return
         if self._answer is None and self._size > MAX_BODY_BYTES:
-            self._answer = self._whole()
+            self._answer = self._build_response()
             self.abort()
         if self._answer is not None:
             response, self._answer = self._answer, None
-            self._tell(response)
+            self._deliver(response)
 
     def eof_received(self) -> None:
         """Mark the connection unusable, since the peer has closed its side."""
@@ -166,10 +168,10 @@ class HttpConnection(asyncio.Protocol):
         """Fail the pending request, or complete a response that has no declared length (RFC 9112, section 6.3)."""
         self.usable = False
         self._transport = None
-        if exc is None and self._headed and _LENGTHS.isdisjoint(name.lower() for name in self._fields):
-            self._tell(self._whole())
+        if exc is None and self._headed and _LENGTH_HEADERS.isdisjoint(name.lower() for name in self._fields):
+            self._deliver(self._build_response())
         else:
-            self._tell(exc or ConnectionLost("closed by the peer"))
+            self._deliver(exc or ConnectionLost("closed by the peer"))
 
     # httptools
 
@@ -190,22 +192,22 @@ class HttpConnection(asyncio.Protocol):
             self._body, self._size, self._headed = [], 0, False
             return
         self.usable = self._transport is not None and self._parser.should_keep_alive()
-        self._answer = self._whole()
+        self._answer = self._build_response()
 
-    def _whole(self) -> Response:
+    def _build_response(self) -> Response:
         return Response(self._parser.get_status_code(), self._fields.copy(), b"".join(self._body))
 
-    def _tell(self, answer: Response | Exception) -> None:
+    def _deliver(self, result: Response | Exception) -> None:
         callback, self._heard = self._heard, None
         if callback is not None:
-            callback(answer)
+            callback(result)
 
 
 _NAMES: dict[bytes, str] = {}
 """Cache of lower-case header names by their raw form. It is bounded, because a server may invent names."""
 
 
-def _name(name: bytes) -> str:
+def _normalize_name(name: bytes) -> str:
     lowered = name.decode("latin-1").lower()
     if len(_NAMES) < MAX_NAMES:
         _NAMES[name] = lowered
@@ -227,14 +229,14 @@ async def open_tcp(loop: asyncio.AbstractEventLoop, ip: str, port: int) -> socke
     try:
         sock.setblocking(False)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        await _connected(loop, sock, ip, port)
+        await _connect_socket(loop, sock, ip, port)
     except BaseException:
         sock.close()
         raise
     return sock
 
 
-async def _connected(loop: asyncio.AbstractEventLoop, sock: socket.socket, ip: str, port: int) -> None:
+async def _connect_socket(loop: asyncio.AbstractEventLoop, sock: socket.socket, ip: str, port: int) -> None:
     """Connect like ``loop.sock_connect``, but without the thread in which uvloop resolves even IP addresses."""
     if not is_address(ip):
         await loop.sock_connect(sock, (ip, port))

@@ -34,7 +34,7 @@ class NoCredentials(Exception):
     """No credentials were found, or they cannot be renewed. The message gives the cause."""
 
 
-class Key(NamedTuple):
+class AccessKey(NamedTuple):
     """An AWS access key. ``token`` is the session token of a temporary key."""
 
     access_key_id: str
@@ -42,20 +42,20 @@ class Key(NamedTuple):
     token: str | None
 
 
-def in_environment() -> Key | None:
+def key_from_environment() -> AccessKey | None:
     """Return the key in the standard AWS variables, if set ("AWS access keys", AWS SDKs and Tools Reference Guide)."""
     key_id, secret = os.environ.get("AWS_ACCESS_KEY_ID"), os.environ.get("AWS_SECRET_ACCESS_KEY")
-    return Key(key_id, secret, os.environ.get("AWS_SESSION_TOKEN")) if key_id and secret else None
+    return AccessKey(key_id, secret, os.environ.get("AWS_SESSION_TOKEN")) if key_id and secret else None
 
 
-class FileKey:
+class FileCredentials:
     """A configured access key whose secret is read from a file."""
 
     def __init__(self, access_key_id: str, secret: Callable[[], str | None]) -> None:
         self._access_key_id = access_key_id
         self._secret = secret
 
-    async def keep(self, signer: Signer) -> None:
+    async def keep_updated(self, signer: Signer) -> None:
         """Keep ``signer`` up to date with the file's contents, until cancelled."""
         used = self.find()
         while True:
@@ -64,9 +64,9 @@ class FileKey:
                 signer.use(*key)
                 used = key
 
-    def find(self) -> Key:
+    def find(self) -> AccessKey:
         """Return the current key."""
-        return Key(self._access_key_id, self._secret() or "", None)
+        return AccessKey(self._access_key_id, self._secret() or "", None)
 
 
 class SdkCredentials:
@@ -81,9 +81,9 @@ class SdkCredentials:
         except ImportError as error:
             raise MissingBotocore from error
         self._profile = profile
-        self._found: Any = None
+        self._credentials: Any = None
 
-    async def keep(self, signer: Signer) -> None:
+    async def keep_updated(self, signer: Signer) -> None:
         """Keep ``signer`` up to date until cancelled. If renewal fails, the previous key stays in use."""
         problem = None
         while True:
@@ -96,18 +96,18 @@ class SdkCredentials:
                 problem = str(error)
             await asyncio.sleep(AGAIN_SECONDS if problem else LOOK_SECONDS)
 
-    def find(self) -> Key:
+    def find(self) -> AccessKey:
         """Return the current key. Blocks on files, metadata services and STS. Raises :class:`NoCredentials`."""
         from botocore.credentials import RefreshableCredentials  # noqa: PLC0415
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
         from botocore.session import Session  # noqa: PLC0415
 
         try:
-            if not isinstance(self._found, RefreshableCredentials):
-                self._found = Session(profile=self._profile).get_credentials()
-            if self._found is None:
+            if not isinstance(self._credentials, RefreshableCredentials):
+                self._credentials = Session(profile=self._profile).get_credentials()
+            if self._credentials is None:
                 raise NoCredentials("neither environment, profile, container nor instance has any")
-            key = self._found.get_frozen_credentials()
+            key = self._credentials.get_frozen_credentials()
         except (BotoCoreError, ClientError, OSError, ValueError) as error:
             raise NoCredentials(str(error)) from error
-        return Key(key.access_key, key.secret_key, key.token)
+        return AccessKey(key.access_key, key.secret_key, key.token)

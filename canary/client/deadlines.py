@@ -11,7 +11,7 @@ from collections.abc import Callable
 from time import monotonic
 
 
-class Guard:
+class DeadlineGuard:
     """One attempt's deadline. Call :meth:`end` when the attempt is over, whatever its outcome."""
 
     __slots__ = ("cancel", "fired")
@@ -42,19 +42,19 @@ class Deadlines:
     """All deadlines of one event loop, in monotonic seconds."""
 
     def __init__(self) -> None:
-        self._heap: list[tuple[float, int, Guard]] = []
+        self._heap: list[tuple[float, int, DeadlineGuard]] = []
         self._number = 0
         self._timer: asyncio.TimerHandle | None = None
         self._timer_at = 0.0
 
-    def begin(self, deadline: float) -> Guard:
+    def begin(self, deadline: float) -> DeadlineGuard:
         """Cancel the running task at ``deadline``, unless the returned guard is ended first."""
         task = asyncio.current_task()
         return self.call(deadline, task.cancel if task else None)
 
-    def call(self, deadline: float, cancel: Callable[[], object] | None) -> Guard:
+    def call(self, deadline: float, cancel: Callable[[], object] | None) -> DeadlineGuard:
         """Call ``cancel`` at ``deadline``, unless the returned guard is ended first."""
-        guard, heap = Guard(cancel), self._heap
+        guard, heap = DeadlineGuard(cancel), self._heap
         self._number += 1
         if heap and heap[0][2].cancel is None:
             heapq.heapreplace(heap, (deadline, self._number, guard))
@@ -70,9 +70,9 @@ class Deadlines:
         if self._timer is not None:
             self._timer.cancel()
         self._timer_at = deadline
-        self._timer = asyncio.get_running_loop().call_later(max(0.0, deadline - monotonic()) + 0.0005, self._look)
+        self._timer = asyncio.get_running_loop().call_later(max(0.0, deadline - monotonic()) + 0.0005, self._fire_due)
 
-    def _look(self) -> None:
+    def _fire_due(self) -> None:
         """Cancel overdue attempts and discard finished ones."""
         self._timer = None
         heap, now = self._heap, monotonic()

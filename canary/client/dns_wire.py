@@ -10,7 +10,7 @@ import dns.rdatatype
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class DnsResponse:
     """A parsed DNS response. ``services`` are the SRV targets as (name, port)."""
 
     rcode: int
@@ -24,20 +24,20 @@ def _template(name: str, kind: str) -> bytes:
     return dns.message.make_query(name, kind, use_edns=False).to_wire()[2:]
 
 
-def question(name: str, kind: str, number: int) -> bytes:
+def build_query(name: str, kind: str, number: int) -> bytes:
     """Return a recursive query for the record type ``kind`` (A, AAAA, SRV), with ``number`` as its message id."""
     return number.to_bytes(2, "big") + _template(name, kind)
 
 
-def answers(wire: bytes, asked: bytes) -> bool:
+def is_response_to(wire: bytes, query: bytes) -> bool:
     """Return True if ``wire`` responds to ``query``: the same id and, ignoring case, the same question section."""
-    if len(wire) < len(asked) or wire[:2] != asked[:2] or not wire[2] & 0x80:
+    if len(wire) < len(query) or wire[:2] != query[:2] or not wire[2] & 0x80:
         return False
-    return wire[12 : len(asked)].lower() == asked[12:].lower() or wire[4:6] == b"\0\0"
+    return wire[12 : len(query)].lower() == query[12:].lower() or wire[4:6] == b"\0\0"
 
 
 @lru_cache(maxsize=256)
-def _parse(wire: bytes) -> Answer | None:
+def _parse(wire: bytes) -> DnsResponse | None:
     try:
         message = dns.message.from_wire(b"\0\0" + wire, ignore_trailing=True)
     except (dns.exception.DNSException, ValueError):
@@ -50,9 +50,9 @@ def _parse(wire: bytes) -> Answer | None:
             elif rrset.rdtype == dns.rdatatype.SRV:
                 services.append((record.target.to_text(omit_final_dot=True), record.port))
     truncated = bool(message.flags & dns.flags.TC)
-    return Answer(int(message.rcode()), truncated, tuple(sorted(addresses)), tuple(sorted(services)))
+    return DnsResponse(int(message.rcode()), truncated, tuple(sorted(addresses)), tuple(sorted(services)))
 
 
-def parse(wire: bytes) -> Answer | None:
+def parse(wire: bytes) -> DnsResponse | None:
     """Parse a response, or return None if it is malformed. Results are cached, ignoring the message id."""
     return _parse(wire[2:])

@@ -52,7 +52,7 @@ class Fault(BaseModel):
         return {name: field for name, field in value.items() if field is not None}
 
     @model_validator(mode="after")
-    def _fits_its_kind(self) -> Self:
+    def _check_fields_for_kind(self) -> Self:
         present = {
             name for name in type(self).model_fields if name != "kind" and getattr(self, name) not in (None, False)
         }
@@ -83,14 +83,14 @@ class Component:
 
 
 @dataclass(frozen=True, slots=True)
-class Toll:
+class NetworkEffect:
     """The delay or loss that injected faults cause for one message."""
 
     delay_seconds: float = 0.0
     lost: bool = False
 
 
-FREE = Toll()
+NO_EFFECT = NetworkEffect()
 
 
 def is_sick(faults: Iterable[Fault], host: str) -> bool:
@@ -103,20 +103,22 @@ def skew_seconds(faults: Iterable[Fault], host: str) -> float:
     return sum(fault.seconds or 0.0 for fault in faults if fault.kind == "skew" and fault.canary == host)
 
 
-def toll(faults: Iterable[Fault], sender: Component, receiver: Component, draw: Callable[[], float]) -> Toll:
+def network_effect(
+    faults: Iterable[Fault], sender: Component, receiver: Component, draw: Callable[[], float]
+) -> NetworkEffect:
     """Return the faults' combined effect on a message. ``draw`` supplies a number in [0, 1) for each drop fault."""
     delay, lost = 0.0, False
     for fault in faults:
-        if not _concerns(fault, sender, receiver):
+        if not _applies_to(fault, sender, receiver):
             continue
         if fault.kind == "delay":
             delay += (fault.ms or 0.0) / 1000
         elif fault.kind == "partition" or (fault.kind == "drop" and draw() < (fault.probability or 0.0)):
             lost = True
-    return Toll(delay, lost) if delay or lost else FREE
+    return NetworkEffect(delay, lost) if delay or lost else NO_EFFECT
 
 
-def _concerns(fault: Fault, sender: Component, receiver: Component) -> bool:
+def _applies_to(fault: Fault, sender: Component, receiver: Component) -> bool:
     if fault.source is None or fault.target is None:
         return False
     forth = _matches(fault.source, sender) and _matches(fault.target, receiver)
@@ -124,7 +126,7 @@ def _concerns(fault: Fault, sender: Component, receiver: Component) -> bool:
     return forth or back
 
 
-def _matches(place: str | RolePlace, component: Component) -> bool:
-    if isinstance(place, RolePlace):
-        return place.zone in (None, component.zone) and place.role in (None, component.role)
-    return place == component.name
+def _matches(selector: str | RolePlace, component: Component) -> bool:
+    if isinstance(selector, RolePlace):
+        return selector.zone in (None, component.zone) and selector.role in (None, component.role)
+    return selector == component.name

@@ -6,21 +6,21 @@ import os
 import random
 from collections.abc import Callable, Mapping
 
-from canary.client.faults import FREE, Component, Fault, Toll, is_sick, skew_seconds, toll
-from canary.client.path import Map
+from canary.client.faults import NO_EFFECT, Component, Fault, NetworkEffect, is_sick, network_effect, skew_seconds
+from canary.client.path import PathMap
 
 
 class Network:
     """The fault injection point for one host's messages. Without active faults it costs one comparison per message."""
 
-    def __init__(self, host: Component, faults: Mapping[str, Fault], paths: Map, seed: object = None) -> None:
+    def __init__(self, host: Component, faults: Mapping[str, Fault], paths: PathMap, seed: object = None) -> None:
         self._host = host
         self.faults = faults
         """The active faults by id; almost always empty."""
         self._paths = paths
         self._random = random.Random(f"{host.name}/{seed}")
         self._seeded: Fault | None = None
-        self._dice: dict[str, random.Random] = {}
+        self._random_by_direction: dict[str, random.Random] = {}
 
     @property
     def sick(self) -> bool:
@@ -40,35 +40,35 @@ class Network:
     async def name_service(self) -> None:
         """Let a DNS query pass, or hang forever if the host is cut off."""
         if self.sick:
-            await _silence()
+            await _hang()
 
     async def outbound(self, address: str) -> None:
         """Wait out the injected delay of a message to ``address``. Never returns if the message is lost."""
         if self.faults:  # an empty dict: the usual case, and the probes' hot path
-            await self._pass(address, outbound=True)
+            await self._apply_faults(address, outbound=True)
 
     async def inbound(self, address: str) -> None:
         """Wait out the injected delay of a response from ``address``. Never returns if the response is lost."""
         if self.faults:
-            await self._pass(address, outbound=False)
+            await self._apply_faults(address, outbound=False)
 
-    async def _pass(self, address: str, *, outbound: bool) -> None:
+    async def _apply_faults(self, address: str, *, outbound: bool) -> None:
         if self.sick:
-            await _silence()
-        effect = self._toll(address, outbound=outbound)
+            await _hang()
+        effect = self._effect(address, outbound=outbound)
         if effect.delay_seconds:
             await asyncio.sleep(effect.delay_seconds)
         if effect.lost:
-            await _silence()
+            await _hang()
 
-    def _toll(self, address: str, *, outbound: bool) -> Toll:
+    def _effect(self, address: str, *, outbound: bool) -> NetworkEffect:
         router = self._paths.component_at(address)
         if router is None:
-            return FREE
+            return NO_EFFECT
         ends = (self._host, router) if outbound else (router, self._host)
-        return toll(self.faults.values(), *ends, self._draws(f"{ends[0].name}>{ends[1].name}"))
+        return network_effect(self.faults.values(), *ends, self._random_source(f"{ends[0].name}>{ends[1].name}"))
 
-    def _draws(self, way: str) -> Callable[[], float]:
+    def _random_source(self, direction: str) -> Callable[[], float]:
         """Return the random source for drops.
 
         A seeded drop fault has its own sequence for each direction, which restarts whenever the fault is installed.
@@ -77,12 +77,12 @@ class Network:
         if seeded is None:
             return self._random.random
         if seeded is not self._seeded:
-            self._seeded, self._dice = seeded, {}
-        if way not in self._dice:
-            self._dice[way] = random.Random(f"{seeded.seed}/{way}")
-        return self._dice[way].random
+            self._seeded, self._random_by_direction = seeded, {}
+        if direction not in self._random_by_direction:
+            self._random_by_direction[direction] = random.Random(f"{seeded.seed}/{direction}")
+        return self._random_by_direction[direction].random
 
 
-async def _silence() -> None:
+async def _hang() -> None:
     """Wait until the attempt's deadline cancels the task."""
     await asyncio.get_running_loop().create_future()

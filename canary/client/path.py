@@ -9,9 +9,9 @@ import msgspec
 from canary.client.faults import Component
 from canary.config import CanaryConfig
 from canary.config.checks import HttpCheck
-from fivenines_core.wire.versions import GATE_ONLY, Versions, header_text, version_text
+from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VersionLimiter, header_text, version_text
 
-KNOWN_MAX = 10_000
+MAX_CACHED_PATHS = 10_000
 """The size limit of the path cache. There are normally few paths, each used many times."""
 
 ADDRESSES_MAX = 16
@@ -23,7 +23,7 @@ A name may keep resolving to new addresses, and each creates new series.
 DAY_SECONDS = 86400.0
 
 
-class Path(msgspec.Struct, frozen=True, gc=False):
+class RequestPath(msgspec.Struct, frozen=True, gc=False):
     """The components that one attempt went through; None where unknown."""
 
     router: str | None = None
@@ -34,19 +34,19 @@ class Path(msgspec.Struct, frozen=True, gc=False):
     software_version: str | None = None
 
 
-class Map:
+class PathMap:
     """Maps addresses and response headers to paths, using the configured routers and zones."""
 
     def __init__(self, config: CanaryConfig) -> None:
         self._router_at = {hop.address: hop.router for hop in config.path_hops}
         self._zone_of = {hop.router: hop.zone for hop in config.path_hops}
-        self._known: dict[tuple[str | None, ...], Path] = {}
+        self._cache: dict[tuple[str | None, ...], RequestPath] = {}
         self._day = 0.0
         self._listed = {check.name: getattr(check, "addresses", ()) for check in config.checks}
         self._addresses: dict[str, set[str]] = {}
         """For each check, its configured addresses and those seen today."""
         self._versions = {
-            check.name: (check.version_header, Versions())
+            check.name: (check.version_header, VersionLimiter())
             for check in config.checks
             if isinstance(check, HttpCheck) and check.version_header
         }
@@ -58,7 +58,7 @@ class Map:
         router = self._router(address)
         return Component(router, self._zone_of[router], "router") if router else None
 
-    def path(self, address: str | None, headers: dict[str, str], partition: str | None) -> Path:
+    def path(self, address: str | None, headers: dict[str, str], partition: str | None) -> RequestPath:
         """Return an attempt's path. The address gives the intended router; the response headers override it."""
         key = (
             address,
@@ -67,11 +67,11 @@ class Map:
             headers.get("x-partition") or partition,
             headers.get("x-fivenines-version"),
         )
-        cached = self._known.get(key)
+        cached = self._cache.get(key)
         if cached is None:
-            if len(self._known) >= KNOWN_MAX:
-                self._known.clear()
-            cached = self._known[key] = self._path(*key)
+            if len(self._cache) >= MAX_CACHED_PATHS:
+                self._cache.clear()
+            cached = self._cache[key] = self._path(*key)
         return cached
 
     def _path(
@@ -81,10 +81,10 @@ class Map:
         node: str | None,
         partition: str | None,
         software_version: str | None,
-    ) -> Path:
+    ) -> RequestPath:
         router = router or (self._router(address) if address else None)
         node = node or None
-        return Path(
+        return RequestPath(
             router,
             self._zone_of.get(router) if router else None,
             node,
@@ -96,7 +96,7 @@ class Map:
     def _router(self, address: str) -> str | None:
         return self._router_at.get(address) or self._router_at.get(_ip(address))
 
-    def path_of_check(self, check: str, address: str | None, headers: dict[str, str], at: float) -> Path:
+    def path_of_check(self, check: str, address: str | None, headers: dict[str, str], at: float) -> RequestPath:
         """Return the path of a check's attempt at UTC time ``at``.
 
         If the check has several addresses, one that is not a configured hop counts as its own router. A sole address
@@ -106,7 +106,7 @@ class Map:
         if check in self._versions:
             header, versions = self._versions[check]
             version = versions.admit(header_text(headers.get(header, "")), at)
-            path = msgspec.structs.replace(path, software_version=version and GATE_ONLY + version)
+            path = msgspec.structs.replace(path, software_version=version and HEADER_VERSION_PREFIX + version)
         if path.router or not address:
             return path
         if at // DAY_SECONDS != self._day:

@@ -15,16 +15,16 @@ from canary.client.connection import ConnectionLost, HttpConnection, MalformedHt
 from canary.client.deadlines import Deadlines
 from canary.client.network import Network
 from canary.client.own_network import has_network
-from canary.client.pool import Pool, Slot
+from canary.client.pool import ConnectionPool, PoolKey
 from canary.client.trace import AttemptFailed, Trace
 from fivenines_core.wire.observation import Phase
 
 
-class Ways(msgspec.Struct, frozen=True):
+class ClientResources(msgspec.Struct, frozen=True):
     """The network, connection pool and deadline timer that a host's attempts share."""
 
     network: Network
-    pool: Pool
+    pool: ConnectionPool
     deadlines: Deadlines
 
 
@@ -34,7 +34,7 @@ class PooledAttempt:
     __slots__ = ("_answer", "_connection", "_ended", "_guard", "_landed", "_request", "_slot", "_ways", "began")
 
     def __init__(
-        self, resources: Ways, slot: Slot, request: bytes, deadline: float, on_done: Callable[[], None]
+        self, resources: ClientResources, slot: PoolKey, request: bytes, deadline: float, on_done: Callable[[], None]
     ) -> None:
         """Prepare the attempt. ``on_done`` is called when it is over; :meth:`trace` is available from then on."""
         self._ways = resources
@@ -55,20 +55,20 @@ class PooledAttempt:
         """
         resources, self.began = self._ways, monotonic()
         connection = (
-            None if resources.network.faults or self._guard.fired else resources.pool.take(self._slot, self.began)
+            None if resources.network.faults or self._guard.fired else resources.pool.acquire(self._slot, self.began)
         )
         if connection is None:
             self._guard.end()
             return False
         self._connection = connection
-        connection.send(self._request, self._heard)
+        connection.send(self._request, self._on_result)
         return True
 
-    def _heard(self, answer: Response | Exception) -> None:
+    def _on_result(self, result: Response | Exception) -> None:
         """Store the response or error, and return the connection to the pool."""
-        self._answer, self._ended = answer, monotonic()
+        self._answer, self._ended = result, monotonic()
         if self._connection is not None:
-            self._ways.pool.give(self._slot, self._connection, self._ended)
+            self._ways.pool.release(self._slot, self._connection, self._ended)
         self._guard.end()
         self._landed()
 
@@ -84,7 +84,7 @@ class PooledAttempt:
         _, ip, port = self._slot
         result, trace = (
             self._answer,
-            Trace(phase=Phase.WAIT, call_id=call_id, address=address_of(ip, port), ended=self._ended),
+            Trace(phase=Phase.WAIT, call_id=call_id, address=format_address(ip, port), ended=self._ended),
         )
         if isinstance(result, Response):
             trace.phase, trace.http_ms = Phase.HTTP, (self._ended - self.began) * 1000
@@ -92,16 +92,16 @@ class PooledAttempt:
         elif result is None:
             trace.fail(timeout_reason(trace.phase))
         else:
-            explain(trace, result)
+            record_failure(trace, result)
         return trace
 
 
-def address_of(ip: str, port: int) -> str:
+def format_address(ip: str, port: int) -> str:
     """Return ``IP:port``, with an IPv6 address in brackets."""
     return f"[{ip}]:{port}" if ":" in ip else f"{ip}:{port}"
 
 
-def explain(trace: Trace, error: Exception) -> None:
+def record_failure(trace: Trace, error: Exception) -> None:
     """Record in ``trace`` that the current step failed with ``error``. Re-raise anything but a network error."""
     match error:
         case AttemptFailed():

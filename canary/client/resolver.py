@@ -21,10 +21,10 @@ from canary.config import EndpointConfig
 TRUNCATED = 0x02
 """The TC bit in the third byte of a message."""
 
-LATER_SECONDS = 0.05
+IPV6_WAIT_SECONDS = 0.05
 """Extra wait for IPv6 addresses after IPv4 ones, as some servers never answer AAAA queries (RFC 8305, section 3)."""
 
-Places = tuple[tuple[str, int], ...]
+Addresses = tuple[tuple[str, int], ...]
 """Sorted pairs of IP address and port."""
 
 
@@ -43,18 +43,18 @@ class Resolver(asyncio.DatagramProtocol):
         self._ipv6, self._ipv6_until = False, 0.0
         self._opening = asyncio.Lock()
         self._waiting: dict[int, tuple[bytes, asyncio.Future[bytes]]] = {}
-        self._domains = {f".{_plain(domain)}": Resolver(other) for domain, other in (domains or {}).items()}
+        self._domains = {f".{_normalize_name(domain)}": Resolver(other) for domain, other in (domains or {}).items()}
 
-    def of(self, name: str) -> "Resolver":
+    def for_name(self, name: str) -> "Resolver":
         """Return the resolver of the most specific domain that contains ``name``, or this one."""
-        within = [domain for domain in self._domains if f".{_plain(name)}".endswith(domain)]
+        within = [domain for domain in self._domains if f".{_normalize_name(name)}".endswith(domain)]
         return self._domains[max(within, key=len)] if within else self
 
-    async def places(self, endpoint: EndpointConfig) -> Places:
+    async def resolve(self, endpoint: EndpointConfig) -> Addresses:
         """Return the endpoint's current addresses and ports. Raises :class:`AttemptFailed` or OSError."""
-        return await self.of(endpoint.host)._places(endpoint)
+        return await self.for_name(endpoint.host)._resolve(endpoint)
 
-    async def _places(self, endpoint: EndpointConfig) -> Places:
+    async def _resolve(self, endpoint: EndpointConfig) -> Addresses:
         if endpoint.addresses:
             return tuple((address, endpoint.port) for address in endpoint.addresses)
         if is_address(endpoint.host):
@@ -62,7 +62,7 @@ class Resolver(asyncio.DatagramProtocol):
         if endpoint.port:
             return tuple((address, endpoint.port) for address in await self._addresses(endpoint.host))
         service = "_https" if endpoint.tls else "_http"
-        answer = await self._ask(f"{service}._tcp.{endpoint.host}", "SRV")
+        answer = await self._query(f"{service}._tcp.{endpoint.host}", "SRV")
         if not answer.services:
             raise AttemptFailed("dns_empty", "no SRV records")
         addresses_by_name = {
@@ -80,27 +80,27 @@ class Resolver(asyncio.DatagramProtocol):
     async def _addresses(self, name: str) -> tuple[str, ...]:
         if self._server is None:
             return await machine_addresses(name)
-        ipv6 = asyncio.ensure_future(self._more(name)) if self._has_ipv6() else None
+        ipv6 = asyncio.ensure_future(self._optional_ipv6_addresses(name)) if self._has_ipv6() else None
         try:
-            addresses = (await self._ask(name, "A")).addresses
-            if ipv6 is not None and addresses and (await asyncio.wait({ipv6}, timeout=LATER_SECONDS))[0]:
+            addresses = (await self._query(name, "A")).addresses
+            if ipv6 is not None and addresses and (await asyncio.wait({ipv6}, timeout=IPV6_WAIT_SECONDS))[0]:
                 addresses += ipv6.result()
         finally:
             if ipv6 is not None:
                 ipv6.cancel()
-        addresses = addresses or (await self._ask(name, "AAAA")).addresses
+        addresses = addresses or (await self._query(name, "AAAA")).addresses
         if not addresses:
             raise AttemptFailed("dns_empty", f"no addresses for {name}")
         return addresses
 
-    async def _more(self, name: str) -> tuple[str, ...]:
+    async def _optional_ipv6_addresses(self, name: str) -> tuple[str, ...]:
         """Return the name's IPv6 addresses, or none if the query fails."""
         try:
-            return (await self._ask(name, "AAAA")).addresses
+            return (await self._query(name, "AAAA")).addresses
         except (AttemptFailed, OSError):
             return ()
 
-    async def _ask(self, name: str, kind: str) -> dns_wire.Answer:
+    async def _query(self, name: str, kind: str) -> dns_wire.DnsResponse:
         answer = dns_wire.parse(await self._exchange(name, kind))
         if answer is not None and answer.truncated:
             answer = dns_wire.parse(await self._exchange_tcp(name, kind))
@@ -122,7 +122,7 @@ class Resolver(asyncio.DatagramProtocol):
         number = random.randrange(65536)
         while number in self._waiting:
             number = random.randrange(65536)
-        query = dns_wire.question(name, kind, number)
+        query = dns_wire.build_query(name, kind, number)
         future: asyncio.Future[bytes] = loop.create_future()
         self._waiting[number] = (query, future)
         try:
@@ -132,7 +132,7 @@ class Resolver(asyncio.DatagramProtocol):
             del self._waiting[number]
 
     async def _exchange_tcp(self, name: str, kind: str) -> bytes:
-        query = dns_wire.question(name, kind, random.randrange(65536))
+        query = dns_wire.build_query(name, kind, random.randrange(65536))
         reader, writer = await asyncio.open_connection(*self._address())
         try:
             writer.write(len(query).to_bytes(2, "big") + query)
@@ -141,7 +141,7 @@ class Resolver(asyncio.DatagramProtocol):
             raise AttemptFailed("dns_malformed", "TCP answer ended early") from error
         finally:
             writer.close()
-        if not dns_wire.answers(wire, query):
+        if not dns_wire.is_response_to(wire, query):
             raise AttemptFailed("dns_malformed", "TCP answer to another question")
         return wire
 
@@ -170,7 +170,7 @@ class Resolver(asyncio.DatagramProtocol):
     def datagram_received(self, data: bytes, addr: tuple[str | object, int]) -> None:  # noqa: ARG002 - asyncio's
         """Complete the query that this datagram responds to; ignore it if there is none."""
         waiting = self._waiting.get(int.from_bytes(data[:2], "big"))
-        if waiting is not None and not waiting[1].done() and dns_wire.answers(data, waiting[0]):
+        if waiting is not None and not waiting[1].done() and dns_wire.is_response_to(data, waiting[0]):
             waiting[1].set_result(data)
 
     def error_received(self, exc: Exception) -> None:
@@ -237,5 +237,5 @@ async def _look_up(name: str) -> list[str]:
     return await asyncio.wrap_future(result)
 
 
-def _plain(name: str) -> str:
+def _normalize_name(name: str) -> str:
     return name.strip(".").lower()

@@ -61,7 +61,7 @@ class Signer:
 
     def sign(self, *, host: str, target: str, body_sha256: str, at: float) -> tuple[str, str]:
         """Return the values of ``X-Amz-Date`` and ``Authorization`` at UTC time ``at``."""
-        date = self._at(int(at))
+        date = self._date_at(int(at))
         scope, token = self._scope, f"x-amz-security-token:{self.token}\n" if self.token else ""
         canonical = (
             f"POST\n/\n\ncontent-type:{CONTENT_TYPE}\nhost:{host}\nx-amz-date:{date}\n{token}x-amz-target:{target}\n\n"
@@ -73,7 +73,7 @@ class Signer:
         outer.update(inner.digest())
         return date, f"{self._preamble}{outer.hexdigest()}"
 
-    def _at(self, second: int) -> str:
+    def _date_at(self, second: int) -> str:
         if second != self._second:
             self._second, self._date = second, amz_date(second)
             if not self._date.startswith(self._day) or not self._day:

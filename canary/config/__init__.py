@@ -8,7 +8,7 @@ from typing import Annotated, Literal, Self
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from canary.config.checks import Address, AnyCheck
-from canary.config.names import HostName, NameServer, Place, host_and_port
+from canary.config.names import HostAndPort, HostName, NameServer, host_and_port
 from canary.config.transport import CollectorTlsConfig, JetStreamConfig, SpoolConfig
 
 OperationName = Literal["write", "strong_read", "eventual_read", "query", "transaction", "batch", "control"]
@@ -149,7 +149,7 @@ class CanaryConfig(Frozen):
         {"az1": 8091, "az2": 8092, "az3": 8093},
         description="zone → port of /ready, /metrics, /echo and /faults; an unlisted zone gets the next unassigned port from 8091",
     )
-    peers: dict[str, Place] = Field(
+    peers: dict[str, HostAndPort] = Field(
         {},
         description="zone → HOST or HOST:PORT where the other zones reach its canary; an unlisted zone uses admin_host",
     )

@@ -13,13 +13,13 @@ from urllib.parse import quote, urlsplit
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, JsonValue, model_validator
 
-from canary.config.json_path import steps
-from canary.config.names import HostName, NameServer, a_labels
+from canary.config.json_path import parse_path
+from canary.config.names import HostName, NameServer, to_ascii_name
 
 MAX_BODY_BYTES = 1024 * 1024
 
 
-def _pattern(text: str) -> str:
+def _validate_pattern(text: str) -> str:
     try:
         re.compile(text)
     except re.error as error:
@@ -27,36 +27,36 @@ def _pattern(text: str) -> str:
     return text
 
 
-def _path(text: str) -> str:
-    steps(text)
+def _validate_json_path(text: str) -> str:
+    parse_path(text)
     return text
 
 
-def _one_line(text: str) -> str:
+def _validate_one_line(text: str) -> str:
     if not text.isprintable():
         raise ValueError("line breaks and control characters do not belong here")
     return text
 
 
-def _address(text: str) -> str:
+def _normalize_address(text: str) -> str:
     try:
         return str(ipaddress.ip_address(text.strip("[]")))
     except ValueError as error:
         raise ValueError(f"not an IP address: {text} (the port is the check's own)") from error
 
 
-def _header_name(text: str) -> str:
+def _normalize_header_name(text: str) -> str:
     name = text.strip().removesuffix(":")
     if not re.fullmatch(r"[A-Za-z0-9!#$%&'*+.^_`|~-]+", name):
         raise ValueError(f"write the header's name alone, such as X-Version, not {text!r}")
     return name.lower()
 
 
-HeaderName = Annotated[str, AfterValidator(_header_name)]
-Pattern = Annotated[str, AfterValidator(_pattern)]
-Line = Annotated[str, AfterValidator(_one_line)]
-JsonPath = Annotated[str, AfterValidator(_path)]
-Address = Annotated[str, AfterValidator(_address)]
+HeaderName = Annotated[str, AfterValidator(_normalize_header_name)]
+Pattern = Annotated[str, AfterValidator(_validate_pattern)]
+Line = Annotated[str, AfterValidator(_validate_one_line)]
+JsonPath = Annotated[str, AfterValidator(_validate_json_path)]
+Address = Annotated[str, AfterValidator(_normalize_address)]
 
 
 class Check(BaseModel):
@@ -79,12 +79,12 @@ class Check(BaseModel):
         return "fresh"
 
     @property
-    def places(self) -> int:
+    def address_count(self) -> int:
         """The number of addresses probed in rotation, each at the check's cadence."""
         return 1
 
     @property
-    def asked(self) -> str:
+    def request_summary(self) -> str:
         """A short description of the request, for messages."""
         return self.name
 
@@ -97,7 +97,7 @@ class AddressedCheck(Check):
     )
 
     @property
-    def places(self) -> int:
+    def address_count(self) -> int:
         """The number of configured addresses, or 1 if there are none."""
         return len(self.addresses) or 1
 
@@ -106,7 +106,7 @@ _QUERY_SAFE = "/%:@!$&'()*+,;=-._~?"
 
 
 @dataclass(frozen=True, slots=True)
-class Target:
+class UrlTarget:
     """The host, port, scheme and request path of a URL."""
 
     host: str
@@ -116,13 +116,13 @@ class Target:
 
 
 @lru_cache(maxsize=1024)
-def target(url: str) -> Target:
+def parse_target(url: str) -> UrlTarget:
     """Split an already validated URL into its parts."""
     parts = urlsplit(url)
     tls = parts.scheme == "https"
     path = quote(parts.path or "/", safe="/%:@!$&'()*+,;=-._~")
     query = f"?{quote(parts.query, safe=_QUERY_SAFE)}" if parts.query else ""
-    return Target(a_labels(parts.hostname or ""), parts.port or (443 if tls else 80), tls, path + query)
+    return UrlTarget(to_ascii_name(parts.hostname or ""), parts.port or (443 if tls else 80), tls, path + query)
 
 
 class HttpCheck(AddressedCheck):
@@ -155,7 +155,7 @@ class HttpCheck(AddressedCheck):
         return "pooled" if self.pooled else "fresh"
 
     @property
-    def asked(self) -> str:
+    def request_summary(self) -> str:
         """The method and URL, without the query string, which may hold a secret."""
         return f"{self.method} {urlsplit(self.url)._replace(query='', fragment='').geturl()}"
 
@@ -166,7 +166,7 @@ class HttpCheck(AddressedCheck):
             raise ValueError(f"url must be http://HOST… or https://HOST…, not {self.url}")
         if parts.username or parts.password:
             raise ValueError("no user name in the url: use username and password_file")
-        a_labels(parts.hostname)
+        to_ascii_name(parts.hostname)
         return self
 
     @model_validator(mode="after")
@@ -194,7 +194,7 @@ class TcpCheck(AddressedCheck):
     )
 
     @property
-    def asked(self) -> str:
+    def request_summary(self) -> str:
         """The protocol, host and port."""
         return f"TCP {self.host}:{self.port}"
 
@@ -214,7 +214,7 @@ class TlsCheck(AddressedCheck):
     )
 
     @property
-    def asked(self) -> str:
+    def request_summary(self) -> str:
         """The protocol, host and port."""
         return f"TLS {self.host}:{self.port}"
 
@@ -239,7 +239,7 @@ class DnsCheck(Check):
     )
 
     @property
-    def asked(self) -> str:
+    def request_summary(self) -> str:
         """The record type and name."""
         return f"DNS {self.type} {self.query}"
 

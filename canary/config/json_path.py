@@ -20,7 +20,7 @@ class _Missing:
 MISSING: Final = _Missing()
 
 
-def steps(path: str) -> tuple[str | int, ...]:
+def parse_path(path: str) -> tuple[str | int, ...]:
     """Split a path into its names and indices. Raises ValueError if it is invalid."""
     text = path.removeprefix("$")
     parsed: list[str | int] = []
@@ -40,24 +40,24 @@ def steps(path: str) -> tuple[str | int, ...]:
 def find(document: object, path: str) -> object:
     """Return the value at ``path``, or :data:`MISSING`."""
     value = document
-    for step in steps(path):
-        has = isinstance(step, str) and step in value if isinstance(value, dict) else _holds(value, step)
+    for step in parse_path(path):
+        has = isinstance(step, str) and step in value if isinstance(value, dict) else _has_index(value, step)
         if not has:
             return MISSING
         value = value[step]  # type: ignore[index]  # as just checked
     return value
 
 
-def _holds(value: object, index: str | int) -> bool:
+def _has_index(value: object, index: str | int) -> bool:
     return isinstance(value, list) and isinstance(index, int) and -len(value) <= index < len(value)
 
 
-def equal(found: object, wanted: object) -> bool:
+def equal(actual: object, expected: object) -> bool:
     """Compare two values as JSON does: ``true`` is not 1, but 1 is 1.0."""
-    if isinstance(found, bool) or isinstance(wanted, bool):
-        return found is wanted
-    if isinstance(found, list) and isinstance(wanted, list):
-        return len(found) == len(wanted) and all(map(equal, found, wanted))
-    if isinstance(found, dict) and isinstance(wanted, dict):
-        return found.keys() == wanted.keys() and all(equal(found[key], wanted[key]) for key in found)
-    return found == wanted
+    if isinstance(actual, bool) or isinstance(expected, bool):
+        return actual is expected
+    if isinstance(actual, list) and isinstance(expected, list):
+        return len(actual) == len(expected) and all(map(equal, actual, expected))
+    if isinstance(actual, dict) and isinstance(expected, dict):
+        return actual.keys() == expected.keys() and all(equal(actual[key], expected[key]) for key in actual)
+    return actual == expected

@@ -10,7 +10,7 @@ from pydantic import AfterValidator
 DNS_PORT = 53
 
 
-def a_labels(name: str) -> str:
+def to_ascii_name(name: str) -> str:
     """Convert a name such as ``müller.example`` to ``xn--mller-kva.example``, for DNS, Host headers and TLS.
 
     See RFC 5891, section 4.4, and RFC 3986, section 3.2.2. ASCII labels are unchanged, even those that are invalid in a
@@ -22,13 +22,13 @@ def a_labels(name: str) -> str:
     return ".".join(label if label.isascii() else idna.alabel(label).decode() for label in labels)
 
 
-def _host(text: str) -> str:
+def _normalize_host(text: str) -> str:
     if not text.isprintable():
         raise ValueError("line breaks and control characters do not belong here")
-    return a_labels(text)
+    return to_ascii_name(text)
 
 
-def _name_server(text: str) -> str:
+def _normalize_name_server(text: str) -> str:
     """Return the name server as ``IP:port``, with port 53 by default (RFC 1035, section 4.2)."""
     try:
         address = ipaddress.ip_address(text.strip("[]"))
@@ -51,10 +51,10 @@ def host_and_port(text: str, port: int) -> tuple[str, int]:
         parts = urlsplit(f"//{text}")
     if parts.netloc != text or not parts.hostname or set(text) & set("@ ") or text.endswith(":") or parts.port == 0:
         raise ValueError("no HOST or HOST:PORT")
-    return a_labels(parts.hostname), parts.port or port
+    return to_ascii_name(parts.hostname), parts.port or port
 
 
-def _place(text: str) -> str:
+def _validate_host_and_port(text: str) -> str:
     try:
         host_and_port(text, 0)
     except ValueError as error:
@@ -62,6 +62,6 @@ def _place(text: str) -> str:
     return text
 
 
-HostName = Annotated[str, AfterValidator(_host)]
-NameServer = Annotated[str, AfterValidator(_name_server)]
-Place = Annotated[str, AfterValidator(_place)]
+HostName = Annotated[str, AfterValidator(_normalize_host)]
+NameServer = Annotated[str, AfterValidator(_normalize_name_server)]
+HostAndPort = Annotated[str, AfterValidator(_validate_host_and_port)]

@@ -58,7 +58,7 @@ def tables(config: CanaryConfig) -> tuple[Table, ...]:
     """Return the configured tables, in the order of their first endpoints."""
     endpoints_by_table: dict[tuple[str | None, str, KeySettings], list[EndpointConfig]] = {}
     for endpoint in config.endpoints:
-        identity = (endpoint.service, endpoint.table or config.table, _key(endpoint, config))
+        identity = (endpoint.service, endpoint.table or config.table, _key_settings(endpoint, config))
         endpoints_by_table.setdefault(identity, []).append(endpoint)
     return tuple(
         Table(service, name, key, tuple(endpoints), f"{config.region}/{key.region}")
@@ -66,7 +66,7 @@ def tables(config: CanaryConfig) -> tuple[Table, ...]:
     )
 
 
-def _key(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings:
+def _key_settings(endpoint: EndpointConfig, config: CanaryConfig) -> KeySettings:
     aws_match = re.search(_AWS_HOST, endpoint.host)
     endpoint_region = endpoint.signing_region or (
         aws_match.group(1) if aws_match and "signing_region" not in config.model_fields_set else None

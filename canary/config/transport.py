@@ -41,7 +41,7 @@ class CollectorTlsConfig(BaseModel):
     key_file: Path | None = Field(None, description="the certificate's key")
 
     @model_validator(mode="after")
-    def _is_whole(self) -> Self:
+    def _check_key_pair(self) -> Self:
         if (self.certificate_file is None) != (self.key_file is None):
             raise ValueError("certificate_file and key_file belong together")
         return self

@@ -18,35 +18,35 @@ from time import monotonic
 import dns.resolver
 from cryptography import x509
 
-from canary.client.attempt import Asker, Request, place, tls_context
+from canary.client.attempt import AttemptRequest, HttpClient, choose_address, tls_context
 from canary.client.classify import SUCCESS, Verdict, failed, timeout_reason
 from canary.client.connection import open_tcp
 from canary.client.network import Network
-from canary.client.pool import Pool
-from canary.client.pooled_attempt import address_of, explain
+from canary.client.pool import ConnectionPool
+from canary.client.pooled_attempt import format_address, record_failure
 from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
-from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck, TcpCheck, TlsCheck, target
-from canary.kinds.expectations import dns_problem, http_problem, least_days
+from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck, TcpCheck, TlsCheck, parse_target
+from canary.kinds.expectations import dns_problem, http_problem, min_days_left
 from canary.kinds.logins import secret_headers
 from canary.kinds.python import GROUP, Probe, ProbeContext, ProbeFailed
 from canary.schedule.plan import Host
 from fivenines_core.wire.observation import Connection, Phase
 
-MAX_ANSWER_BYTES = 64 * 1024
+MAX_RESPONSE_BYTES = 64 * 1024
 DAY_SECONDS = 86400.0
 
 
-class Checks:
+class CheckRunner:
     """Runs one host's checks. Raises ValueError if a Python check's function or a check's credentials are missing."""
 
     def __init__(self, checks: tuple[AnyCheck, ...], host: Host, network: Network, resolver: Resolver) -> None:
         self._host = host
         self._network = network
         self._resolver = resolver
-        self._pool = Pool()
-        self._askers: dict[str | None, Asker] = {}
+        self._pool = ConnectionPool()
+        self._clients: dict[str | None, HttpClient] = {}
         self._resolvers: dict[str, Resolver] = {}
         self._pooled = [check for check in checks if isinstance(check, HttpCheck) and check.pooled]
         self._probes = {check.probe: load_probe(check.probe) for check in checks if isinstance(check, PythonCheck)}
@@ -74,7 +74,7 @@ class Checks:
                 steps = lambda: self._dns(check, trace)  # noqa: E731
             case PythonCheck():
                 steps = lambda: self._python(check, deadline, trace)  # noqa: E731
-        with _failures(trace):
+        with _recording_failures(trace):
             async with asyncio.timeout(deadline - monotonic()):
                 await steps()
         trace.ended = monotonic()
@@ -84,8 +84,8 @@ class Checks:
         endpoint = _endpoint(check)
         connection = Connection.POOLED if check.pooled else Connection.FRESH
         build = lambda host: http_request(check, host)  # noqa: E731
-        client = self._asker(str(check.ca_file) if check.ca_file else None)
-        trace = await client.attempt(Request(endpoint, connection, number, build, deadline, address=address))
+        client = self._client_for(str(check.ca_file) if check.ca_file else None)
+        trace = await client.attempt(AttemptRequest(endpoint, connection, number, build, deadline, address=address))
         if trace.verdict is not None:
             return trace, trace.verdict
         problem = http_problem(check, trace.status or 0, trace.headers, trace.body)
@@ -96,13 +96,13 @@ class Checks:
 
     async def refresh(self, seconds: float) -> None:
         """Re-resolve the addresses of pooled checks, so that a service that moves is not probed at its old address."""
-        client = self._asker(None)
+        client = self._client_for(None)
         await asyncio.gather(*(client.refresh(_endpoint(check), seconds) for check in self._pooled))
 
-    def _asker(self, ca_file: str | None) -> Asker:
-        if ca_file not in self._askers:
-            self._askers[ca_file] = Asker(self._resolver, self._network, self._pool, tls_context(ca_file))
-        return self._askers[ca_file]
+    def _client_for(self, ca_file: str | None) -> HttpClient:
+        if ca_file not in self._clients:
+            self._clients[ca_file] = HttpClient(self._resolver, self._network, self._pool, tls_context(ca_file))
+        return self._clients[ca_file]
 
     async def _tcp(self, check: TcpCheck, number: int, address: str | None, trace: Trace) -> None:
         async with self._connected(check, number, address, trace) as sock:
@@ -125,7 +125,7 @@ class Checks:
         while not pattern.search(received):
             piece = await loop.sock_recv(sock, 4096)
             received += piece
-            if not piece or len(received) > MAX_ANSWER_BYTES:
+            if not piece or len(received) > MAX_RESPONSE_BYTES:
                 trace.phase = Phase.SEMANTIC
                 raise AttemptFailed("answer_mismatch", f"{received[:80]!r}, expected /{pattern.pattern.decode()}/")
         await self._network.inbound(trace.address or "")
@@ -136,9 +136,9 @@ class Checks:
     ) -> AsyncIterator[socket.socket]:
         """Connect to one of the check's addresses for the duration of the block."""
         endpoint = EndpointConfig(name=check.name, host=check.host, port=check.port, addresses=check.addresses)
-        addresses = await self._asker(None).resolve(endpoint, trace)
-        ip, port = place(addresses, number, address)
-        trace.address = address_of(ip, port)
+        addresses = await self._client_for(None).resolve(endpoint, trace)
+        ip, port = choose_address(addresses, number, address)
+        trace.address = format_address(ip, port)
         trace.phase = Phase.TCP
         began = monotonic()
         await self._network.outbound(trace.address)
@@ -152,7 +152,7 @@ class Checks:
 
     async def _tls(self, check: TlsCheck, number: int, address: str | None, trace: Trace) -> None:
         loop = asyncio.get_running_loop()
-        context = self._asker(str(check.ca_file) if check.ca_file else None).tls
+        context = self._client_for(str(check.ca_file) if check.ca_file else None).tls
         async with self._connected(check, number, address, trace) as sock:
             trace.phase = Phase.TLS
             began = monotonic()
@@ -170,7 +170,7 @@ class Checks:
             certificate.not_valid_after_utc - certificate.not_valid_before_utc,
         )
         days_left = trace.certificate_days = (expiry.timestamp() - time.time()) / DAY_SECONDS
-        if days_left < least_days(check, validity.total_seconds() / DAY_SECONDS):
+        if days_left < min_days_left(check, validity.total_seconds() / DAY_SECONDS):
             trace.warning = failed("certificate_expires_soon", Phase.TLS, f"ends at {expiry:%Y-%m-%d %H:%M} UTC")
 
     async def _dns(self, check: DnsCheck, trace: Trace) -> None:
@@ -187,10 +187,10 @@ class Checks:
 
     def _name_server(self, check: DnsCheck) -> Resolver:
         """Return the check's own name server, else the one configured for this name, else the system's first."""
-        common = self._resolver.of(check.query)
+        common = self._resolver.for_name(check.query)
         if check.server is None and common.server is not None:
             return common
-        address = check.server or _machines_name_server()
+        address = check.server or _system_name_server()
         if address not in self._resolvers:
             self._resolvers[address] = Resolver(address)
         return self._resolvers[address]
@@ -215,14 +215,14 @@ class Checks:
 
 
 def _endpoint(check: HttpCheck) -> EndpointConfig:
-    url = target(check.url)
+    url = parse_target(check.url)
     return EndpointConfig(name=check.name, host=url.host, port=url.port, tls=url.tls, addresses=check.addresses)
 
 
 @lru_cache(maxsize=1024)
 def _request(method: str, url: str, headers: tuple[tuple[str, str], ...], body: str | None, host: str) -> bytes:
     header_names = {name.lower() for name, _ in headers}
-    lines = [f"{method} {target(url).path} HTTP/1.1"]
+    lines = [f"{method} {parse_target(url).path} HTTP/1.1"]
     if "host" not in header_names:
         lines.append(f"Host: {host}")
     if "user-agent" not in header_names:
@@ -241,7 +241,7 @@ def http_request(check: HttpCheck, host: str) -> bytes:
     return _request(check.method, check.url, (*check.headers.items(), *secret_headers(check).items()), check.body, host)
 
 
-def _machines_name_server() -> str:
+def _system_name_server() -> str:
     try:
         servers = dns.resolver.get_default_resolver().nameservers
     except dns.resolver.NoResolverConfiguration as error:
@@ -251,14 +251,14 @@ def _machines_name_server() -> str:
 
 
 @contextlib.contextmanager
-def _failures(trace: Trace) -> Iterator[None]:
+def _recording_failures(trace: Trace) -> Iterator[None]:
     """Record a timeout or network error raised in the block as the attempt's verdict."""
     try:
         yield
     except TimeoutError:
         trace.fail(timeout_reason(trace.phase))
     except (AttemptFailed, OSError) as error:
-        explain(trace, error)
+        record_failure(trace, error)
 
 
 def load_probe(name: str) -> Probe:

@@ -8,7 +8,7 @@ import zlib
 from io import BytesIO
 
 
-def unpacked(body: bytes, coding: str, most: int) -> bytes:
+def decompress(body: bytes, coding: str, max_bytes: int) -> bytes:
     """Return the decoded body. Raises ValueError if it cannot be decoded.
 
     Decompression stops after ``max_bytes + 1`` bytes, because a small body may expand to a huge one.
@@ -18,7 +18,7 @@ def unpacked(body: bytes, coding: str, most: int) -> bytes:
             return body
         case "gzip" | "x-gzip":
             try:
-                return gzip.GzipFile(fileobj=BytesIO(body)).read(most + 1)
+                return gzip.GzipFile(fileobj=BytesIO(body)).read(max_bytes + 1)
             except (OSError, EOFError, zlib.error) as error:
                 raise ValueError(f"not gzip, as its Content-Encoding says: {error}") from error
         case other:

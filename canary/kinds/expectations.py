@@ -15,9 +15,9 @@ import msgspec
 
 from canary.config.checks import MAX_BODY_BYTES, DnsCheck, HttpCheck, TlsCheck
 from canary.config.json_path import equal, find
-from canary.kinds.content_coding import unpacked
+from canary.kinds.content_coding import decompress
 
-_SHOWN = 80
+_MAX_SHOWN_CHARS = 80
 
 
 def http_problem(check: HttpCheck, status: int, headers: Mapping[str, str], body: bytes) -> tuple[str, str] | None:
@@ -34,15 +34,15 @@ def http_problem(check: HttpCheck, status: int, headers: Mapping[str, str], body
     if not is_read:
         return None
     try:
-        content = unpacked(body, headers.get("content-encoding", ""), check.max_body_bytes)
+        content = decompress(body, headers.get("content-encoding", ""), check.max_body_bytes)
     except ValueError as error:
         return "body_mismatch", str(error)
     if len(content) > check.max_body_bytes:
         return "body_too_large", f"more than {check.max_body_bytes} bytes once unpacked"
-    return _body_problem(check, _text(content, headers.get("content-type", "")), len(content))
+    return _body_problem(check, _decode_body(content, headers.get("content-type", "")), len(content))
 
 
-def _text(body: bytes, content_type: str) -> str:
+def _decode_body(body: bytes, content_type: str) -> str:
     """Decode a body by its byte order mark, its header or its first 1024 bytes.
 
     See HTML, "Determining the character encoding". Valid UTF-8 is tried first, because many servers declare ISO-8859-1
@@ -83,7 +83,7 @@ def _json_problem(check: HttpCheck, text: str) -> tuple[str, str] | None:
     return None
 
 
-def least_days(check: TlsCheck, validity_days: float) -> float:
+def min_days_left(check: TlsCheck, validity_days: float) -> float:
     """Return the days that a certificate valid for ``validity_days`` must have left.
 
     Certbot renews with a third of the validity left, or half if that is under ten days (EFF, "Certbot 4.0: Long Live
@@ -94,7 +94,7 @@ def least_days(check: TlsCheck, validity_days: float) -> float:
 
 def _short(value: object) -> str:
     text = repr(value)
-    return text if len(text) <= _SHOWN else f"{text[:_SHOWN]}…"
+    return text if len(text) <= _MAX_SHOWN_CHARS else f"{text[:_MAX_SHOWN_CHARS]}…"
 
 
 def dns_problem(check: DnsCheck, wire: bytes) -> tuple[str, str] | None:
@@ -105,7 +105,7 @@ def dns_problem(check: DnsCheck, wire: bytes) -> tuple[str, str] | None:
         return "dns_malformed", str(error)
     rcode = dns.rcode.to_text(message.rcode())
     if rcode != check.expect_rcode:
-        return _unanswered(rcode), f"{rcode}, expected {check.expect_rcode}"
+        return _wrong_rcode_reason(rcode), f"{rcode}, expected {check.expect_rcode}"
     kind = dns.rdatatype.from_text(check.type)
     actual = {record.to_text().lower() for rrset in message.answer if rrset.rdtype == kind for record in rrset}
     wanted = {_canonical(check, text) for text in check.expect_answers}
@@ -122,7 +122,7 @@ def dns_problem(check: DnsCheck, wire: bytes) -> tuple[str, str] | None:
     return None
 
 
-def _unanswered(rcode: str) -> str:
+def _wrong_rcode_reason(rcode: str) -> str:
     reasons = {"NXDOMAIN": "dns_nxdomain", "SERVFAIL": "dns_servfail", "REFUSED": "dns_refused"}
     return reasons.get(rcode, "dns_wrong_rcode")
 

@@ -3,17 +3,17 @@
 from base64 import b64encode
 
 from canary.config.checks import HttpCheck
-from fivenines_core.io.secret_file import secret_in, token_in
+from fivenines_core.io.secret_file import read_secret, read_token
 
 
 def secret_headers(check: HttpCheck) -> dict[str, str]:
     """Return the headers from the files' current contents. Raises ``ValueError`` if a file has never been usable."""
     try:
-        headers = {name: token_in(file) for name, file in check.header_files.items()}
+        headers = {name: read_token(file) for name, file in check.header_files.items()}
         if check.token_file:
-            headers["Authorization"] = f"Bearer {token_in(check.token_file)}"
+            headers["Authorization"] = f"Bearer {read_token(check.token_file)}"
         if check.password_file:  # RFC 7617, section 2
-            login = f"{check.username}:{secret_in(check.password_file)}"
+            login = f"{check.username}:{read_secret(check.password_file)}"
             headers["Authorization"] = f"Basic {b64encode(login.encode()).decode()}"
     except (OSError, ValueError) as error:
         raise ValueError(f"the login of the check {check.name}: {error}") from error

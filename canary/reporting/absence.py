@@ -7,20 +7,22 @@ import math
 from collections.abc import Iterator
 
 from canary.config import CanaryConfig
-from canary.reporting.tally import as_unobserved
+from canary.reporting.counts import as_unobserved
 from canary.schedule.plan import Cell, Host, groups, phases
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
 
 CANARY_DOWN = "canary_down"
-TELL_MOST_SECONDS = 6 * 86400.0
+MAX_REPORTED_SECONDS = 6 * 86400.0
 """The longest downtime that is reported, since the collector accepts nothing older than a week."""
 
 
-def absent(config: CanaryConfig, host: Host, host_count: int, *, since: float, until: float) -> tuple[Unobserved, ...]:
+def missed_probes(
+    config: CanaryConfig, host: Host, host_count: int, *, since: float, until: float
+) -> tuple[Unobserved, ...]:
     """Return the probes planned for ``host`` in ``[since, until)`` (UTC), counted by cell and five-minute interval."""
-    since = max(since, until - TELL_MOST_SECONDS)
+    since = max(since, until - MAX_REPORTED_SECONDS)
     counts: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
     for cell, phase, cadence in _cells(config, host, host_count):
         first, last = (math.ceil(at / cadence - phase) for at in (since, until))

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from canary.reporting.tally import Content, given_up
+from canary.reporting.counts import BatchContent, readings_as_unobserved
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.series import Reading, Unobserved
@@ -24,7 +24,7 @@ _READING_COST, _FAILURE_COST, _UNOBSERVED_COST = 900, 1500, 200
 
 
 @dataclass(frozen=True, slots=True)
-class Bound:
+class BoundBatch:
     """A batch tied to the stream (collector) that it was, or may have been, sent to. ``body`` is its encoding."""
 
     stream: str
@@ -32,26 +32,26 @@ class Bound:
     body: bytes
 
 
-class Store(Protocol):
+class SpoolStorage(Protocol):
     """Storage for queued results and for each stream's current batch. No method raises on I/O errors."""
 
     def __len__(self) -> int:
         """Return the number of queued entries."""
         ...
 
-    def put(self, content: Content, *, now: float, keep: bool) -> None:
+    def put(self, content: BatchContent, *, now: float, keep: bool) -> None:
         """Append an entry. ``keep`` means that it will not be sent at once, so it must survive a process exit."""
         ...
 
-    def take(self, most: int) -> list[Content]:
+    def take(self, max_cost: int) -> list[BatchContent]:
         """Remove and return the oldest entries up to ``max_cost``, but at least one. Call :meth:`bind` right after."""
         ...
 
-    def bind(self, bound: Bound, *, now: float, instead_of: str | None = None) -> None:
+    def bind(self, bound: BoundBatch, *, now: float, instead_of: str | None = None) -> None:
         """Record that the entries last taken, or the batch of the stream ``instead_of``, now form this batch."""
         ...
 
-    def settle(self, bound: Bound) -> None:
+    def settle(self, bound: BoundBatch) -> None:
         """Forget the batch, which is now durable elsewhere or counted as lost."""
         ...
 
@@ -60,7 +60,7 @@ class Store(Protocol):
         ...
 
 
-def cost(content: Content) -> int:
+def cost(content: BatchContent) -> int:
     """Return an upper estimate of the content's size as JSON, in bytes."""
     failures = sum(len(reading.failures) for reading in content.readings)
     return (
@@ -71,13 +71,15 @@ def cost(content: Content) -> int:
     )
 
 
-def dropped(contents: Iterable[Content], reason: str) -> Content:
+def summarize_dropped(contents: Iterable[BatchContent], reason: str) -> BatchContent:
     """Convert contents that will never be sent into counts of unobserved probes."""
-    lost = [row for content in contents for row in (*content.unobserved, *given_up(content.readings, reason))]
-    return Content(unobserved=folded(lost))
+    lost = [
+        row for content in contents for row in (*content.unobserved, *readings_as_unobserved(content.readings, reason))
+    ]
+    return BatchContent(unobserved=compact_unobserved(lost))
 
 
-def folded(lost: Sequence[Unobserved], most: int = DROPPED_ROWS_MAX) -> tuple[Unobserved, ...]:
+def compact_unobserved(lost: Sequence[Unobserved], max_rows: int = DROPPED_ROWS_MAX) -> tuple[Unobserved, ...]:
     """Merge counts by five minutes, else by hour, by day or entirely, until they fit in ``max_rows`` if possible."""
     rows = lost
     for seconds in (INTERVAL_SECONDS, 3600, 86400, 1 << 40):
@@ -89,16 +91,16 @@ def folded(lost: Sequence[Unobserved], most: int = DROPPED_ROWS_MAX) -> tuple[Un
             first_row = replace(row, at=start if seconds == INTERVAL_SECONDS else row.at)
             counts[key] = replace(before, count=before.count + row.count) if before else first_row
         rows = tuple(counts.values())
-        if len(rows) <= most:
+        if len(rows) <= max_rows:
             break
     return tuple(rows)
 
 
-def pieces(content: Content, size: int = 300) -> list[Content]:
+def split_content(content: BatchContent, size: int = 300) -> list[BatchContent]:
     """Split content into pieces that each fit into one batch, however many failures one second had."""
     if len(content.readings) <= size and len(content.unobserved) <= size and cost(content) <= MAX_BATCH_COST:
         return [content]
-    result = _gathered([r for r in content.readings if len(r.failures) <= size], size)
+    result = _pack_readings([r for r in content.readings if len(r.failures) <= size], size)
     for reading in content.readings:
         chunks = [reading.failures[i : i + size] for i in range(0, len(reading.failures), size)]
         if len(chunks) <= 1:
@@ -108,27 +110,29 @@ def pieces(content: Content, size: int = 300) -> list[Content]:
             counts = {outcome: sum(f.outcome is outcome for f in chunk) for outcome in {f.outcome for f in chunk}}
             for outcome, count in counts.items():
                 rest[outcome] -= count
-            result.append(Content(readings=(replace(reading, counts=counts, latency=(), failures=chunk),)))
+            result.append(BatchContent(readings=(replace(reading, counts=counts, latency=(), failures=chunk),)))
         left = {outcome: count for outcome, count in rest.items() if count}
         if left:
-            result.append(Content(readings=(replace(reading, counts=left, failures=()),)))
-    result += [Content(unobserved=content.unobserved[i : i + size]) for i in range(0, len(content.unobserved), size)]
+            result.append(BatchContent(readings=(replace(reading, counts=left, failures=()),)))
+    result += [
+        BatchContent(unobserved=content.unobserved[i : i + size]) for i in range(0, len(content.unobserved), size)
+    ]
     return result
 
 
-def _gathered(readings: list[Reading], size: int) -> list[Content]:
+def _pack_readings(readings: list[Reading], size: int) -> list[BatchContent]:
     """Pack readings into as few pieces as the limits allow. Each costs a spool write and read that pause the probes."""
-    packed: list[Content] = []
+    packed: list[BatchContent] = []
     current: list[Reading] = []
     total = 0
     for reading in readings:
         reading_cost = _READING_COST + _FAILURE_COST * len(reading.failures)
         if current and (len(current) >= size or total + reading_cost > MAX_BATCH_COST - 200):
-            packed.append(Content(readings=tuple(current)))
+            packed.append(BatchContent(readings=tuple(current)))
             current, total = [], 0
         current.append(reading)
         total += reading_cost
-    return [*packed, Content(readings=tuple(current))] if current else packed
+    return [*packed, BatchContent(readings=tuple(current))] if current else packed
 
 
 class MemoryStore:
@@ -136,14 +140,14 @@ class MemoryStore:
 
     def __init__(self, max_cost: int = MAX_MEMORY_COST) -> None:
         self._max_cost = max_cost
-        self._waiting: deque[tuple[Content, int]] = deque()
+        self._waiting: deque[tuple[BatchContent, int]] = deque()
         self._cost = 0
-        self._lost = Content()
+        self._lost = BatchContent()
 
     def __len__(self) -> int:
         return len(self._waiting) + bool(self._lost.unobserved)
 
-    def put(self, content: Content, *, now: float, keep: bool) -> None:
+    def put(self, content: BatchContent, *, now: float, keep: bool) -> None:
         """Append an entry, dropping the oldest ones if the limit is exceeded."""
         del now, keep
         size = cost(content)
@@ -155,26 +159,26 @@ class MemoryStore:
             self._cost -= size
             gone.append(oldest)
         if gone:
-            self._lost = dropped([self._lost, *gone], SPOOL_FULL)
+            self._lost = summarize_dropped([self._lost, *gone], SPOOL_FULL)
 
-    def take(self, most: int) -> list[Content]:
+    def take(self, max_cost: int) -> list[BatchContent]:
         """Remove and return the counts of dropped entries first, then the oldest entries."""
-        contents = pieces(self._lost)[:1] if self._lost.unobserved else []
+        contents = split_content(self._lost)[:1] if self._lost.unobserved else []
         if contents:
             rows = self._lost.unobserved[len(contents[0].unobserved) :]
-            self._lost = Content(unobserved=rows)
+            self._lost = BatchContent(unobserved=rows)
         total = sum(map(cost, contents))
-        while self._waiting and (not contents or total + self._waiting[0][1] <= most):
+        while self._waiting and (not contents or total + self._waiting[0][1] <= max_cost):
             content, size = self._waiting.popleft()
             self._cost -= size
             total += size
             contents.append(content)
         return contents
 
-    def bind(self, bound: Bound, *, now: float, instead_of: str | None = None) -> None:
+    def bind(self, bound: BoundBatch, *, now: float, instead_of: str | None = None) -> None:
         """Do nothing, since the spool already holds the batch in memory."""
 
-    def settle(self, bound: Bound) -> None:
+    def settle(self, bound: BoundBatch) -> None:
         """Do nothing, since batches are not stored here."""
 
     def close(self) -> None:

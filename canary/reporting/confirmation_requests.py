@@ -12,7 +12,7 @@ from canary.client.connection import HttpConnection, MalformedHttp, Response, op
 from canary.config.transport import JetStreamConfig
 from canary.reporting.http import bearer
 from fivenines_core.io.nats_access import connect
-from fivenines_core.wire.confirmation import SUBJECT, Ask, decode_asks
+from fivenines_core.wire.confirmation import SUBJECT, ConfirmationRequest, decode_confirmation_requests
 
 if TYPE_CHECKING:
     from nats.aio.msg import Msg
@@ -20,17 +20,17 @@ if TYPE_CHECKING:
 logger = logging.getLogger("canary")
 
 WAIT_SECONDS = 20.0
-ANSWER_SECONDS = 3.0
+RESPONSE_TIMEOUT_SECONDS = 3.0
 AGAIN_SECONDS = 2.0
 """The delay before retrying a collector that does not respond or does not support confirmation requests."""
 
-Hear = Callable[[Ask], None]
+RequestHandler = Callable[[ConfirmationRequest], None]
 
 
 class ConfirmationSource(Protocol):
     """A source of confirmation requests."""
 
-    async def run(self, on_request: Hear) -> None:
+    async def run(self, on_request: RequestHandler) -> None:
         """Pass each request to ``on_request`` until cancelled, retrying after any failure of the source."""
         ...
 
@@ -48,7 +48,7 @@ class HttpConfirmationSource:
         self._token = token
         self._rest = f" HTTP/1.1\r\nHost: {parts.netloc}\r\n"
 
-    async def run(self, on_request: Hear) -> None:
+    async def run(self, on_request: RequestHandler) -> None:
         """Poll until cancelled, reconnecting after errors."""
         while True:
             try:
@@ -57,31 +57,31 @@ class HttpConfirmationSource:
                 logger.debug("no asks of %s: %r", self._url, error)
             await asyncio.sleep(AGAIN_SECONDS)
 
-    async def _listen(self, on_request: Hear) -> None:
-        connection = await self._connected()
+    async def _listen(self, on_request: RequestHandler) -> None:
+        connection = await self._connect()
         try:
             after: int | None = None
             while True:
                 query = "" if after is None else f"?after={after}&wait={WAIT_SECONDS:g}"
-                async with asyncio.timeout(ANSWER_SECONDS + WAIT_SECONDS):
-                    response = await connection.ask(
+                async with asyncio.timeout(RESPONSE_TIMEOUT_SECONDS + WAIT_SECONDS):
+                    response = await connection.request(
                         f"GET {self._path}{query}{self._rest}{bearer(self._token())}\r\n".encode()
                     )
-                after = self._tell(response, on_request)
+                after = self._dispatch(response, on_request)
         finally:
             connection.abort()
 
     @staticmethod
-    def _tell(answer: Response, on_request: Hear) -> int:
-        if answer.status != 200:
-            raise ValueError(f"status {answer.status}")
-        decoded = decode_asks(answer.body)
+    def _dispatch(response: Response, on_request: RequestHandler) -> int:
+        if response.status != 200:
+            raise ValueError(f"status {response.status}")
+        decoded = decode_confirmation_requests(response.body)
         for request in decoded.asks:
             on_request(request)
         return decoded.after
 
-    async def _connected(self) -> HttpConnection:
-        async with asyncio.timeout(ANSWER_SECONDS):
+    async def _connect(self) -> HttpConnection:
+        async with asyncio.timeout(RESPONSE_TIMEOUT_SECONDS):
             loop = asyncio.get_running_loop()
             addresses = await loop.getaddrinfo(self._host, self._port, type=1)
             sock = await open_tcp(loop, str(addresses[0][4][0]), self._port)
@@ -94,7 +94,7 @@ class JetStreamConfirmationSource:
     def __init__(self, config: JetStreamConfig) -> None:
         self._config = config
 
-    async def run(self, on_request: Hear) -> None:
+    async def run(self, on_request: RequestHandler) -> None:
         """Subscribe until cancelled, reconnecting after a lost connection."""
         from nats.errors import Error  # noqa: PLC0415 - an extra
 
@@ -105,18 +105,18 @@ class JetStreamConfirmationSource:
                 logger.debug("no asks of %s: %r", self._config.servers, error)
             await asyncio.sleep(AGAIN_SECONDS)
 
-    async def _listen(self, on_request: Hear) -> None:
+    async def _listen(self, on_request: RequestHandler) -> None:
         closed = asyncio.Event()
 
         async def on_message(message: "Msg") -> None:
             with contextlib.suppress(ValueError):
-                for request in decode_asks(message.data).asks:
+                for request in decode_confirmation_requests(message.data).asks:
                     on_request(request)
 
         async def on_closed() -> None:
             closed.set()
 
-        client = await connect(self._config, error_cb=_note, closed_cb=on_closed)
+        client = await connect(self._config, error_cb=_log_error, closed_cb=on_closed)
         try:
             await client.subscribe(SUBJECT, cb=on_message)
             await closed.wait()
@@ -124,5 +124,5 @@ class JetStreamConfirmationSource:
             await client.close()
 
 
-async def _note(error: Exception) -> None:
+async def _log_error(error: Exception) -> None:
     logger.debug("NATS: %r", error)

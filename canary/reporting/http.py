@@ -8,16 +8,16 @@ from collections.abc import Callable
 from urllib.parse import urlsplit
 
 from canary.client.connection import HttpConnection, MalformedHttp, Response, open_http, open_tcp
-from canary.reporting.backlog import Bound
-from canary.reporting.port import Answer
+from canary.reporting.backlog import BoundBatch
+from canary.reporting.transport import SendResult
 from fivenines_core.io.validation_errors import without_secrets
 
 logger = logging.getLogger("canary")
 
 CONNECT_TIMEOUT_SECONDS = 1.0
 POST_TIMEOUT_SECONDS = 3.0
-REFUSALS = frozenset({400, 413, 422})
-NOT_KEPT = frozenset({"busy", "unauthorized"})
+REJECTION_STATUSES = frozenset({400, 413, 422})
+NOT_STORED_ERRORS = frozenset({"busy", "unauthorized"})
 """Error codes that guarantee the batch was not stored. After ``storage_unavailable`` it may still have been."""
 
 
@@ -41,28 +41,28 @@ class HttpTransport:
         self._ready = f"GET {path}/ready HTTP/1.1\r\nHost: {parts.netloc}\r\n\r\n".encode()
         self._connection: HttpConnection | None = None
 
-    async def offer(self, bound: Bound) -> Answer:
+    async def offer(self, bound: BoundBatch) -> SendResult:
         """POST the batch. If no connection can be opened, it is certainly not stored."""
         request = f"{self._head}{bearer(self._token())}Content-Length: {len(bound.body)}\r\n\r\n".encode() + bound.body
         try:
-            connection = await self._connected()
+            connection = await self._ensure_connection()
         except OSError as error:
             logger.debug("collector %s: %r", self.name, error)
-            return Answer.NOT_TAKEN
+            return SendResult.NOT_TAKEN
         try:
             async with asyncio.timeout(POST_TIMEOUT_SECONDS):
-                response = await self._ask(connection, request)
+                response = await self._send(connection, request)
         except (OSError, MalformedHttp) as error:
             logger.debug("collector %s: %r", self.name, error)
-            return Answer.IN_DOUBT
-        return self._meaning(response)
+            return SendResult.IN_DOUBT
+        return self._interpret(response)
 
     async def probe(self) -> bool:
         """Return True if the collector's ``/ready`` responds with 200."""
         try:
-            connection = await self._connected()
+            connection = await self._ensure_connection()
             async with asyncio.timeout(POST_TIMEOUT_SECONDS):
-                return (await self._ask(connection, self._ready)).status == 200
+                return (await self._send(connection, self._ready)).status == 200
         except (OSError, MalformedHttp):
             return False
 
@@ -70,16 +70,16 @@ class HttpTransport:
         """Close the persistent connection."""
         self._abort()
 
-    def _meaning(self, response: Response) -> Answer:
+    def _interpret(self, response: Response) -> SendResult:
         if response.status == 200:
-            return Answer.TAKEN
+            return SendResult.TAKEN
         text = response.body.decode(errors="replace")
         logger.warning("collector %s answered %d: %.200s", self.name, response.status, text)
-        if response.status in REFUSALS:
-            return Answer.REFUSED
-        return Answer.NOT_TAKEN if _word(text) in NOT_KEPT else Answer.IN_DOUBT
+        if response.status in REJECTION_STATUSES:
+            return SendResult.REFUSED
+        return SendResult.NOT_TAKEN if _error_code(text) in NOT_STORED_ERRORS else SendResult.IN_DOUBT
 
-    async def _connected(self) -> HttpConnection:
+    async def _ensure_connection(self) -> HttpConnection:
         """Return the open connection, or a new one. Raises OSError."""
         if self._connection is not None and self._connection.usable:
             return self._connection
@@ -91,9 +91,9 @@ class HttpTransport:
             self._connection = await open_http(loop, sock, None if self._tls is None else self._tls(), self._host)
         return self._connection
 
-    async def _ask(self, connection: HttpConnection, request: bytes) -> Response:
+    async def _send(self, connection: HttpConnection, request: bytes) -> Response:
         try:
-            return await connection.ask(request)
+            return await connection.request(request)
         except BaseException:
             self._abort()
             raise
@@ -109,7 +109,7 @@ def bearer(token: str | None) -> str:
     return f"Authorization: Bearer {token}\r\n" if token else ""
 
 
-def _word(text: str) -> str:
+def _error_code(text: str) -> str:
     try:
         document = json.loads(text)
     except ValueError:

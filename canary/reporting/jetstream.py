@@ -10,8 +10,8 @@ import zlib
 from typing import TYPE_CHECKING
 
 from canary.config.transport import JetStreamConfig
-from canary.reporting.backlog import Bound
-from canary.reporting.port import Answer
+from canary.reporting.backlog import BoundBatch
+from canary.reporting.transport import SendResult
 from fivenines_core.io.nats_access import connect
 
 if TYPE_CHECKING:
@@ -38,38 +38,38 @@ class JetStreamTransport:
         self._client: Client | None = None
         self._stream: JetStreamContext | None = None
 
-    async def offer(self, bound: Bound) -> Answer:
+    async def offer(self, bound: BoundBatch) -> SendResult:
         """Publish the batch and wait for the server's acknowledgement."""
         from nats.errors import Error, MaxPayloadError, NoRespondersError  # noqa: PLC0415 - an extra
         from nats.js.errors import APIError, NoStreamResponseError  # noqa: PLC0415
 
         batch = bound.batch
         try:
-            stream = await self._connected()
+            stream = await self._ensure_connection()
         except (Error, OSError) as error:
             logger.debug("%s: %r", self.name, error)
-            return Answer.NOT_TAKEN
+            return SendResult.NOT_TAKEN
         identity = {"Nats-Msg-Id": f"{batch.host}/{batch.boot}/{batch.sequence}"}
         subject = subject_of(batch.host, self._config.shards)
         try:
             await stream.publish(subject, bound.body, timeout=ACK_TIMEOUT_SECONDS, headers=identity)
         except MaxPayloadError:
             logger.exception("%s: the server's max_payload is below %d bytes", self.name, len(bound.body))
-            return Answer.REFUSED
+            return SendResult.REFUSED
         except (NoStreamResponseError, NoRespondersError, APIError) as error:
             logger.warning("%s took nothing: %r (is there a collector that has made the stream?)", self.name, error)
-            return Answer.NOT_TAKEN
+            return SendResult.NOT_TAKEN
         except (Error, OSError) as error:
             logger.debug("%s: %r", self.name, error)
-            return Answer.IN_DOUBT
-        return Answer.TAKEN
+            return SendResult.IN_DOUBT
+        return SendResult.TAKEN
 
     async def probe(self) -> bool:
         """Return True if a server can be reached."""
         from nats.errors import Error  # noqa: PLC0415
 
         try:
-            await self._connected()
+            await self._ensure_connection()
         except (Error, OSError):
             return False
         return True
@@ -80,17 +80,19 @@ class JetStreamTransport:
             await self._client.close()
             self._client = None
 
-    async def _connected(self) -> "JetStreamContext":
+    async def _ensure_connection(self) -> "JetStreamContext":
         """Return the JetStream context. Raise if disconnected, so that no batch is left in the client's own buffer."""
         from nats.errors import ConnectionClosedError  # noqa: PLC0415
 
         if self._client is None or self._client.is_closed:
             async with asyncio.timeout(2 * CONNECT_TIMEOUT_SECONDS * len(self._config.servers)):
-                self._client = await connect(self._config, connect_timeout=CONNECT_TIMEOUT_SECONDS, error_cb=self._note)
+                self._client = await connect(
+                    self._config, connect_timeout=CONNECT_TIMEOUT_SECONDS, error_cb=self._log_error
+                )
             self._stream = self._client.jetstream()
         if not self._client.is_connected or self._stream is None:
             raise ConnectionClosedError
         return self._stream
 
-    async def _note(self, error: Exception) -> None:
+    async def _log_error(self, error: Exception) -> None:
         logger.debug("%s: %r", self.name, error)

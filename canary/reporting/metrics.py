@@ -8,7 +8,7 @@ from prometheus_client.core import CounterMetricFamily, HistogramMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from canary.reporting.figures import Delays, Figures
+from canary.reporting.probe_stats import DurationHistogram, ProbeStats
 from canary.schedule.plan import Cell
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.wire.observation import Level
@@ -19,15 +19,15 @@ _SECONDS = tuple(bound / 1000 for bound in LATENCY_BOUNDS_MS)
 _LATENESS_SECONDS = (0.001, 0.002, 0.005, 0.01, 0.05, 0.25, 1.0)
 
 
-class _Probes(Collector):
+class _ProbeCollector(Collector):
     """Exports the per-probe counters to Prometheus."""
 
     def __init__(self) -> None:
-        self.attempts: dict[Cell, Figures] = {}
-        self.calls: dict[Cell, Figures] = {}
-        self.confirmations: dict[Cell, Figures] = {}
-        self.asks: Sequence[Mapping[str, int]] = ()
-        self.lateness = Delays(_LATENESS_SECONDS)
+        self.attempts: dict[Cell, ProbeStats] = {}
+        self.calls: dict[Cell, ProbeStats] = {}
+        self.confirmations: dict[Cell, ProbeStats] = {}
+        self.request_counts: Sequence[Mapping[str, int]] = ()
+        self.lateness = DurationHistogram(_LATENESS_SECONDS)
 
     def collect(self) -> Iterator[Metric]:
         """Yield the current metrics to prometheus_client."""
@@ -39,7 +39,7 @@ class _Probes(Collector):
             labels = (cell.endpoint, cell.operation, cell.connection)
             for outcome, count in stats.outcomes.items():
                 attempts.add_metric((*labels, outcome), count)
-            _add(duration, labels, stats.good)
+            _add_histogram(duration, labels, stats.good)
         calls = CounterMetricFamily(
             "canary_sdk_calls",
             "Calls of the stream that retries as an SDK does, by outcome of the whole call",
@@ -51,10 +51,10 @@ class _Probes(Collector):
         lateness = HistogramMetricFamily(
             "canary_probe_lateness_seconds", "From the intended to the real start", labels=()
         )
-        _add(lateness, (), self.lateness)
-        yield from (attempts, duration, calls, lateness, *self._confirm())
+        _add_histogram(lateness, (), self.lateness)
+        yield from (attempts, duration, calls, lateness, *self._confirmation_metrics())
 
-    def _confirm(self) -> Iterator[Metric]:
+    def _confirmation_metrics(self) -> Iterator[Metric]:
         probes = CounterMetricFamily(
             "canary_confirm_probes",
             "Attempts made because another zone's had failed, by outcome",
@@ -67,14 +67,14 @@ class _Probes(Collector):
             "canary_confirm_asks", "Asks of other zones, by what became of them", labels=("result",)
         )
         total = Sum[str]()
-        for counts in self.asks:
+        for counts in self.request_counts:
             total.update(counts)
         for result, count in total.items():
             requests.add_metric((result,), count)
         yield from (probes, requests)
 
 
-def _add(family: HistogramMetricFamily, labels: tuple[str, ...], histogram: Delays) -> None:
+def _add_histogram(family: HistogramMetricFamily, labels: tuple[str, ...], histogram: DurationHistogram) -> None:
     bounds = [*map(str, histogram.bounds), "+Inf"]
     family.add_metric(labels, list(zip(bounds, histogram.cumulative(), strict=True)), histogram.seconds)
 
@@ -85,7 +85,7 @@ class Metrics:
     def __init__(self, registry: CollectorRegistry) -> None:
         registry.register(PROCESS)
         self.registry = registry
-        self._probes = _Probes()
+        self._probes = _ProbeCollector()
         registry.register(self._probes)
         self._unobserved = Counter(
             "canary_unobserved_probes", "Intended probes that say nothing", ("reason",), registry=registry
@@ -108,22 +108,22 @@ class Metrics:
         )
         self.refused = Counter("canary_admin_refused", "Refused admin requests", ("reason",), registry=registry)
 
-    def figures(self, cell: Cell, level: Level = Level.ATTEMPT) -> Figures:
+    def stats_for(self, cell: Cell, level: Level = Level.ATTEMPT) -> ProbeStats:
         """Return the counters of a cell at a level: scheduled attempts, complete SDK calls or confirmations."""
         probes = self._probes
         by_cell = {Level.ATTEMPT: probes.attempts, Level.CALL: probes.calls, Level.CONFIRM: probes.confirmations}[level]
         stats = by_cell.get(cell)
         if stats is None:
-            stats = by_cell[cell] = Figures(_SECONDS)
+            stats = by_cell[cell] = ProbeStats(_SECONDS)
         return stats
 
-    def show_asks(self, counts: Sequence[Mapping[str, int]]) -> None:
+    def export_confirmation_counts(self, counts: Sequence[Mapping[str, int]]) -> None:
         """Export each host's counts of confirmation requests by result."""
-        self._probes.asks = counts
+        self._probes.request_counts = counts
 
     def started(self, lateness_seconds: float) -> None:
         """Record how late an attempt started."""
-        self._probes.lateness.note(lateness_seconds)
+        self._probes.lateness.observe(lateness_seconds)
 
     def unobserved(self, reason: str, count: int) -> None:
         """Count planned probes that gave no information about the target."""

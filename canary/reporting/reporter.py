@@ -10,14 +10,14 @@ from collections.abc import Callable, Sequence
 from time import monotonic
 
 from canary.client.clock import Clock
-from canary.reporting.port import Answer, Transport
-from canary.reporting.spool import HESITATION_SECONDS, Spool
-from canary.reporting.tally import Tally
+from canary.reporting.counts import ResultCounts
+from canary.reporting.spool import FAILOVER_SECONDS, Spool
+from canary.reporting.transport import SendResult, Transport
 from fivenines_core.wire.series import Health
 
 logger = logging.getLogger("canary")
 
-SHARE_SECONDS = 0.05
+MIN_FLUSH_GAP_SECONDS = 0.05
 PAUSE_SECONDS = (0.1, 0.2, 0.5, 1.0, 2.0)
 
 
@@ -29,13 +29,13 @@ class Reporter:
 
     def __init__(
         self,
-        tally: Tally,
+        counts: ResultCounts,
         spool: Spool,
         transports: Sequence[Transport],
         clock: Clock,
         health: Callable[[], Health | None],
     ) -> None:
-        self._tally = tally
+        self._counts = counts
         self._spool = spool
         self._transports = transports
         self._clock = clock
@@ -45,7 +45,7 @@ class Reporter:
         self.acknowledged = asyncio.Event()
         """Set once the first batch is acknowledged."""
 
-    def hurry(self) -> None:
+    def flush_now(self) -> None:
         """Request a flush without waiting for the end of the second."""
         self._urgent.set()
 
@@ -57,7 +57,7 @@ class Reporter:
                 for stream, transport in enumerate(self._transports):
                     group.create_task(self._send(stream, transport))
         finally:
-            self._spool.add(self._tally.flush(), None, self._clock.wall(), last=True)
+            self._spool.add(self._counts.flush(), None, self._clock.wall(), last=True)
             self._spool.close()
             for transport in self._transports:
                 await transport.close()
@@ -70,11 +70,11 @@ class Reporter:
                 async with asyncio.timeout(next_second - monotonic()):
                     await self._urgent.wait()
                 await asyncio.sleep(max(0.0, next_urgent_at - monotonic()))
-                next_urgent_at = monotonic() + SHARE_SECONDS
+                next_urgent_at = monotonic() + MIN_FLUSH_GAP_SECONDS
             except TimeoutError:
                 next_second = max(next_second + 1.0, monotonic())
             self._urgent.clear()
-            self._spool.add(self._tally.flush(), self._health(), self._clock.wall())
+            self._spool.add(self._counts.flush(), self._health(), self._clock.wall())
             self._wake()
 
     def _wake(self) -> None:
@@ -91,9 +91,9 @@ class Reporter:
                 await self._wait(stream)
                 continue
             result = await transport.offer(bound) if bound else await self._probe(transport)
-            if self._note(stream, result):
+            if self._apply_result(stream, result):
                 failures = 0
-                if result is Answer.REFUSED:
+                if result is SendResult.REFUSED:
                     await asyncio.sleep(PAUSE_SECONDS[2])
             else:
                 failures += 1
@@ -102,27 +102,27 @@ class Reporter:
 
     async def _wait(self, stream: int) -> None:
         """Wait for new results, or until a preferred stream has taken too long to respond."""
-        hesitation = None if self._spool.idle or stream == 0 else HESITATION_SECONDS
+        hesitation = None if self._spool.idle or stream == 0 else FAILOVER_SECONDS
         try:
             async with asyncio.timeout(hesitation):
                 await self._work[stream].wait()
         except TimeoutError:
             pass
 
-    async def _probe(self, transport: Transport) -> Answer | None:
-        return None if await transport.probe() else Answer.NOT_TAKEN
+    async def _probe(self, transport: Transport) -> SendResult | None:
+        return None if await transport.probe() else SendResult.NOT_TAKEN
 
-    def _note(self, stream: int, answer: Answer | None) -> bool:
+    def _apply_result(self, stream: int, result: SendResult | None) -> bool:
         """Pass a send result (None: a successful readiness probe) to the spool. Return True if the collector is up."""
-        match answer:
+        match result:
             case None:
                 self._spool.recovered(stream)
-            case Answer.TAKEN:
+            case SendResult.TAKEN:
                 self._spool.acknowledge(stream)
                 self.acknowledged.set()
-            case Answer.REFUSED:
+            case SendResult.REFUSED:
                 self._spool.refuse("refused", self._clock.wall(), stream)
             case _:
-                self._spool.failed(stream, doubtful=answer is Answer.IN_DOUBT)
+                self._spool.failed(stream, doubtful=result is SendResult.IN_DOUBT)
                 return False
         return True

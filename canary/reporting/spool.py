@@ -12,18 +12,26 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from canary.reporting.backlog import MAX_BATCH_COST, Bound, MemoryStore, Store, dropped, folded, pieces
-from canary.reporting.tally import Content, given_up
+from canary.reporting.backlog import (
+    MAX_BATCH_COST,
+    BoundBatch,
+    MemoryStore,
+    SpoolStorage,
+    compact_unobserved,
+    split_content,
+    summarize_dropped,
+)
+from canary.reporting.counts import BatchContent, readings_as_unobserved
 from fivenines_core.wire.codec import Batch, encode
 from fivenines_core.wire.series import Health, Reading, Unobserved
 
-HESITATION_SECONDS = 0.3
+FAILOVER_SECONDS = 0.3
 """If a stream has not responded for this long, new results go through the next one."""
 
 DOUBT_SECONDS = 900.0
 """The time after which a batch in doubt is reported as unobserved, if another stream is available."""
 
-EARLIER_MOST = 100
+MAX_EARLIER_BATCHES = 100
 """The limit of batches from earlier process runs per stream. Only a host that keeps crashing exceeds it."""
 
 IN_DOUBT = "in_doubt"
@@ -33,7 +41,7 @@ IN_DOUBT = "in_doubt"
 class _Offer:
     """A batch bound to a stream. ``doubtful`` means it may have arrived; ``under_way`` that it is being sent now."""
 
-    bound: Bound
+    bound: BoundBatch
     since: float
     doubtful: bool
     given_up: bool = False
@@ -71,26 +79,26 @@ class Spool:
         boot: str,
         streams: Sequence[str] = ("",),
         *,
-        store: Store | None = None,
-        earlier: Sequence[Bound] = (),
+        store: SpoolStorage | None = None,
+        earlier: Sequence[BoundBatch] = (),
         doubt_seconds: float = DOUBT_SECONDS,
     ) -> None:
         self._host = host
         self._zone = zone
-        self._store: Store = MemoryStore() if store is None else store
+        self._store: SpoolStorage = MemoryStore() if store is None else store
         self._doubt_seconds = doubt_seconds
         self._health: Health | None = None
         self.streams = [Stream(name, boot if i == 0 else f"{boot}.{i}") for i, name in enumerate(streams)]
         self._inherit(earlier)
 
-    def _inherit(self, earlier: Sequence[Bound]) -> None:
+    def _inherit(self, earlier: Sequence[BoundBatch]) -> None:
         """Assign batches from earlier runs to their streams. Report those whose collector is gone as unobserved."""
         streams = {stream.name: stream for stream in self.streams}
         for bound in earlier:
             stream = streams.get(bound.stream)
             at = bound.batch.sent_at
-            if stream is None or len(stream.earlier) >= EARLIER_MOST:
-                self._tell_lost(bound.batch, at)
+            if stream is None or len(stream.earlier) >= MAX_EARLIER_BATCHES:
+                self._report_lost(bound.batch, at)
                 self._store.settle(bound)
             else:
                 stream.earlier.append(_Offer(bound, at, doubtful=True))
@@ -109,24 +117,24 @@ class Spool:
         """The number of batches that await a response from the one collector that may have them."""
         return sum(len(stream.earlier) + bool(stream.own and stream.own.doubtful) for stream in self.streams)
 
-    def add(self, content: Content, health: Health | None, now: float = 0.0, *, last: bool = False) -> None:
+    def add(self, content: BatchContent, health: Health | None, now: float = 0.0, *, last: bool = False) -> None:
         """Append content, keeping only the newest health report. ``last`` means that this run will not send it."""
         self._health = health or self._health
         if content.readings or content.unobserved:
-            for piece in pieces(content):
-                self._store.put(piece, now=now, keep=last or not self._free())
+            for piece in split_content(content):
+                self._store.put(piece, now=now, keep=last or not self._has_free_stream())
 
-    def _free(self) -> bool:
+    def _has_free_stream(self) -> bool:
         return any(stream.well and stream.offer is None for stream in self.streams)
 
-    def next(self, now: float, stream: int = 0) -> Bound | None:
+    def next(self, now: float, stream: int = 0) -> BoundBatch | None:
         """Return the batch to send on this stream, or None. The same batch is returned until it is settled.
 
         Report the result with :meth:`acknowledge`, :meth:`refuse` or :meth:`failed` before calling again.
         """
         state = self.streams[stream]
         if state.offer is None and self._may_take(stream, now) and not self._take_over(state, now):
-            self._take(state, now)
+            self._start_batch(state, now)
         if state.offer is None:
             return None
         self._give_up_if_old(state, state.offer, now)
@@ -138,21 +146,21 @@ class Spool:
         return self.streams[stream].well and all(self._passed_over(better, now) for better in self.streams[:stream])
 
     def _passed_over(self, stream: Stream, now: float) -> bool:
-        return not stream.well or (stream.offer is not None and now - stream.offer.since > HESITATION_SECONDS)
+        return not stream.well or (stream.offer is not None and now - stream.offer.since > FAILOVER_SECONDS)
 
-    def _take_over(self, mine: Stream, now: float) -> bool:
+    def _take_over(self, stream: Stream, now: float) -> bool:
         """Move an unhealthy stream's certainly undelivered batch to ``stream``. Return True if there was one."""
         for other in self.streams:
             offer = other.own
-            if other is mine or other.well or offer is None or offer.doubtful or offer.given_up or offer.under_way:
+            if other is stream or other.well or offer is None or offer.doubtful or offer.given_up or offer.under_way:
                 continue
             other.own = None
             other.sequence -= 1  # no collector has seen this number
-            self._bind(mine, offer.bound.batch, now, instead_of=other)
+            self._bind(stream, offer.bound.batch, now, instead_of=other)
             return True
         return False
 
-    def _take(self, mine: Stream, now: float) -> None:
+    def _start_batch(self, stream: Stream, now: float) -> None:
         if self.idle:
             return
         readings: list[Reading] = []
@@ -164,19 +172,19 @@ class Spool:
         batch = Batch(
             host=self._host,
             zone=self._zone,
-            boot=mine.boot,
+            boot=stream.boot,
             sequence=1,
             sent_at=now,
             readings=tuple(readings),
             unobserved=tuple(unobserved),
             health=health,
         )
-        self._bind(mine, batch, now)
+        self._bind(stream, batch, now)
 
     def _bind(self, stream: Stream, batch: Batch, now: float, instead_of: Stream | None = None) -> None:
         stream.sequence += 1
         batch = msgspec.structs.replace(batch, boot=stream.boot, sequence=stream.sequence)
-        bound = Bound(stream.name, batch, encode(batch))
+        bound = BoundBatch(stream.name, batch, encode(batch))
         self._store.bind(bound, now=now, instead_of=instead_of.boot if instead_of else None)
         stream.own = _Offer(bound, now, doubtful=False)
 
@@ -198,7 +206,7 @@ class Spool:
         if state.offer is not None:
             state.offer.under_way = False
             batch = state.offer.bound.batch
-            lost = folded(given_up(batch.readings, reason), 1000) if batch.readings else ()
+            lost = compact_unobserved(readings_as_unobserved(batch.readings, reason), 1000) if batch.readings else ()
             self._replace(state.offer, lost, now)
 
     def failed(self, stream: int = 0, *, doubtful: bool) -> None:
@@ -226,19 +234,19 @@ class Spool:
     def _replace(self, offer: _Offer, unobserved: tuple[Unobserved, ...], now: float) -> None:
         """Replace a batch's contents with ``unobserved``, keeping its sequence number."""
         batch = msgspec.structs.replace(offer.bound.batch, readings=(), unobserved=unobserved, health=None)
-        offer.bound = Bound(offer.bound.stream, batch, encode(batch))
+        offer.bound = BoundBatch(offer.bound.stream, batch, encode(batch))
         self._store.bind(offer.bound, now=now)
 
-    def _give_up_if_old(self, mine: Stream, offer: _Offer, now: float) -> None:
+    def _give_up_if_old(self, state: Stream, offer: _Offer, now: float) -> None:
         """Report a batch long in doubt as unobserved via another stream. It stays, emptied, to avoid a sequence gap."""
-        others = any(stream.well for stream in self.streams if stream is not mine)
-        if mine.well or offer.given_up or not others or now - offer.since <= self._doubt_seconds:
+        others = any(stream.well for stream in self.streams if stream is not state)
+        if state.well or offer.given_up or not others or now - offer.since <= self._doubt_seconds:
             return
         offer.given_up = True
-        self._tell_lost(offer.bound.batch, now)
+        self._report_lost(offer.bound.batch, now)
         self._replace(offer, (), now)
 
-    def _tell_lost(self, batch: Batch, now: float) -> None:
-        lost = dropped([Content(batch.readings, batch.unobserved)], IN_DOUBT)
-        for piece in pieces(lost) if lost.unobserved else ():
+    def _report_lost(self, batch: Batch, now: float) -> None:
+        lost = summarize_dropped([BatchContent(batch.readings, batch.unobserved)], IN_DOUBT)
+        for piece in split_content(lost) if lost.unobserved else ():
             self._store.put(piece, now=now, keep=True)

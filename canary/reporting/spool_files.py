@@ -17,9 +17,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO
 
-from canary.reporting.backlog import MAX_MEMORY_COST, SPOOL_FULL, Bound, cost, dropped
-from canary.reporting.spool_frames import HEAD_BYTES, Frame, Slot, frames, length_of, pack, pack_slot, read_slot
-from canary.reporting.tally import Content
+from canary.reporting.backlog import MAX_MEMORY_COST, SPOOL_FULL, BoundBatch, cost, summarize_dropped
+from canary.reporting.counts import BatchContent
+from canary.reporting.spool_frames import HEAD_BYTES, Slot, SpoolRecord, frames, length_of, pack, pack_slot, read_slot
 from fivenines_core.io.durable_files import make_folder, sync_folder
 from fivenines_core.wire.codec import WireError, decode_batch
 
@@ -57,16 +57,16 @@ class DiskStore:
             make_folder(folder, 0o700)
         self._lock = _lock(folder)
         self._segments: deque[_Segment] = deque()
-        self._memory: deque[tuple[int, float, Content, int]] = deque()
+        self._memory: deque[tuple[int, float, BatchContent, int]] = deque()
         self._memory_cost = 0
         self._slots: dict[str, tuple[int, Slot]] = {}
         self._tail: int | None = None
         self._number = self._upto = self._serial = self._last_segment = 0
         self._taken = 0
-        self._put_at = self._told_at = 0.0
+        self._put_at = self._reported_at = 0.0
         self._healthy = True
         self.last_at: float | None = None
-        self.earlier: list[Bound] = []
+        self.earlier: list[BoundBatch] = []
         self._recover()
 
     def __len__(self) -> int:
@@ -92,7 +92,7 @@ class DiskStore:
 
     # --- the queue --------------------------------------------------------------------------------------------------------
 
-    def put(self, content: Content, *, now: float, keep: bool) -> None:
+    def put(self, content: BatchContent, *, now: float, keep: bool) -> None:
         """Append an entry. It stays in memory only if it will be sent at once and no earlier one is still there."""
         self._number += 1
         self._put_at = now
@@ -102,22 +102,22 @@ class DiskStore:
         if keep or len(self._memory) > 1:
             self._spill(now)
 
-    def take(self, most: int) -> list[Content]:
+    def take(self, max_cost: int) -> list[BatchContent]:
         """Remove and return the oldest entries, from disk first and then from memory."""
-        contents: list[Content] = []
+        contents: list[BatchContent] = []
         total = 0
         while (head := self._peek()) is not None:
             segment, frame = head
             content = _content(frame)
             size = cost(content)
-            if contents and total + size > most:
+            if contents and total + size > max_cost:
                 return contents
             segment.read += HEAD_BYTES + len(frame.payload)
             segment.waiting -= 1
             self._taken = frame.number
             contents.append(content)
             total += size
-        while self._memory and not self._on_disk and (not contents or total + self._memory[0][3] <= most):
+        while self._memory and not self._on_disk and (not contents or total + self._memory[0][3] <= max_cost):
             number, _, content, size = self._memory.popleft()
             self._memory_cost -= size
             self._taken = number
@@ -125,7 +125,7 @@ class DiskStore:
             contents.append(content)
         return contents
 
-    def _peek(self) -> tuple[_Segment, Frame] | None:
+    def _peek(self) -> tuple[_Segment, SpoolRecord] | None:
         """Return the oldest unread record on disk. Files are deleted only once :meth:`bind` records them as read."""
         for segment in self._segments:
             if segment.read >= segment.size:
@@ -151,7 +151,7 @@ class DiskStore:
             self._memory_cost -= size
             gone.append(content)
         if gone:
-            lost = dropped(gone, SPOOL_FULL)
+            lost = summarize_dropped(gone, SPOOL_FULL)
             self._number += 1
             self._memory.append((self._number, now, lost, cost(lost)))
             self._memory_cost += cost(lost)
@@ -161,12 +161,12 @@ class DiskStore:
     def _append(self, record: bytes, number: int) -> bool:
         try:
             tail = self._tail_for(len(record))
-            _write_whole(tail, record, self._segments[-1].size)
+            _write_all(tail, record, self._segments[-1].size)
             self._sync(tail)
         except OSError as error:
-            self._note(error)
+            self._track_write_error(error)
             return False
-        self._note(None)
+        self._track_write_error(None)
         segment = self._segments[-1]
         segment.size += len(record)
         segment.last = number
@@ -207,27 +207,27 @@ class DiskStore:
         while (frame := _read(segment)) is not None:
             segment.read += HEAD_BYTES + len(frame.payload)
             rest.append(_content(frame))
-        lost = dropped(rest, SPOOL_FULL)
+        lost = summarize_dropped(rest, SPOOL_FULL)
         if lost.unobserved:
             self._number += 1
             if not self._append(pack(self._number, now, lost, segment.number), self._number):
                 self._memory.append((self._number, now, lost, cost(lost)))
                 self._memory_cost += cost(lost)
-        self._forget(segment)
+        self._delete_segment(segment)
 
-    def _forget(self, segment: _Segment) -> None:
+    def _delete_segment(self, segment: _Segment) -> None:
         with contextlib.suppress(OSError):
             segment.path.unlink()
 
     # --- the slots --------------------------------------------------------------------------------------------------------
 
-    def bind(self, bound: Bound, *, now: float, instead_of: str | None = None) -> None:
+    def bind(self, bound: BoundBatch, *, now: float, instead_of: str | None = None) -> None:
         """Write the batch, the queue's read position and the time reported up to, as one record."""
         del now  # a batch may be built long after its results
         self._upto = max(self._upto, self._taken)
         replaced = self._slots.get(instead_of) if instead_of else None
         self._serial += 1
-        at = self._told_at = self._told_at if self._memory else self._put_at
+        at = self._reported_at = self._reported_at if self._memory else self._put_at
         slot = Slot(bound.stream, self._serial, self._upto, at, bound.body, replaced[1].serial if replaced else 0)
         self._write_slot(bound.batch.boot, slot)
         if replaced and instead_of:
@@ -236,9 +236,9 @@ class DiskStore:
         while self._segments and self._segments[0].last <= self._upto:
             if len(self._segments) == 1:
                 self._close_tail()
-            self._forget(self._segments.popleft())
+            self._delete_segment(self._segments.popleft())
 
-    def settle(self, bound: Bound) -> None:
+    def settle(self, bound: BoundBatch) -> None:
         """Empty the batch's slot, or delete the slot if it is from an earlier process run."""
         boot = bound.batch.boot
         known = self._slots.get(boot)
@@ -255,14 +255,14 @@ class DiskStore:
             known = self._slots.get(boot)
             fd = known[0] if known else self._open(self._folder / f"bound-{boot}")
             self._slots[boot] = (fd, slot)
-            _write_whole(fd, pack_slot(slot), 0)
+            _write_all(fd, pack_slot(slot), 0)
             self._sync(fd)
         except OSError as error:
-            self._note(error)
+            self._track_write_error(error)
         else:
-            self._note(None)
+            self._track_write_error(None)
 
-    def _note(self, error: OSError | None) -> None:
+    def _track_write_error(self, error: OSError | None) -> None:
         if error is not None and self._healthy:
             logger.error("the spool cannot be written, reports wait in memory only: %s", error)
         self._healthy = error is None
@@ -286,7 +286,7 @@ class DiskStore:
         times += self._read_segments()
         self._number = max(self._number, self._upto)
         self.last_at = max(times, default=None)
-        self._put_at = self._told_at = self.last_at or 0.0
+        self._put_at = self._reported_at = self.last_at or 0.0
         self._start_slots([path for path, slot in slots.items() if slot is None or not slot.body])
 
     def _start_slots(self, done: list[Path]) -> None:
@@ -296,7 +296,7 @@ class DiskStore:
             data = pack_slot(Slot("", self._serial, self._upto, self.last_at))
             fresh = self._folder / "fresh"
             with fresh.open("wb", buffering=0) as file:
-                _write_whole(file.fileno(), data, 0)
+                _write_all(file.fileno(), data, 0)
                 self._sync(file.fileno())
             fresh.replace(path)
             self._sync_names(self._folder)
@@ -317,7 +317,7 @@ class DiskStore:
             times += [frame.at for _, frame in records]
             waiting = [frame for _, frame in records if frame.number > self._upto]
             if number in gone or not waiting:
-                self._forget(segment)
+                self._delete_segment(segment)
                 continue
             segment.size, segment.last, segment.waiting = records[-1][0], records[-1][1].number, len(waiting)
             end, first = next(record for record in records if record[1].number > self._upto)
@@ -340,14 +340,14 @@ def _lock(folder: Path) -> IO[str]:
     return lock_file
 
 
-def _write_whole(fd: int, data: bytes, offset: int) -> None:
+def _write_all(fd: int, data: bytes, offset: int) -> None:
     view = memoryview(data)
     while view:
         done = os.pwrite(fd, view, offset)
         view, offset = view[done:], offset + done
 
 
-def _read(segment: _Segment) -> Frame | None:
+def _read(segment: _Segment) -> SpoolRecord | None:
     """Return the segment's next unread record, or None at its end or at a damaged record."""
     if segment.read >= segment.size:
         return None
@@ -360,17 +360,17 @@ def _read(segment: _Segment) -> Frame | None:
     return next((frame for _, frame in frames(data)), None)
 
 
-def _content(frame: Frame) -> Content:
+def _content(frame: SpoolRecord) -> BatchContent:
     try:
         return frame.content
     except ValueError:
-        return Content()
+        return BatchContent()
 
 
-def _bound(slot: Slot) -> Bound | None:
+def _bound(slot: Slot) -> BoundBatch | None:
     if not slot.body:
         return None
     try:
-        return Bound(slot.stream, decode_batch(slot.body), slot.body)
+        return BoundBatch(slot.stream, decode_batch(slot.body), slot.body)
     except WireError:
         return None

@@ -10,14 +10,14 @@ from typing import NamedTuple
 
 import msgspec
 
-from canary.reporting.tally import Content
+from canary.reporting.counts import BatchContent
 
 _HEAD = struct.Struct("<IIQdI")
 HEAD_BYTES = _HEAD.size
 RECORD_BYTES_MAX = 16 * 1024 * 1024
 
 
-class Frame(NamedTuple):
+class SpoolRecord(NamedTuple):
     """One queue entry on disk. ``drops`` is the number of the dropped segment that it accounts for, or 0."""
 
     number: int
@@ -26,9 +26,9 @@ class Frame(NamedTuple):
     payload: bytes
 
     @property
-    def content(self) -> Content:
+    def content(self) -> BatchContent:
         """The decoded payload. Raises ValueError if it is malformed."""
-        return msgspec.msgpack.decode(self.payload, type=Content)
+        return msgspec.msgpack.decode(self.payload, type=BatchContent)
 
 
 class Slot(msgspec.Struct, frozen=True, array_like=True):
@@ -46,7 +46,7 @@ class Slot(msgspec.Struct, frozen=True, array_like=True):
     instead_of: int = 0
 
 
-def pack(number: int, at: float, content: Content, drops: int = 0) -> bytes:
+def pack(number: int, at: float, content: BatchContent, drops: int = 0) -> bytes:
     """Encode a queue entry as one record."""
     return _frame(number, at, drops, msgspec.msgpack.encode(content))
 
@@ -69,14 +69,14 @@ def length_of(head: bytes) -> int:
     return length if length <= RECORD_BYTES_MAX else -1
 
 
-def frames(data: bytes, offset: int = 0) -> Iterator[tuple[int, Frame]]:
+def frames(data: bytes, offset: int = 0) -> Iterator[tuple[int, SpoolRecord]]:
     """Yield ``(end offset, record)`` for each intact record from ``offset`` on."""
     while (length := length_of(data[offset : offset + HEAD_BYTES])) >= 0:
         end = offset + HEAD_BYTES + length
         _, crc, number, at, drops = _HEAD.unpack_from(data, offset)
         if end > len(data) or zlib.crc32(data[offset + 8 : end]) != crc:
             return
-        yield end, Frame(number, at, drops, data[offset + HEAD_BYTES : end])
+        yield end, SpoolRecord(number, at, drops, data[offset + HEAD_BYTES : end])
         offset = end
 
 

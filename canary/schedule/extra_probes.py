@@ -18,16 +18,16 @@ from typing import TypeVar
 
 import msgspec
 
-from canary.schedule.plan import Cell, Key
-from fivenines_core.wire.confirmation import Ask
+from canary.schedule.plan import Cell, PartitionKey
+from fivenines_core.wire.confirmation import ConfirmationRequest
 
 QUARANTINE_GAP_SECONDS = 0.5
-CALM_SECONDS = 10.0
-CALM_ANSWERS = 3
-MAX_PLACES = 256
+RECOVERY_SECONDS = 10.0
+RECOVERY_SUCCESSES = 3
+MAX_QUARANTINED = 256
 
 MINUTE_SECONDS = 60.0
-TWICE_SECONDS = 5.0
+DUPLICATE_SECONDS = 5.0
 """A second request for a cell within this time is another collector reporting the same failure."""
 
 WATCH_SECONDS = 75.0
@@ -42,30 +42,30 @@ T = TypeVar("T")
 class Budget:
     """A token bucket that starts full."""
 
-    def __init__(self, per_second: float, most: float) -> None:
+    def __init__(self, per_second: float, capacity: float) -> None:
         self._rate = per_second
-        self._most = self._tokens = most
+        self._capacity = self._tokens = capacity
         self._filled_at: float | None = None
 
     def spend(self, wanted: Sequence[T], at: float) -> Sequence[T]:
         """Return as many leading items as there are tokens at monotonic time ``at``, and spend those tokens."""
         if self._filled_at is not None:
-            self._tokens = min(self._most, self._tokens + (at - self._filled_at) * self._rate)
+            self._tokens = min(self._capacity, self._tokens + (at - self._filled_at) * self._rate)
         self._filled_at = at
         chosen = wanted[: int(self._tokens)]
         self._tokens -= len(chosen)
         return chosen
 
 
-class Place(msgspec.Struct, frozen=True, gc=False):
+class QuarantineTarget(msgspec.Struct, frozen=True, gc=False):
     """A cell and partition key that the quarantine probes again."""
 
     cell: Cell
-    key: Key
+    key: PartitionKey
 
 
 @dataclass(slots=True)
-class _Stay:
+class _QuarantineEntry:
     asked_at: float
     failed_at: float
     good: int = 0
@@ -84,51 +84,51 @@ class Quarantine:
     def __init__(self, per_second: float) -> None:
         self._is_on = per_second > 0
         self._budget = Budget(per_second, max(1.0, per_second))
-        self._stays: dict[Place, _Stay] = {}
+        self._entries: dict[QuarantineTarget, _QuarantineEntry] = {}
 
     def __len__(self) -> int:
         """Return the number of targets in quarantine."""
-        return len(self._stays)
+        return len(self._entries)
 
-    def answered(self, place: Place, *, bad: bool, at: float) -> None:
+    def record_result(self, target: QuarantineTarget, *, bad: bool, at: float) -> None:
         """Record the result of a scheduled or extra probe."""
-        entry = self._stays.get(place)
+        entry = self._entries.get(target)
         if entry is None:
-            if bad and self._is_on and len(self._stays) < MAX_PLACES:
-                self._stays[place] = _Stay(at, at)
+            if bad and self._is_on and len(self._entries) < MAX_QUARANTINED:
+                self._entries[target] = _QuarantineEntry(at, at)
             return
         entry.under_way = False
         entry.asked_at = max(entry.asked_at, at)
         entry.good = 0 if bad else entry.good + 1
         if bad:
             entry.failed_at = at
-        elif entry.good >= CALM_ANSWERS and at - entry.failed_at >= CALM_SECONDS:
-            del self._stays[place]
+        elif entry.good >= RECOVERY_SUCCESSES and at - entry.failed_at >= RECOVERY_SECONDS:
+            del self._entries[target]
 
-    def gave_up(self, place: Place) -> None:
+    def record_no_result(self, target: QuarantineTarget) -> None:
         """Record that an extra probe gave no result, through the canary's own fault."""
-        entry = self._stays.get(place)
+        entry = self._entries.get(target)
         if entry is not None:
             entry.under_way = False
 
-    def keep(self, keys: frozenset[Key]) -> None:
+    def retain_keys(self, keys: frozenset[PartitionKey]) -> None:
         """Drop the targets whose key is no longer in ``keys``."""
-        self._stays = {target: entry for target, entry in self._stays.items() if target.key in keys}
+        self._entries = {target: entry for target, entry in self._entries.items() if target.key in keys}
 
-    def due(self, at: float) -> tuple[Place, ...]:
+    def due(self, at: float) -> tuple[QuarantineTarget, ...]:
         """Return the targets to probe now, and mark them as in flight."""
         waiting = sorted(
             (
                 (entry.asked_at, target.cell.index, target.key.pk, target)
-                for target, entry in self._stays.items()
+                for target, entry in self._entries.items()
                 if not entry.under_way and at - entry.asked_at >= QUARANTINE_GAP_SECONDS
             ),
             key=lambda waited: waited[:3],
         )
         chosen = tuple(waited[3] for waited in self._budget.spend(waiting, at))
         for target in chosen:
-            self._stays[target].under_way = True
-            self._stays[target].asked_at = at
+            self._entries[target].under_way = True
+            self._entries[target].asked_at = at
         return chosen
 
 
@@ -136,7 +136,7 @@ class Confirmation(msgspec.Struct, frozen=True):
     """An extra attempt. ``key`` and ``address`` locate the original failure; None means the normal rotation."""
 
     cell: Cell
-    key: Key | None = None
+    key: PartitionKey | None = None
     address: str | None = None
 
 
@@ -148,34 +148,34 @@ class Confirmer:
         self._cells = {(cell.endpoint, cell.operation, cell.connection): cell for cell in cells}
         self._per_minute = per_minute
         self._spent: deque[float] = deque()
-        self._looked_at: dict[Cell, float] = {}
+        self._probed_at: dict[Cell, float] = {}
         self.counts = dict.fromkeys(("looked", "own_zone", "unknown_cell", "twice", "budget"), 0)
         """The number of requests by result."""
 
-    def cell(self, request: Ask) -> Cell | None:
+    def cell(self, request: ConfirmationRequest) -> Cell | None:
         """Return the cell that a request refers to, or None if this host does not probe it."""
         return self._cells.get((request.endpoint, request.operation, request.connection))
 
-    def take(self, request: Ask, keys: Iterable[Key], at: float) -> Confirmation | None:
+    def accept(self, request: ConfirmationRequest, keys: Iterable[PartitionKey], at: float) -> Confirmation | None:
         """Return the attempt to make for a request at monotonic time ``at``, or None to skip it."""
         cell = self.cell(request)
-        skip_reason = self._why_not(request, cell, at)
+        skip_reason = self._skip_reason(request, cell, at)
         self.counts[skip_reason or "looked"] += 1
         if skip_reason is not None or cell is None:
             return None
         self._spent.append(at)
-        self._looked_at[cell] = at
+        self._probed_at[cell] = at
         key = next((key for key in keys if request.partition is not None and key.partition == request.partition), None)
         return Confirmation(cell, key, request.address)
 
-    def _why_not(self, request: Ask, cell: Cell | None, at: float) -> str | None:
+    def _skip_reason(self, request: ConfirmationRequest, cell: Cell | None, at: float) -> str | None:
         while self._spent and self._spent[0] <= at - MINUTE_SECONDS:
             self._spent.popleft()
         if request.zone == self._zone:
             return "own_zone"
         if cell is None:
             return "unknown_cell"
-        if at - self._looked_at.get(cell, float("-inf")) < TWICE_SECONDS:
+        if at - self._probed_at.get(cell, float("-inf")) < DUPLICATE_SECONDS:
             return "twice"
         return "budget" if len(self._spent) >= self._per_minute else None
 
@@ -219,9 +219,9 @@ class CloseWatch:
             (w.looked_at, cell.index, cell) for cell, w in self._cells.items() if at - w.looked_at >= WATCH_GAP_SECONDS
         ]
         chosen = self._budget.spend(sorted(waiting, key=lambda waited: waited[:2]), at)
-        return tuple(self._look(cell, at) for _, _, cell in chosen)
+        return tuple(self._next_probe(cell, at) for _, _, cell in chosen)
 
-    def _look(self, cell: Cell, at: float) -> Confirmation:
+    def _next_probe(self, cell: Cell, at: float) -> Confirmation:
         watched = self._cells[cell]
         watched.looked_at, watched.looks = at, watched.looks + 1
         return Confirmation(cell, None, watched.address if watched.looks % 3 else None)

@@ -38,7 +38,7 @@ class Cell(msgspec.Struct, frozen=True, gc=False):
     connection: Connection
 
 
-class Key(msgspec.Struct, frozen=True, gc=False):
+class PartitionKey(msgspec.Struct, frozen=True, gc=False):
     """A partition key and the partition that it lies in, or None if the target does not report that."""
 
     pk: str
@@ -46,14 +46,14 @@ class Key(msgspec.Struct, frozen=True, gc=False):
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class CadenceGroup:
     """Cells that are probed at the same cadence."""
 
     cadence_seconds: float
     cells: tuple[Cell, ...]
 
 
-class Subject(StrEnum):
+class ItemKind(StrEnum):
     """The item that a read or write uses: a permanent one, a repeatedly deleted one, or another zone's."""
 
     MAIN = "main"
@@ -80,19 +80,19 @@ def cells(config: CanaryConfig) -> tuple[Cell, ...]:
     return tuple(Cell(index, *names) for index, names in enumerate(named))
 
 
-def groups(config: CanaryConfig) -> tuple[Group, ...]:
+def groups(config: CanaryConfig) -> tuple[CadenceGroup, ...]:
     """Group a host's cells by cadence, fastest first. A check probes each of its addresses once per cadence."""
     checks = {check.name: check for check in config.checks}
     by_cadence: dict[float, list[Cell]] = {}
     for cell in cells(config):
         if cell.operation is OperationClass.CHECK:
             check = checks[cell.endpoint]
-            cadence = (check.cadence_seconds or config.cadence_seconds) / check.places
+            cadence = (check.cadence_seconds or config.cadence_seconds) / check.address_count
         else:
             minimum = config.fresh_cadence_seconds if cell.connection is Connection.FRESH else None
             cadence = max(config.cadence_of(cell.operation), minimum or 0.0)
         by_cadence.setdefault(cadence, []).append(cell)
-    return tuple(Group(cadence, tuple(by_cadence[cadence])) for cadence in sorted(by_cadence))
+    return tuple(CadenceGroup(cadence, tuple(by_cadence[cadence])) for cadence in sorted(by_cadence))
 
 
 def quick_cells(config: CanaryConfig) -> int:
@@ -130,20 +130,20 @@ def address_index(tick: int, cell: int, rank: int, keys: int) -> int:
     return tick % keys + tick // keys + cell + rank
 
 
-def subject(operation: OperationClass, tick: int, keys: int) -> Subject:
+def item_kind(operation: OperationClass, tick: int, keys: int) -> ItemKind:
     """Return the kind of item that a tick uses.
 
     Of every four rounds over the keys, writes and reads spend one on the brief item, and reads one on a peer's.
     """
     turn = tick // keys % 4
-    if operation not in SINGLE:
-        return Subject.MAIN
+    if operation not in SINGLE_ITEM_OPERATIONS:
+        return ItemKind.MAIN
     if turn == 3:
-        return Subject.BRIEF
-    return Subject.PEER if turn == 1 and operation is not OperationClass.WRITE else Subject.MAIN
+        return ItemKind.BRIEF
+    return ItemKind.PEER if turn == 1 and operation is not OperationClass.WRITE else ItemKind.MAIN
 
 
-SINGLE = frozenset({OperationClass.WRITE, OperationClass.STRONG_READ, OperationClass.EVENTUAL_READ})
+SINGLE_ITEM_OPERATIONS = frozenset({OperationClass.WRITE, OperationClass.STRONG_READ, OperationClass.EVENTUAL_READ})
 """Operations on one item."""
 
 
@@ -152,9 +152,9 @@ def is_second_turn(tick: int, keys: int) -> bool:
     return tick // keys // 4 % 2 == 1
 
 
-def peer(everyone: Sequence[Host], own_host: Host, tick: int, keys: int) -> Host | None:
+def peer(all_hosts: Sequence[Host], own_host: Host, tick: int, keys: int) -> Host | None:
     """Return the host in another zone whose item is read at this tick, in rotation, or None with only one zone."""
-    others = [host for host in everyone if host.zone != own_host.zone]
+    others = [host for host in all_hosts if host.zone != own_host.zone]
     return others[(tick // keys // 4 + own_host.rank) % len(others)] if others else None
 
 
@@ -168,7 +168,7 @@ def item_prefix(region: str, host: str, endpoint: str, connection: str) -> str:
     return f"{region}/{host}/{endpoint}/{connection}/"
 
 
-def goes_on(found: int, *, fruitless: int, wanted: int | None) -> bool:
+def should_keep_searching(partitions_found: int, *, fruitless: int, wanted: int | None) -> bool:
     """Return True if key discovery should continue after ``fruitless`` tries without a new partition.
 
     It stops at ``wanted`` partitions or after 60 such tries. ``wanted`` is None if a split has made the number unknown.
@@ -176,8 +176,8 @@ def goes_on(found: int, *, fruitless: int, wanted: int | None) -> bool:
     one.
     """
     if wanted is None:
-        return fruitless < max(FRUITLESS_TRIES, 6 * found)
-    return found < wanted and fruitless < FRUITLESS_TRIES
+        return fruitless < max(FRUITLESS_TRIES, 6 * partitions_found)
+    return partitions_found < wanted and fruitless < FRUITLESS_TRIES
 
 
 FRUITLESS_TRIES = 60

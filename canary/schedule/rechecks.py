@@ -11,18 +11,18 @@ from dataclasses import dataclass
 from canary.schedule.extra_probes import Budget, Confirmation
 from canary.schedule.plan import Cell
 
-UNDER_WAY_AT_MOST = 8
+MAX_IN_FLIGHT = 8
 """The limit of concurrent attempts of one check, reached if they all run until their deadline."""
-SLOWER = 20.0
+BACKOFF_DIVISOR = 20.0
 """The gap between rechecks is the time since the last change of state, divided by this."""
-CALM_SECONDS = 75.0
+RECOVERY_SECONDS = 75.0
 """Rechecks stop once a check has been healthy for this long."""
-AT_ONCE = 4
+BURST = 4
 MAX_FOLLOWED = 256
 
 
 @dataclass(slots=True)
-class _Followed:
+class _RecheckState:
     address: str | None
     began_at: float
     changed_at: float
@@ -37,19 +37,19 @@ class Rechecks:
     def __init__(self, deadlines: Mapping[str, float], per_second: float) -> None:
         self._deadlines = deadlines
         self._is_on = per_second > 0
-        self._budget = Budget(per_second, AT_ONCE)
-        self._followed: dict[Cell, _Followed] = {}
+        self._budget = Budget(per_second, BURST)
+        self._followed: dict[Cell, _RecheckState] = {}
 
     def __len__(self) -> int:
         """Return the number of checks being rechecked."""
         return len(self._followed)
 
-    def answered(self, cell: Cell, address: str | None, *, is_bad: bool, at: float) -> None:
+    def record_result(self, cell: Cell, address: str | None, *, is_bad: bool, at: float) -> None:
         """Record the result of an attempt at ``address`` that ended at monotonic time ``at``."""
         state = self._followed.get(cell)
         if state is None:
             if is_bad and self._is_on and len(self._followed) < MAX_FOLLOWED:
-                self._followed[cell] = _Followed(address, at, at, at, at)
+                self._followed[cell] = _RecheckState(address, at, at, at, at)
             return
         if is_bad and not state.is_bad:
             state.address = address
@@ -64,7 +64,9 @@ class Rechecks:
     def due(self, at: float) -> tuple[Confirmation, ...]:
         """Return the rechecks to start now, each at the address that failed, longest-waiting first."""
         self._followed = {
-            cell: state for cell, state in self._followed.items() if state.is_bad or at - state.failed_at < CALM_SECONDS
+            cell: state
+            for cell, state in self._followed.items()
+            if state.is_bad or at - state.failed_at < RECOVERY_SECONDS
         }
         waiting = [
             (state.asked_at, cell.index, cell)
@@ -72,13 +74,13 @@ class Rechecks:
             if self._is_due(cell, state, at)
         ]
         chosen = self._budget.spend(sorted(waiting, key=lambda waited: waited[:2]), at)
-        return tuple(self._again(cell, at) for _, _, cell in chosen)
+        return tuple(self._next_recheck(cell, at) for _, _, cell in chosen)
 
-    def _is_due(self, cell: Cell, one: _Followed, at: float) -> bool:
-        gap = max(self._deadlines[cell.endpoint] / UNDER_WAY_AT_MOST, (at - one.changed_at) / SLOWER)
-        return at - one.asked_at >= gap
+    def _is_due(self, cell: Cell, state: _RecheckState, at: float) -> bool:
+        gap = max(self._deadlines[cell.endpoint] / MAX_IN_FLIGHT, (at - state.changed_at) / BACKOFF_DIVISOR)
+        return at - state.asked_at >= gap
 
-    def _again(self, cell: Cell, at: float) -> Confirmation:
+    def _next_recheck(self, cell: Cell, at: float) -> Confirmation:
         state = self._followed[cell]
         state.asked_at = at
         return Confirmation(cell, None, state.address)

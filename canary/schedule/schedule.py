@@ -48,14 +48,14 @@ class Schedule:
         phases: Sequence[float],
         *,
         cadence_seconds: float,
-        patience_seconds: float,
+        max_lateness_seconds: float,
         origin: float,
         start: float,
     ) -> None:
         self._cells = tuple(cells)
         self._phases = tuple(phases)
         self._cadence = cadence_seconds
-        self._patience = min(cadence_seconds, patience_seconds)
+        self._max_lateness = min(cadence_seconds, max_lateness_seconds)
         self._origin = origin
         self._due = [(self._intended(i, n), i, n) for i, n in enumerate(self._first(start))]
         heapq.heapify(self._due)
@@ -79,7 +79,7 @@ class Schedule:
         while self._due and self._due[0][0] <= now + ahead:
             intended, index, number = self._due[0]
             cell = self._cells[index]
-            count = self._too_late(now - intended)
+            count = self._count_missed(now - intended)
             if count:
                 missed.append(Missed(cell, intended, count))
             else:
@@ -88,9 +88,9 @@ class Schedule:
             heapq.heapreplace(self._due, (self._intended(index, number + count), index, number + count))
         return Step(tuple(ticks), tuple(missed))
 
-    def _too_late(self, lateness: float) -> int:
+    def _count_missed(self, lateness: float) -> int:
         """Return how many ticks in a row are missed if the first is ``lateness`` seconds late, up to a minute's."""
-        if lateness < self._patience:
+        if lateness < self._max_lateness:
             return 0
         chunk = max(1, int(MISSED_CHUNK_SECONDS / self._cadence))
-        return min(chunk, 1 + math.floor((lateness - self._patience) / self._cadence))
+        return min(chunk, 1 + math.floor((lateness - self._max_lateness) / self._cadence))

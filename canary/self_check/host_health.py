@@ -16,13 +16,13 @@ from enum import StrEnum
 LAG_LIMIT_MS = 500.0
 LAG_SUSPECT_MS = 250.0
 CLOCK_LIMIT_MS = 2000.0
-FD_LIMIT_SHARE = 0.9
+FD_LIMIT_RATIO = 0.9
 FAILURES_IN_A_ROW = 2
 RECOVERY_SECONDS = 5.0
 SILENT_ZONES = 2
 
 
-class Echo(StrEnum):
+class EchoResult(StrEnum):
     """The result of an echo request."""
 
     ANSWERED = "answered"
@@ -33,23 +33,23 @@ class Echo(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class SelfCheck:
+class SelfCheckResult:
     """The measurements of one self-check.
 
     ``clock_offset_ms`` is our clock minus the other canaries', or None if none responded. ``fd_share`` is the fraction
     of the file descriptor limit in use.
     """
 
-    loopback: Echo
-    own_zone: Echo
-    other_zones: dict[str, Echo] = field(default_factory=dict)
+    loopback: EchoResult
+    own_zone: EchoResult
+    other_zones: dict[str, EchoResult] = field(default_factory=dict)
     lag_ms: float = 0.0
     clock_offset_ms: float | None = None
     fd_share: float = 0.0
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class TrustStatus:
     """A host's state after a self-check: untrusted (``recused``) or not, the reasons, and if that has just changed."""
 
     recused: bool
@@ -57,17 +57,17 @@ class Standing:
     changed: bool
 
 
-def complaints(check: SelfCheck) -> tuple[str, ...]:
+def failed_checks(check: SelfCheckResult) -> tuple[str, ...]:
     """Return the names of the checks that failed in one self-check."""
-    silent = sum(echo is Echo.SILENT for echo in check.other_zones.values())
+    silent = sum(echo is EchoResult.SILENT for echo in check.other_zones.values())
     offset = check.clock_offset_ms
     failed_by_name = {
-        "loopback_failed": check.loopback is not Echo.ANSWERED,
-        "control_echo_failed": check.own_zone is not Echo.ANSWERED,
+        "loopback_failed": check.loopback is not EchoResult.ANSWERED,
+        "control_echo_failed": check.own_zone is not EchoResult.ANSWERED,
         "zones_unreachable": silent >= SILENT_ZONES,
         "loop_lag": check.lag_ms > LAG_LIMIT_MS,
         "clock_offset": offset is not None and abs(offset) > CLOCK_LIMIT_MS,
-        "fd_exhausted": check.fd_share > FD_LIMIT_SHARE,
+        "fd_exhausted": check.fd_share > FD_LIMIT_RATIO,
     }
     return tuple(name for name, wrong in failed_by_name.items() if wrong)
 
@@ -85,9 +85,9 @@ class HostHealth:
         """True while the host's results are untrusted."""
         return bool(self._recused)
 
-    def step(self, check: SelfCheck, at: float) -> Standing:
+    def step(self, check: SelfCheckResult, at: float) -> TrustStatus:
         """Apply one self-check, made at monotonic time ``at``."""
-        failed = complaints(check)
+        failed = failed_checks(check)
         self._in_a_row = {name: self._in_a_row.get(name, 0) + 1 for name in failed}
         confirmed = tuple(n for n, times in self._in_a_row.items() if times >= FAILURES_IN_A_ROW or n == "loop_lag")
         before = self._recused
@@ -97,7 +97,7 @@ class HostHealth:
             self._recused = confirmed
         elif at - self._last_bad >= RECOVERY_SECONDS:
             self._recused = ()
-        return Standing(bool(self._recused), self._recused, self._recused != before)
+        return TrustStatus(bool(self._recused), self._recused, self._recused != before)
 
     @property
     def suspicious(self) -> bool:

@@ -19,14 +19,14 @@ from canary.client.connection import MalformedHttp, connect
 from canary.client.network import Network
 from canary.client.resolver import is_address, machine_addresses
 from canary.client.trace import AttemptFailed
-from canary.self_check.host_health import Echo, HostHealth, LagLog, SelfCheck
+from canary.self_check.host_health import EchoResult, HostHealth, LagLog, SelfCheckResult
 from fivenines_core.wire.series import Health
 
 logger = logging.getLogger("canary")
 
 CHECK_SECONDS = 1.0
 RECHECK_SECONDS = 0.25
-DOUBT_GAP_SECONDS = 2.0
+EARLY_CHECK_GAP_SECONDS = 2.0
 ECHO_TIMEOUT_SECONDS = 0.5
 LOOKUP_TIMEOUT_SECONDS = 0.5
 LAG_TICK_SECONDS = 0.1
@@ -58,9 +58,9 @@ class LagTicker:
         while True:
             self._expected = monotonic() + LAG_TICK_SECONDS
             await asyncio.sleep(LAG_TICK_SECONDS)
-            self._note(monotonic())
+            self._record_lag(monotonic())
 
-    def _note(self, now: float) -> None:
+    def _record_lag(self, now: float) -> None:
         slept = max(0.0, suspended_seconds() - self._suspended)
         self._suspended += slept
         # The suspension happened at some point since the last tick.
@@ -69,10 +69,10 @@ class LagTicker:
         for reader, worst in self._worst_ms.items():
             self._worst_ms[reader] = max(worst, lag_ms)
 
-    def spoiled(self, start: float, end: float, min_seconds: float = 0.0) -> bool:
+    def stalled_during(self, start: float, end: float, min_seconds: float = 0.0) -> bool:
         """Return True if a stall of at least ``min_seconds`` overlaps ``[start, end]``, even one not yet recorded."""
         if self._expected:
-            self._note(end)
+            self._record_lag(end)
         return self._log.overlaps(start, end, min_seconds)
 
     def worst_ms(self, reader: str) -> float:
@@ -124,24 +124,24 @@ class SelfCheckRunner:
         self._loopback_port = loopback_port
         self._echoes, self._peers = dict(echoes), frozenset(peers)
         self._addresses: dict[str, str] = {}
-        self._answered: set[str] = set()
+        self._responding: set[str] = set()
         self._on_change = on_change
         self._host_health = HostHealth()
         self._reasons: tuple[str, ...] = ()
-        self._last: SelfCheck | None = None
-        self._doubt = asyncio.Event()
-        self._calm_until = 0.0
+        self._last: SelfCheckResult | None = None
+        self._check_requested = asyncio.Event()
+        self._next_early_check_at = 0.0
 
     @property
     def recused(self) -> bool:
         """True while the host's results are untrusted."""
         return self._host_health.recused
 
-    def doubt(self) -> None:
+    def request_check(self) -> None:
         """Request a self-check now, after a failed attempt. Requests are rate-limited for long outages."""
-        if monotonic() >= self._calm_until:
-            self._calm_until = monotonic() + DOUBT_GAP_SECONDS
-            self._doubt.set()
+        if monotonic() >= self._next_early_check_at:
+            self._next_early_check_at = monotonic() + EARLY_CHECK_GAP_SECONDS
+            self._check_requested.set()
 
     def health(self) -> Health | None:
         """Return the host's health report, or None before the first self-check."""
@@ -161,8 +161,8 @@ class SelfCheckRunner:
     async def run(self) -> None:
         """Run self-checks until cancelled."""
         while True:
-            self._doubt.clear()
-            check = await self._look()
+            self._check_requested.clear()
+            check = await self._run_check()
             status = self._host_health.step(check, monotonic())
             self._last, self._reasons = check, status.reasons
             if status.changed:
@@ -177,42 +177,42 @@ class SelfCheckRunner:
             return
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(CHECK_SECONDS - RECHECK_SECONDS):
-                await self._doubt.wait()
+                await self._check_requested.wait()
 
-    async def _look(self) -> SelfCheck:
+    async def _run_check(self) -> SelfCheckResult:
         zones = list(self._echoes)
         loopback, echoes = await asyncio.gather(
             self._loopback(), asyncio.gather(*(self._echo(*self._echoes[zone]) for zone in zones))
         )
         by_zone = dict(zip(zones, echoes, strict=True))
-        own = by_zone.pop(self._zone, (Echo.ANSWERED, None))
+        own = by_zone.pop(self._zone, (EchoResult.ANSWERED, None))
         offsets = [offset for _, offset in by_zone.values() if offset is not None]
         if not offsets and own[1] is not None:
             offsets = [own[1]]
-        return SelfCheck(
+        return SelfCheckResult(
             loopback=loopback,
             own_zone=own[0],
             other_zones={zone: echo for zone, (echo, _) in by_zone.items() if zone not in self._peers},
             lag_ms=self._ticker.worst_ms(self._host),
             # One clock that agrees with ours is enough: then the other one is wrong.
             clock_offset_ms=min(offsets, key=abs) if offsets else None,
-            fd_share=_fd_share(),
+            fd_share=_fd_usage(),
         )
 
-    async def _loopback(self) -> Echo:
+    async def _loopback(self) -> EchoResult:
         try:
             async with asyncio.timeout(ECHO_TIMEOUT_SECONDS):
                 self._network.refuse_if_sick()
                 reader, writer = await asyncio.open_connection("127.0.0.1", self._loopback_port)
                 try:
                     writer.write(b"echo")
-                    return Echo.ANSWERED if await reader.read(4) == b"echo" else Echo.SILENT
+                    return EchoResult.ANSWERED if await reader.read(4) == b"echo" else EchoResult.SILENT
                 finally:
                     writer.close()
         except ConnectionRefusedError:
-            return Echo.REFUSED
+            return EchoResult.REFUSED
         except OSError:
-            return Echo.SILENT
+            return EchoResult.SILENT
 
     async def _address(self, host: str) -> str | None:
         """Return the host's address, resolving it again after a failed echo.
@@ -221,40 +221,40 @@ class SelfCheckRunner:
         """
         if is_address(host):
             return host
-        if host not in self._answered:
+        if host not in self._responding:
             with contextlib.suppress(AttemptFailed, OSError):
                 async with asyncio.timeout(LOOKUP_TIMEOUT_SECONDS):
                     # Prefer IPv4, because a server on 0.0.0.0 listens only there.
                     self._addresses[host] = min(await machine_addresses(host), key=lambda address: ":" in address)
         return self._addresses.get(host)
 
-    async def _echo(self, host: str, port: int) -> tuple[Echo, float | None]:
+    async def _echo(self, host: str, port: int) -> tuple[EchoResult, float | None]:
         """Request a canary's ``/echo``. Return the result, and the milliseconds by which our clock is ahead."""
         loop = asyncio.get_running_loop()
         address = await self._address(host)
         if address is None:
-            return Echo.UNKNOWN, None
-        self._answered.discard(host)
+            return EchoResult.UNKNOWN, None
+        self._responding.discard(host)
         try:
             async with asyncio.timeout(ECHO_TIMEOUT_SECONDS):
                 self._network.refuse_if_sick()
                 connection = await connect(loop, address, port)
                 try:
                     began = monotonic()
-                    response = await connection.ask(f"GET /echo HTTP/1.1\r\nHost: {host}:{port}\r\n\r\n".encode())
+                    response = await connection.request(f"GET /echo HTTP/1.1\r\nHost: {host}:{port}\r\n\r\n".encode())
                     middle = (began + monotonic()) / 2
                 finally:
                     connection.abort()
             peer_time = float(msgspec.json.decode(response.body)["at"])
         except ConnectionError:
-            return Echo.REFUSED, None
+            return EchoResult.REFUSED, None
         except (OSError, MalformedHttp, ValueError, TypeError, KeyError):
-            return Echo.SILENT, None
-        self._answered.add(host)
-        return Echo.ANSWERED, (self._clock.wall(middle) - peer_time) * 1000
+            return EchoResult.SILENT, None
+        self._responding.add(host)
+        return EchoResult.ANSWERED, (self._clock.wall(middle) - peer_time) * 1000
 
 
-def _fd_share() -> float:
+def _fd_usage() -> float:
     """Return the number of open files as a fraction of the limit, or 0 if the system does not report it."""
     limit = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
     try:

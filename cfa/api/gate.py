@@ -12,13 +12,13 @@ import msgspec
 from aiohttp import web
 
 from cfa.config.policy import BLIND_SECONDS
-from cfa.deployments.gate.decision import STALE_SECONDS, Question, Situation, decide
+from cfa.deployments.gate.decision import STALE_SECONDS, GateInputs, GateQuery, decide
 from cfa.deployments.gate.history import CANARIES
 from cfa.engine.engine import Engine
-from fivenines_core.io.responses import json_answer
+from fivenines_core.io.responses import json_response
 from fivenines_core.wire.versions import version_text
 
-PARAMETERS = [field.name for field in fields(Question)]
+PARAMETERS = [field.name for field in fields(GateQuery)]
 
 
 class GateApi:
@@ -31,41 +31,41 @@ class GateApi:
         """Serve the request. Unknown parameters are rejected: a typo could promote a version that should be held."""
         if unknown := sorted(set(request.query) - set(PARAMETERS)):
             raise web.HTTPBadRequest(text=f"no parameter {unknown[0]!r}; there are {', '.join(PARAMETERS)}")
-        return json_answer(self.answer(dict(request.query)))
+        return json_response(self.evaluate(dict(request.query)))
 
-    def answer(self, query: dict[str, Any]) -> dict[str, Any]:
+    def evaluate(self, query: dict[str, Any]) -> dict[str, Any]:
         """Return the gate's decision for a query, with its evidence."""
         if "version" in query and not query["version"].strip():
             raise web.HTTPBadRequest(text="version is empty; name one, or leave it out")
         try:
-            gate_query = msgspec.convert(query, Question, strict=False)
+            gate_query = msgspec.convert(query, GateQuery, strict=False)
         except msgspec.ValidationError as error:
             raise web.HTTPBadRequest(text=str(error)) from error
         gate_query = replace(
-            gate_query, service=self._service(gate_query.service), version=version_text(gate_query.version)
+            gate_query, service=self._resolve_service(gate_query.service), version=version_text(gate_query.version)
         )
-        config, evaluator = self._engine.config, self._engine.judge
+        config, evaluator = self._engine.config, self._engine.evaluator
         service, at = (
             None if gate_query.service == self._store else gate_query.service,
             max(self._engine.now(), evaluator.at),
         )
-        situation = Situation(
+        situation = GateInputs(
             at=at,
             sources=evaluator.versions.counts(service, at),
             allowed=evaluator.intake.objective.allowed(service),
             slow=config.objectives.slow.get(gate_query.service),
             stale_seconds=max(STALE_SECONDS, 3 * config.services.get(gate_query.service, 0)),
-            blind=self._blind(service, gate_query.version, at),
+            blind=self._blind_reason(service, gate_query.version, at),
         )
         return asdict(decide(gate_query, situation))
 
-    def _service(self, name: str) -> str:
+    def _resolve_service(self, name: str) -> str:
         """Validate a service name. An empty one means the only service, or else the store.
 
         Any name is accepted while the engine knows no service yet.
         """
         engine = self._engine
-        known = {*engine.config.services, *(service or self._store for service in engine.judge.versions.services)}
+        known = {*engine.config.services, *(service or self._store for service in engine.evaluator.versions.services)}
         wanted = name.strip() or (min(known) if len(known) == 1 else self._store)
         if wanted in known or not known:
             return wanted
@@ -74,14 +74,14 @@ class GateApi:
             raise web.HTTPNotFound(text=f"no service {name!r}; try {suggestions}")
         raise web.HTTPBadRequest(text=f"there are several services; name one with --service, such as {suggestions}")
 
-    def _blind(self, service: str | None, version: str, at: float) -> str | None:
-        evaluator = self._engine.judge
+    def _blind_reason(self, service: str | None, version: str, at: float) -> str | None:
+        evaluator = self._engine.evaluator
         if not self._engine.is_fed:
             return "monitoring is blind: the alarm engine gets nothing from the collector"
         observers = evaluator.versions.services.get(service, {})
         canaries = {observer.host for observer in observers if observer.source == CANARIES}
-        trusted = canaries - evaluator.witnesses.recused.keys()
-        if canaries and all(at - evaluator.witnesses.heard_at.get(host, 0.0) > BLIND_SECONDS for host in trusted):
+        trusted = canaries - evaluator.observers.untrusted.keys()
+        if canaries and all(at - evaluator.observers.last_seen_at.get(host, 0.0) > BLIND_SECONDS for host in trusted):
             return "monitoring is blind: every canary of this service is silent or recused"
         running = {observer.host for observer in observers if not version or observer.version == version}
         down = sorted(name for name, target in evaluator.servers.targets.items() if name in running and not target.up)

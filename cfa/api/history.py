@@ -15,25 +15,25 @@ from typing import Any
 import msgspec
 from aiohttp import web
 
-from cfa.api.parameters import choice
+from cfa.api.parameters import parse_choice
 from cfa.api.service_routes import ServicesApi
-from cfa.api.services.history import RANGES, graph, spans, starts_of
+from cfa.api.services.history import RANGES, build_graph, incident_spans, step_starts
 from cfa.engine.engine import Engine
-from cfa.feeds.feed import CollectorClient
+from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
-from fivenines_core.io.responses import json_answer
+from fivenines_core.io.responses import json_response
 from fivenines_core.io.validation_errors import without_secrets
-from fivenines_core.wire.service_points import SERVICES_MOST, STORE, Point
+from fivenines_core.wire.service_points import MAX_SERVICES, STORE, Point
 
-KEPT_SECONDS = 10.0
-LEDGER_SECONDS = 30.0
-WAITING_MOST = 24
+CACHE_SECONDS = 10.0
+LEDGER_TIMEOUT_SECONDS = 30.0
+MAX_WAITING = 24
 """Limit on requests waiting for the ledgers, which leaves the API capacity for other requests."""
 _DECODE = msgspec.json.Decoder(list[Point]).decode
 
 
 @dataclass(slots=True)
-class _Kept:
+class _CachedGraphs:
     """Cached graphs of one time range by service, and the error of each ledger that could not be read."""
 
     starts: range
@@ -47,37 +47,37 @@ class HistoryApi:
 
     def __init__(self, engine: Engine, services: ServicesApi, tls: ssl.SSLContext | None) -> None:
         self._engine, self._services, self._tls = engine, services, tls
-        self._kept: dict[str, _Kept] = {}
-        self._turns = {name: asyncio.Lock() for name in RANGES}
-        self._room = asyncio.Semaphore(WAITING_MOST)
+        self._cache: dict[str, _CachedGraphs] = {}
+        self._locks = {name: asyncio.Lock() for name in RANGES}
+        self._slots = asyncio.Semaphore(MAX_WAITING)
 
-    async def answer(self, request: web.Request) -> web.Response:
+    async def get(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/history?service=NAME&service=…&range=1d``."""
-        span, names = choice(request, "range", RANGES) or "1d", request.query.getall("service", ())
-        if not 1 <= len(names) <= SERVICES_MOST:
-            raise web.HTTPBadRequest(text=f"name 1 to {SERVICES_MOST} services: ?service=shop&service=search")
-        if self._room.locked():
+        span, names = parse_choice(request, "range", RANGES) or "1d", request.query.getall("service", ())
+        if not 1 <= len(names) <= MAX_SERVICES:
+            raise web.HTTPBadRequest(text=f"name 1 to {MAX_SERVICES} services: ?service=shop&service=search")
+        if self._slots.locked():
             raise web.HTTPServiceUnavailable(text="the ledger is being read; try again in a moment")
-        async with self._room, self._turns[span]:
-            starts, cached = starts_of(span, self._engine.now()), self._kept.get(span)
-            if cached is None or cached.starts != starts or time.monotonic() - (cached.at or 0.0) > KEPT_SECONDS:
-                cached = self._kept[span] = _Kept(starts)
+        async with self._slots, self._locks[span]:
+            starts, cached = step_starts(span, self._engine.now()), self._cache.get(span)
+            if cached is None or cached.starts != starts or time.monotonic() - (cached.at or 0.0) > CACHE_SECONDS:
+                cached = self._cache[span] = _CachedGraphs(starts)
             if new := set(names) - cached.graphs.keys():
-                await self._fill(cached, new, ("tables",) if span == "90d" else ("tables", "latency"))
+                await self._load_graphs(cached, new, ("tables",) if span == "90d" else ("tables", "latency"))
         if len(cached.missing) == len(self._engine.config.ledger_urls):
             raise web.HTTPBadGateway(text=f"the collector's ledger: {'; '.join(cached.missing.values())}")
         head = {"at": self._engine.now(), "range": span, "start": starts.start, "step": starts.step}
         missing = [without_secrets(url) for url in cached.missing]
-        return json_answer(
+        return json_response(
             head | {"ledgers_missing": missing, "services": {name: cached.graphs[name] for name in names}}
         )
 
-    async def _fill(self, kept: _Kept, names: set[str], kinds: Collection[str]) -> None:
-        catalogue, starts = self._services.catalogue, kept.starts
+    async def _load_graphs(self, cached: _CachedGraphs, names: set[str], kinds: Collection[str]) -> None:
+        catalogue, starts = self._services.catalogue, cached.starts
         queried = {STORE if name == catalogue.store else name: name for name in names} | {name: name for name in names}
-        urls = [url for url in self._engine.config.ledger_urls if url not in kept.missing]
+        urls = [url for url in self._engine.config.ledger_urls if url not in cached.missing]
         points, incidents = defaultdict(list), defaultdict(list)
-        for ledger in await asyncio.gather(*(self._read(url, kept, queried, kinds) for url in urls)):
+        for ledger in await asyncio.gather(*(self._read_ledger(url, cached, queried, kinds) for url in urls)):
             for kind, ledger_points in ledger.items():
                 for point in ledger_points:
                     points[kind, queried[point.service]].append(point)
@@ -85,20 +85,22 @@ class HistoryApi:
             for name in names.intersection(catalogue.services_of(incident)):
                 incidents[name].append(incident)
         for name in names:
-            service_graph = graph(starts, points["tables", name], points["latency", name])
-            kept.graphs[name] = service_graph | {"incidents": spans(incidents[name], starts.start)}
+            service_graph = build_graph(starts, points["tables", name], points["latency", name])
+            cached.graphs[name] = service_graph | {"incidents": incident_spans(incidents[name], starts.start)}
             await asyncio.sleep(0)
-        kept.at = kept.at or time.monotonic()
+        cached.at = cached.at or time.monotonic()
 
-    async def _read(
-        self, url: str, kept: _Kept, names: Collection[str], kinds: Collection[str]
+    async def _read_ledger(
+        self, url: str, cached: _CachedGraphs, names: Collection[str], kinds: Collection[str]
     ) -> dict[str, list[Point]]:
-        client, starts = CollectorClient(url, self._engine.config.collector_token_file, self._tls), kept.starts
+        client, starts = CollectorClient(url, self._engine.config.collector_token_file, self._tls), cached.starts
         query: dict[str, Any] = {"service": list(names), "start": starts.start, "end": starts.stop, "step": starts.step}
         try:
-            return {k: await client.ask("/v1/points", query | {"kind": k}, LEDGER_SECONDS, _DECODE) for k in kinds}
+            return {
+                k: await client.fetch("/v1/points", query | {"kind": k}, LEDGER_TIMEOUT_SECONDS, _DECODE) for k in kinds
+            }
         except FeedUnavailable as error:
-            kept.missing[url] = str(error)
+            cached.missing[url] = str(error)
             return {}
         finally:
             await client.close()

@@ -18,12 +18,12 @@ from prometheus_client.registry import Collector
 from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
 from cfa.engine.views import as_tables
-from cfa.statistics.metric_families import counter, gauge, pieces, quantiles
+from cfa.statistics.metric_families import chunk_rows, counter, gauge, quantiles
 from fivenines_core.io.validation_errors import without_secrets
 
 SCOPE_KINDS = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table")
 """Kinds of scope that are exported. Partitions are unbounded in number and available only through the API."""
-SCOPES_PER_KIND_MOST = 100
+MAX_SCOPES_PER_KIND = 100
 _WINDOW_LABELS = ("scope_kind", "scope", "side", "window")
 _CELL_LABELS = ("zone", "endpoint", "operation", "connection")
 
@@ -42,22 +42,24 @@ class CfaMetrics(Collector):
     def collect(self) -> Iterator[Metric]:
         """Yield the metrics for availability, incidents, deliveries and the feed."""
         rows, engine = self.status["availability"], self._engine
-        yield from _windows([*rows, *as_tables(rows)])
+        yield from _window_metrics([*rows, *as_tables(rows)])
         recused = {(host["host"], host["zone"]): 1 for host in self.status["recused"]}
         yield gauge("cfa_recused", "1 for a witness that is not believed", recused, "host", "zone")
         yield gauge("cfa_objective_ratio", "The default objective", self.status["objective"])
         severities = Counter(page=0, ticket=0, watch=0)
         severities.update(
-            incident.severity for incident in (*engine.beside(), *engine.judge.incidents()) if incident.state == "open"
+            incident.severity
+            for incident in (*engine.counter_incidents(), *engine.evaluator.incidents())
+            if incident.state == "open"
         )
         yield gauge("cfa_incidents_open", "Open incidents", severities, "severity")
         yield counter("cfa_pages", "Notices of pages by kind", self.pages, "event")
         yield gauge("cfa_outbox_pending", "Notices not yet taken", self.pending, "destination")
         yield counter("cfa_deliveries", "Delivery attempts", self._outbox.outcomes, "destination", "outcome")
         yield counter("cfa_refused", "API requests refused by reason", self.refused, "reason")
-        yield from self._feed()
+        yield from self._feed_metrics()
 
-    def _feed(self) -> Iterator[Metric]:
+    def _feed_metrics(self) -> Iterator[Metric]:
         engine = self._engine
         yield gauge("cfa_feed_lag_seconds", "Seconds since the last entry was judged", engine.seconds_since_fed)
         feeds = {without_secrets(feed.url): feed.ok for feed in engine.feeds}
@@ -67,13 +69,13 @@ class CfaMetrics(Collector):
         yield counter("cfa_feed_gaps", "Times that entries were lost to us", engine.gaps)
         yield counter("cfa_feed_entries", "Entries judged", engine.entries)
         yield counter("cfa_step_seconds", "Time spent judging entries", engine.step_seconds)
-        yield gauge("cfa_cells_answered", "Cells of the matrix that have answered once", len(engine.answered))
+        yield gauge("cfa_cells_answered", "Cells of the matrix that have answered once", len(engine.responding_cells))
         yield gauge("cfa_cells_expected", "Cells that must answer before /ready", engine.config.matrix_cells)
         false_pages = engine.config.false_pages_per_year
         yield gauge("cfa_false_pages_per_year", "The promise that the threshold comes from", false_pages)
 
 
-def _windows(rows: list[dict[str, Any]]) -> Iterator[Metric]:
+def _window_metrics(rows: list[dict[str, Any]]) -> Iterator[Metric]:
     families = {
         "good": GaugeMetricFamily("cfa_window_good", "Good attempts within the rolling window", labels=_WINDOW_LABELS),
         "bad": GaugeMetricFamily("cfa_window_bad", "Bad attempts within the rolling window", labels=_WINDOW_LABELS),
@@ -85,7 +87,7 @@ def _windows(rows: list[dict[str, Any]]) -> Iterator[Metric]:
     for row in rows:
         kind, scope = "_".join(row["scope"]), "/".join(row["scope"].values())
         scopes = seen.setdefault(kind, set())
-        if kind not in SCOPE_KINDS or (scope not in scopes and len(scopes) >= SCOPES_PER_KIND_MOST):
+        if kind not in SCOPE_KINDS or (scope not in scopes and len(scopes) >= MAX_SCOPES_PER_KIND):
             continue
         scopes.add(scope)
         for window, values in row["windows"].items():
@@ -96,21 +98,21 @@ def _windows(rows: list[dict[str, Any]]) -> Iterator[Metric]:
 
 
 @dataclass(frozen=True)
-class _One(Collector):
+class _SingleFamily(Collector):
     family: Metric
 
     def collect(self) -> list[Metric]:
         return [self.family]
 
 
-async def in_turns(*sources: Iterable[Metric]) -> bytes:
+async def render_in_chunks(*sources: Iterable[Metric]) -> bytes:
     """Render metric families that arrive in chunks, yielding to the event loop after each chunk.
 
     Thousands of services take seconds to render, and evaluation must continue meanwhile.
     """
     texts: dict[str, list[bytes]] = {}
     for family in chain(*sources):
-        help_line, type_line, samples = generate_latest(_One(family)).split(b"\n", 2)
+        help_line, type_line, samples = generate_latest(_SingleFamily(family)).split(b"\n", 2)
         texts.setdefault(family.name, [b"%s\n%s\n" % (help_line, type_line)]).append(samples)
         await asyncio.sleep(0)
     return b"".join(chain(*texts.values()))
@@ -118,10 +120,10 @@ async def in_turns(*sources: Iterable[Metric]) -> bytes:
 
 def matrix_metrics(rows: list[dict[str, Any]]) -> Iterator[Metric]:
     """Return the metric families of the probe matrix, in chunks."""
-    return chain.from_iterable(map(_matrix, pieces(rows)))
+    return chain.from_iterable(map(_matrix_families, chunk_rows(rows)))
 
 
-def _matrix(rows: list[dict[str, Any]]) -> Iterator[Metric]:
+def _matrix_families(rows: list[dict[str, Any]]) -> Iterator[Metric]:
     cells = {tuple(row[name] for name in _CELL_LABELS): row for row in rows}
     results = ("good", "bad", "excluded", "unobserved")
     attempts = {(*cell, result): row[result] for cell, row in cells.items() for result in results}

@@ -15,14 +15,14 @@ from aiohttp import web
 
 from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
-from cfa.incidents.actions import Action, ActionKind, Recorded, Refusal
+from cfa.incidents.actions import ActionKind, ActionRejection, OperatorAction, RecordedAction
 from cfa.incidents.incident import Severity
-from cfa.incidents.recurrence import Repeat, zone_named
+from cfa.incidents.recurrence import Repeat, canonical_time_zone
 from cfa.incidents.silence import Mute, MuteKind
-from fivenines_core.io.responses import Refused, json_answer, json_body
+from fivenines_core.io.responses import RequestRejected, json_body, json_response
 
-ACTIONS_A_MINUTE_MOST = 120
-STATUS = {
+MAX_ACTIONS_PER_MINUTE = 120
+STATUS_BY_REASON = {
     "unknown_incident": 404,
     "unknown_silence": 404,
     "closed": 409,
@@ -34,14 +34,14 @@ STATUS = {
 }
 
 
-class Said(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class IncidentActionBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The request body for acknowledging, annotating or manually resolving an incident."""
 
     by: str
     text: str = ""
 
 
-class Wanted(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class MuteBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The request body for a new silence or maintenance window. An ``id`` makes the request idempotent."""
 
     by: str
@@ -64,131 +64,135 @@ class OperatorApi:
     def __init__(self, engine: Engine, store: StateStore) -> None:
         self._engine = engine
         self._store = store
-        self._lately: deque[float] = deque()
+        self._recent_actions: deque[float] = deque()
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the operator routes to ``router``."""
         for kind in ("acknowledge", "note", "resolve"):
-            router.add_post(f"/v1/incidents/{{id}}/{kind}", self._about_incident)
+            router.add_post(f"/v1/incidents/{{id}}/{kind}", self._act_on_incident)
         for kind in ("silences", "maintenance"):
-            router.add_get(f"/v1/{kind}", self._listed)
-            router.add_post(f"/v1/{kind}", self._mute)
-            router.add_delete(f"/v1/{kind}/{{id}}", self._expire)
-        router.add_get("/v1/actions", self._journal)
+            router.add_get(f"/v1/{kind}", self._list_mutes)
+            router.add_post(f"/v1/{kind}", self._create_mute)
+            router.add_delete(f"/v1/{kind}/{{id}}", self._expire_mute)
+        router.add_get("/v1/actions", self._list_actions)
 
     async def admit(self, request: web.Request) -> None:
-        """Read an action's body and count it against the rate limit. Raises :class:`Refused` if it exceeds a limit."""
+        """Read an action's body and count it against the rate limit. Raises :class:`RequestRejected` if it exceeds a limit."""
         try:
             await request.read()
         except web.HTTPRequestEntityTooLarge as error:
-            raise Refused(413, "oversized", f"at most {request.client_max_size} bytes") from error
+            raise RequestRejected(413, "oversized", f"at most {request.client_max_size} bytes") from error
         now = time.monotonic()
-        while self._lately and now - self._lately[0] > 60:
-            self._lately.popleft()
-        if len(self._lately) >= ACTIONS_A_MINUTE_MOST:
-            raise Refused(429, "too_many", f"at most {ACTIONS_A_MINUTE_MOST} actions a minute")
-        self._lately.append(now)
+        while self._recent_actions and now - self._recent_actions[0] > 60:
+            self._recent_actions.popleft()
+        if len(self._recent_actions) >= MAX_ACTIONS_PER_MINUTE:
+            raise RequestRejected(429, "too_many", f"at most {MAX_ACTIONS_PER_MINUTE} actions a minute")
+        self._recent_actions.append(now)
 
-    async def _about_incident(self, request: web.Request) -> web.Response:
+    async def _act_on_incident(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/incidents/ID/acknowledge``, ``…/note`` and ``…/resolve``."""
-        body = await _body(request, Said)
+        body = await _parse_body(request, IncidentActionBody)
         kind: ActionKind = request.path.rsplit("/", 1)[1]  # type: ignore[assignment]  # the routes allow no other value
-        await self._do(Action(kind=kind, by=body.by, subject=request.match_info["id"], text=body.text))
-        return json_answer(await self._incident(request.match_info["id"]))
+        await self._submit(OperatorAction(kind=kind, by=body.by, subject=request.match_info["id"], text=body.text))
+        return json_response(await self._incident_json(request.match_info["id"]))
 
-    async def _incident(self, name: str) -> dict[str, Any]:
-        live = next((candidate for candidate in self._engine.judge.incidents() if candidate.id == name), None)
-        incident = live or await self._store.run(self._store.incident, name)
+    async def _incident_json(self, incident_id: str) -> dict[str, Any]:
+        live = next(
+            (candidate for candidate in self._engine.evaluator.incidents() if candidate.id == incident_id), None
+        )
+        incident = live or await self._store.run(self._store.incident, incident_id)
         return {} if incident is None else incident.to_json()
 
-    async def _mute(self, request: web.Request) -> web.Response:
+    async def _create_mute(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/silences`` and ``/v1/maintenance``."""
-        body = await _body(request, Wanted)
-        kind = _kind(request)
-        mute = self._made(body, kind)
+        body = await _parse_body(request, MuteBody)
+        kind = _mute_kind(request)
+        mute = self._build_mute(body, kind)
         existing = self._mutes.get(mute.id)
         if existing is not None and body.id is not None:
-            return json_answer(_shown(existing, self._engine.now()))  # a retry after a lost response
-        await self._do(Action(kind="mute", by=body.by, subject=mute.id, text=body.comment, mute=mute))
-        return json_answer(_shown(mute, self._engine.now()), 201)
+            return json_response(_mute_json(existing, self._engine.now()))  # a retry after a lost response
+        await self._submit(OperatorAction(kind="mute", by=body.by, subject=mute.id, text=body.comment, mute=mute))
+        return json_response(_mute_json(mute, self._engine.now()), 201)
 
-    def _made(self, wanted: Wanted, kind: MuteKind) -> Mute:
+    def _build_mute(self, body: MuteBody, kind: MuteKind) -> Mute:
         now = self._engine.now()
-        starts_at = now if wanted.starts_at is None else wanted.starts_at
-        if (wanted.ends_at is None) == (wanted.for_seconds is None):
-            raise Refused(422, "bad_value", "say when it ends: ends_at, or for_seconds")
-        ends_at = wanted.ends_at if wanted.ends_at is not None else starts_at + (wanted.for_seconds or 0.0)
-        if kind == "silence" and not wanted.scope:
-            raise Refused(422, "bad_value", "say what is muted: scope; everything in the region is scope region=NAME")
+        starts_at = now if body.starts_at is None else body.starts_at
+        if (body.ends_at is None) == (body.for_seconds is None):
+            raise RequestRejected(422, "bad_value", "say when it ends: ends_at, or for_seconds")
+        ends_at = body.ends_at if body.ends_at is not None else starts_at + (body.for_seconds or 0.0)
+        if kind == "silence" and not body.scope:
+            raise RequestRejected(
+                422, "bad_value", "say what is muted: scope; everything in the region is scope region=NAME"
+            )
         try:
-            zone = zone_named(wanted.time_zone or "UTC") if wanted.repeat else None
+            zone = canonical_time_zone(body.time_zone or "UTC") if body.repeat else None
         except ValueError as error:
-            raise Refused(422, "bad_value", str(error)) from error
+            raise RequestRejected(422, "bad_value", str(error)) from error
         return Mute(
-            id=wanted.id or f"{kind[0]}-{secrets.token_hex(4)}",
+            id=body.id or f"{kind[0]}-{secrets.token_hex(4)}",
             kind=kind,
-            scope=wanted.scope,
-            operations=wanted.operations,
-            severity=wanted.severity,
+            scope=body.scope,
+            operations=body.operations,
+            severity=body.severity,
             starts_at=starts_at,
             ends_at=ends_at,
-            author=wanted.by,
-            comment=wanted.comment,
-            exclusion=wanted.exclusion,
-            repeat=wanted.repeat,
+            author=body.by,
+            comment=body.comment,
+            exclusion=body.exclusion,
+            repeat=body.repeat,
             time_zone=zone,
         )
 
-    async def _expire(self, request: web.Request) -> web.Response:
+    async def _expire_mute(self, request: web.Request) -> web.Response:
         """Serve ``DELETE /v1/silences/ID`` and ``/v1/maintenance/ID``. ``?by=`` names the operator."""
-        name, kind = request.match_info["id"], _kind(request)
+        name, kind = request.match_info["id"], _mute_kind(request)
         if name not in self._mutes or self._mutes[name].kind != kind:
-            raise Refused(404, "unknown_silence", f"there is no {kind} {name}")
-        await self._do(Action(kind="expire", by=request.query.get("by", ""), subject=name))
-        return json_answer(asdict(self._mutes[name]))
+            raise RequestRejected(404, "unknown_silence", f"there is no {kind} {name}")
+        await self._submit(OperatorAction(kind="expire", by=request.query.get("by", ""), subject=name))
+        return json_response(asdict(self._mutes[name]))
 
-    async def _listed(self, request: web.Request) -> web.Response:
+    async def _list_mutes(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/silences`` and ``/v1/maintenance``. ``?state=all`` includes expired ones."""
-        kind, now = _kind(request), self._engine.now()
+        kind, now = _mute_kind(request), self._engine.now()
         everything = request.query.get("state", "active") == "all"
         mutes = [mute for mute in self._mutes.values() if mute.kind == kind and (everything or now < mute.over_at)]
         key = "silences" if kind == "silence" else "maintenance"
-        return json_answer({key: [_shown(mute, now) for mute in mutes]})
+        return json_response({key: [_mute_json(mute, now) for mute in mutes]})
 
-    async def _journal(self, request: web.Request) -> web.Response:
+    async def _list_actions(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/actions?since=EPOCH``: the journal of operator actions, newest first."""
         try:
             since = float(request.query.get("since", 0.0))
         except ValueError as error:
-            raise Refused(400, "bad_value", "since is a number of seconds since 1970") from error
+            raise RequestRejected(400, "bad_value", "since is a number of seconds since 1970") from error
         journal = await self._store.run(self._store.newest_actions, since)
-        return json_answer(
+        return json_response(
             {"actions": [{"number": entry.number, "at": entry.at, **asdict(entry.action)} for entry in journal]}
         )
 
     @property
     def _mutes(self) -> dict[str, Mute]:
-        return self._engine.judge.triage.mutes
+        return self._engine.evaluator.triage.mutes
 
-    async def _do(self, action: Action) -> Recorded:
+    async def _submit(self, action: OperatorAction) -> RecordedAction:
         result = await self._engine.act(action)
-        if isinstance(result, Refusal):
-            raise Refused(STATUS[result.reason], result.reason, result.detail)
+        if isinstance(result, ActionRejection):
+            raise RequestRejected(STATUS_BY_REASON[result.reason], result.reason, result.detail)
         return result
 
 
-def _shown(mute: Mute, at: float) -> dict[str, Any]:
+def _mute_json(mute: Mute, at: float) -> dict[str, Any]:
     window = mute.window(at)
     next_window = {"starts_at": window.starts_at, "ends_at": window.ends_at} if at < mute.over_at else None
-    return asdict(mute) | {"in_force": mute.in_force(at), "next": next_window}
+    return asdict(mute) | {"in_force": mute.is_active(at), "next": next_window}
 
 
-async def _body(request: web.Request, kind: type[Any]) -> Any:
+async def _parse_body(request: web.Request, kind: type[Any]) -> Any:
     """Decode a JSON body. Forms and plain text are rejected, because any web page can send them cross-site."""
     if request.content_type != "application/json":
-        raise Refused(415, "not_json", "send JSON, with Content-Type: application/json")
+        raise RequestRejected(415, "not_json", "send JSON, with Content-Type: application/json")
     return await json_body(request, kind)
 
 
-def _kind(request: web.Request) -> MuteKind:
+def _mute_kind(request: web.Request) -> MuteKind:
     return "silence" if request.path.startswith("/v1/silences") else "maintenance"

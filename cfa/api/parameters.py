@@ -7,25 +7,25 @@ from collections.abc import Collection
 
 from aiohttp import web
 
-LIMIT_MOST = 1_000
+MAX_LIMIT = 1_000
 
 
-def choice(request: web.Request, name: str, known: Collection[str]) -> str | None:
+def parse_choice(request: web.Request, name: str, allowed: Collection[str]) -> str | None:
     """Return the parameter's value, which must be one of ``allowed``, or None if it is absent."""
     value = request.query.get(name) or None
-    if value is not None and value not in known:
-        raise web.HTTPBadRequest(text=f"{name} is one of {', '.join(known)}")
+    if value is not None and value not in allowed:
+        raise web.HTTPBadRequest(text=f"{name} is one of {', '.join(allowed)}")
     return value
 
 
-def page(request: web.Request) -> slice:
+def parse_page(request: web.Request) -> slice:
     """Return the slice that the ``offset`` and ``limit`` parameters select."""
-    offset = _count(request, "offset", 0, 10**9)
-    return slice(offset, offset + _count(request, "limit", 50, LIMIT_MOST))
+    offset = _parse_count(request, "offset", 0, 10**9)
+    return slice(offset, offset + _parse_count(request, "limit", 50, MAX_LIMIT))
 
 
-def _count(request: web.Request, name: str, default: int, most: int) -> int:
+def _parse_count(request: web.Request, name: str, default: int, maximum: int) -> int:
     text = request.query.get(name) or str(default)
-    if not (text.isdecimal() and len(text) < 20 and int(text) <= most):
-        raise web.HTTPBadRequest(text=f"{name} is a whole number from 0 to {most}")
+    if not (text.isdecimal() and len(text) < 20 and int(text) <= maximum):
+        raise web.HTTPBadRequest(text=f"{name} is a whole number from 0 to {maximum}")
     return int(text)

@@ -8,11 +8,11 @@ from aiohttp import web
 from cfa.config import CfaConfig
 from cfa.delivery.time_to_page import summary
 from cfa.engine.state.database import ALL, StateStore
-from cfa.reports.edition import editions, media_type
-from cfa.reports.job_process import ReportFailed, in_child
+from cfa.reports.edition import list_editions, media_type
+from cfa.reports.job_process import ReportFailed, run_in_child
 from cfa.reports.period import Period
-from cfa.reports.schedule import next_at
-from fivenines_core.io.responses import json_answer
+from cfa.reports.schedule import next_due_at
+from fivenines_core.io.responses import json_response
 
 
 class ReportsApi:
@@ -24,11 +24,11 @@ class ReportsApi:
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the report routes to ``router``."""
-        router.add_get("/v1/report", self._report)
-        router.add_get("/v1/reports", self._list)
-        router.add_get("/v1/reports/{period}/{file}", self._file)
+        router.add_get("/v1/report", self._compute_report)
+        router.add_get("/v1/reports", self._list_reports)
+        router.add_get("/v1/reports/{period}/{file}", self._get_file)
 
-    async def _report(self, request: web.Request) -> web.Response:
+    async def _compute_report(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/report``. Only one is computed at a time, because it reads weeks of the ledger."""
         try:
             period = Period.parse(request.query.get("week", ""), self._config.report_zone)
@@ -41,19 +41,20 @@ class ReportsApi:
             incidents = await store.run(store.incidents, period.start, period.end, ALL)
             extra = {"time_to_page": summary(await store.run(store.times_to_page, period.start, period.end))}
             try:
-                body = await in_child("as_json", self._config, period, incidents, self._clock(), extra)
+                body = await run_in_child("as_json", self._config, period, incidents, self._clock(), extra)
             except ReportFailed as error:
                 raise web.HTTPBadGateway(text=str(error)) from error
         return web.Response(body=body, content_type="application/json")
 
-    async def _list(self, _: web.Request) -> web.Response:
-        schedule, reports = self._config.report, await asyncio.to_thread(editions, self._config.reports_dir)
-        return json_answer({"next_at": schedule and next_at(schedule, self._clock()), "reports": reports})
+    async def _list_reports(self, _: web.Request) -> web.Response:
+        schedule, reports = self._config.report, await asyncio.to_thread(list_editions, self._config.reports_dir)
+        return json_response({"next_at": schedule and next_due_at(schedule, self._clock()), "reports": reports})
 
-    async def _file(self, request: web.Request) -> web.FileResponse:
+    async def _get_file(self, request: web.Request) -> web.FileResponse:
         period, name, root = request.match_info["period"], request.match_info["file"], self._config.reports_dir
         if not any(
-            edition.period == period and name in edition.files for edition in await asyncio.to_thread(editions, root)
+            edition.period == period and name in edition.files
+            for edition in await asyncio.to_thread(list_editions, root)
         ):
             raise web.HTTPNotFound(text="no such report or file: /v1/reports lists them")
         return web.FileResponse(root / period / name, headers={"Content-Type": media_type(name)})

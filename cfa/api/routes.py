@@ -16,31 +16,31 @@ from prometheus_client import CollectorRegistry
 from prometheus_client.exposition import CONTENT_TYPE_LATEST, generate_latest
 
 from cfa.api.gate import GateApi
-from cfa.api.metrics import SCOPES_PER_KIND_MOST, CfaMetrics, in_turns, matrix_metrics
+from cfa.api.metrics import MAX_SCOPES_PER_KIND, CfaMetrics, matrix_metrics, render_in_chunks
 from cfa.api.operators import OperatorApi
-from cfa.api.service_routes import SEARCH, ServicesApi
+from cfa.api.service_routes import SEARCH_PARAMETERS, ServicesApi
 from cfa.api.services.metrics import service_metrics
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
-from cfa.engine.views import of_kind
+from cfa.engine.views import filter_by_kind
 from cfa.incidents.incident import Incident
-from fivenines_core.io.access import READING, Access, Token
-from fivenines_core.io.responses import Refused, json_answer
+from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
+from fivenines_core.io.responses import RequestRejected, json_response
 from fivenines_core.io.validation_errors import without_secrets
 
 logger = logging.getLogger("cfa.api")
 
-REQUESTS_AT_ONCE_MOST = 64
-REQUEST_BYTES_MOST = 16 * 1024
-STATUS_KEPT_SECONDS = 0.25
+MAX_CONCURRENT_REQUESTS = 64
+MAX_REQUEST_BYTES = 16 * 1024
+STATUS_CACHE_SECONDS = 0.25
 """Lifetime of the cached status, which many viewers request at once."""
 
 
-def access_of(config: CfaConfig) -> Access:
+def build_access(config: CfaConfig) -> AccessPolicy:
     """Build the API's access rules from its token files. ``/v1/changes`` checks the pair's token itself."""
     operator = Token("cfa.operator_token_file", config.operator_token_file)
-    return Access(operator, Token("cfa.read_token_file", config.read_token_file), ("/ready", "/v1/changes"))
+    return AccessPolicy(operator, Token("cfa.read_token_file", config.read_token_file), ("/ready", "/v1/changes"))
 
 
 class Api:
@@ -53,25 +53,25 @@ class Api:
         metrics: CfaMetrics,
         registry: CollectorRegistry,
         *,
-        machinery: Callable[[], dict[str, Any]] = dict,
+        internal_status: Callable[[], dict[str, Any]] = dict,
     ) -> None:
         """Create the API. ``internal_status`` returns the status sections on delivery and background tasks."""
         self._engine = engine
         self._store = store
         self._metrics = metrics
         self._registry = registry
-        self._machinery = machinery
+        self._internal_status = internal_status
         self._status: tuple[float, dict[str, Any]] | None = None
-        self._in_hand = 0
+        self._in_flight = 0
         self.refused: Counter[str] = Counter()
         self.operators = OperatorApi(engine, store)
         self.services = ServicesApi(engine, store, self._health)
         self.gate = GateApi(engine, self.services.catalogue.store)
-        self._access = access_of(engine.config)
+        self._access = build_access(engine.config)
 
     def application(self) -> web.Application:
         """Build the aiohttp application."""
-        app = web.Application(client_max_size=REQUEST_BYTES_MOST, middlewares=[self._guard, self._limit])
+        app = web.Application(client_max_size=MAX_REQUEST_BYTES, middlewares=[self._guard, self._limit])
         app.router.add_get("/v1/status", self.status)
         app.router.add_get("/v1/availability", self.availability)
         app.router.add_get("/v1/incidents", self.incidents)
@@ -89,52 +89,52 @@ class Api:
         """Check access, then read the body first, so that a slow sender uses up no request slot or rate limit."""
         try:
             self._access.check(request)
-            if request.method not in READING and request.match_info.http_exception is None:
+            if request.method not in READ_METHODS and request.match_info.http_exception is None:
                 await self.operators.admit(request)
             return await handler(request)
-        except Refused as refused:
-            self.refused[refused.word] += 1
+        except RequestRejected as refused:
+            self.refused[refused.code] += 1
             raise
 
     @web.middleware
     async def _limit(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        if self._in_hand >= REQUESTS_AT_ONCE_MOST:
+        if self._in_flight >= MAX_CONCURRENT_REQUESTS:
             self.refused["busy"] += 1
-            return _problem(503, "busy: try again in a second")
-        self._in_hand += 1
+            return _error_response(503, "busy: try again in a second")
+        self._in_flight += 1
         try:
             return await handler(request)
         except web.HTTPException as error:
             self.refused[str(error.status)] += 1
-            return _problem(error.status, error.text or error.reason)
-        except Refused:
+            return _error_response(error.status, error.text or error.reason)
+        except RequestRejected:
             raise
         except Exception:
             logger.exception("%s %s failed", request.method, request.path)
-            return _problem(500, "the alarm engine could not answer: its log says why")
+            return _error_response(500, "the alarm engine could not answer: its log says why")
         finally:
-            self._in_hand -= 1
+            self._in_flight -= 1
 
     async def status(self, _: web.Request) -> web.Response:
         """Serve ``GET /v1/status``."""
-        return json_answer(self.current_status())
+        return json_response(self.current_status())
 
     def current_status(self) -> dict[str, Any]:
         """Return the evaluator's status plus the engine's own health, cached for a short time."""
         now = time.monotonic()
-        if self._status is None or now - self._status[0] > STATUS_KEPT_SECONDS:
+        if self._status is None or now - self._status[0] > STATUS_CACHE_SECONDS:
             self._status = (now, self.compute_status())
         return self._status[1]
 
-    def compute_status(self, most: int | None = None) -> dict[str, Any]:
+    def compute_status(self, limit: int | None = None) -> dict[str, Any]:
         """Compute :meth:`current_status` without the cache, with up to ``limit`` scopes of each kind."""
         engine, at = self._engine, self._engine.now()
-        status: dict[str, Any] = engine.judge.status(at, most)
+        status: dict[str, Any] = engine.evaluator.status(at, limit)
         return {
             **status,
-            "cells_answered": len(engine.answered),
+            "cells_answered": len(engine.responding_cells),
             "cells_expected": engine.config.matrix_cells,
-            "incidents_open": status["incidents_open"] + len(engine.beside()),
+            "incidents_open": status["incidents_open"] + len(engine.counter_incidents()),
             **self._health(),
         }
 
@@ -145,7 +145,7 @@ class Api:
             "reason": reason,
             "feed_error": engine.feed_error,
             "feeds": [dataclasses.asdict(feed) | {"url": without_secrets(feed.url)} for feed in engine.feeds],
-            **self._machinery(),
+            **self._internal_status(),
         }
 
     async def availability(self, request: web.Request) -> web.Response:
@@ -153,23 +153,23 @@ class Api:
         rows = self.current_status()["availability"]
         kind = request.query.get("scope")
         if kind is not None:
-            rows = of_kind(rows, kind)
-        return json_answer({"at": self._engine.now(), "availability": rows})
+            rows = filter_by_kind(rows, kind)
+        return json_response({"at": self._engine.now(), "availability": rows})
 
     async def incidents(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/incidents?state=&since=``: open incidents in their current state, closed ones as ended."""
         state = request.query.get("state", "all")
         if state not in ("open", "closed", "all"):
             raise web.HTTPBadRequest(text="state is open, closed or all")
-        since = _number(request, "since", 0.0)
-        if not SEARCH.isdisjoint(request.query):
+        since = _parse_timestamp(request, "since", 0.0)
+        if not SEARCH_PARAMETERS.isdisjoint(request.query):
             return await self.services.search(request, state, since)
         stored = await self._store.run(self._store.incidents, since)
-        return json_answer({"incidents": await self._with_recipients(self.current_incidents(stored, state, since))})
+        return json_response({"incidents": await self._with_recipients(self.current_incidents(stored, state, since))})
 
     def current_incidents(self, stored: list[Incident], state: str, since: float) -> list[dict[str, Any]]:
         """Merge the stored incidents with the evaluator's live ones, and return them as JSON, newest first."""
-        evaluated = self._engine.judge.incidents()
+        evaluated = self._engine.evaluator.incidents()
         live = [incident for incident in evaluated if incident.closed_at is None or incident.closed_at >= since]
         by_id = {incident.id: incident for incident in (*stored, *live)}
         newest = sorted(by_id.values(), key=lambda incident: (incident.opened_at, incident.id), reverse=True)
@@ -178,11 +178,13 @@ class Api:
     async def incident(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/incidents/ID``."""
         incident_id = request.match_info["id"]
-        live = next((candidate for candidate in self._engine.judge.incidents() if candidate.id == incident_id), None)
+        live = next(
+            (candidate for candidate in self._engine.evaluator.incidents() if candidate.id == incident_id), None
+        )
         incident = live or await self._store.run(self._store.incident, incident_id)
         if incident is None:
             raise web.HTTPNotFound(text=f"no incident {incident_id}")
-        return json_answer((await self._with_recipients([incident.to_json()]))[0])
+        return json_response((await self._with_recipients([incident.to_json()]))[0])
 
     async def _with_recipients(self, incidents: list[dict[str, Any]]) -> list[dict[str, Any]]:
         """Add to each incident the field ``told``: its destinations other than the log, which may be none."""
@@ -191,39 +193,41 @@ class Api:
 
     async def pages(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/pages?since=``."""
-        return json_answer({"pages": await self._store.run(self._store.pages, _number(request, "since", 0.0))})
+        return json_response(
+            {"pages": await self._store.run(self._store.pages, _parse_timestamp(request, "since", 0.0))}
+        )
 
     def _reason_not_ready(self) -> str | None:
         engine = self._engine
         if not engine.is_fed:
             return f"not fed: {engine.feed_error or 'the collector has nothing new'}"
-        if len(engine.answered) < engine.config.matrix_cells:
-            return f"{len(engine.answered)} of {engine.config.matrix_cells} cells have answered"
+        if len(engine.responding_cells) < engine.config.matrix_cells:
+            return f"{len(engine.responding_cells)} of {engine.config.matrix_cells} cells have answered"
         return None
 
     async def ready(self, _: web.Request) -> web.Response:
         """Serve ``GET /ready``."""
         reason = self._reason_not_ready()
         if reason is None:
-            return json_answer({"ready": True})
-        return json_answer({"ready": False, "reason": reason}, status=503)
+            return json_response({"ready": True})
+        return json_response({"ready": False, "reason": reason}, status=503)
 
     async def metrics(self, _: web.Request) -> web.Response:
         """Serve ``GET /metrics``."""
         self._metrics.pending = await self._store.run(self._store.pending_counts)
         self._metrics.pages = await self._store.run(self._store.pages_by_event)
-        status: dict[str, Any] = self._engine.judge.status(self._engine.now(), SCOPES_PER_KIND_MOST)
+        status: dict[str, Any] = self._engine.evaluator.status(self._engine.now(), MAX_SCOPES_PER_KIND)
         self._metrics.status, self._metrics.refused = status, self.refused
         body = generate_latest(self._registry)
-        body += await in_turns(matrix_metrics(status["matrix"]), service_metrics(self.services.board()))
+        body += await render_in_chunks(matrix_metrics(status["matrix"]), service_metrics(self.services.board()))
         return web.Response(body=body, headers={"Content-Type": CONTENT_TYPE_LATEST})
 
 
-def _problem(status: int, reason: str) -> web.Response:
-    return json_answer({"error": reason}, status)
+def _error_response(status: int, reason: str) -> web.Response:
+    return json_response({"error": reason}, status)
 
 
-def _number(request: web.Request, name: str, default: float) -> float:
+def _parse_timestamp(request: web.Request, name: str, default: float) -> float:
     try:
         return float(request.query.get(name, default))
     except ValueError as error:

@@ -1,6 +1,6 @@
 """HTTP endpoints that list services, show one service, and search incidents (shell).
 
-The data comes from a cached :class:`cfa.api.services.board.Board`. See ``docs/reference/api.md``.
+The data comes from a cached :class:`cfa.api.services.board.ServiceBoard`. See ``docs/reference/api.md``.
 """
 
 import time
@@ -9,20 +9,20 @@ from typing import Any
 
 from aiohttp import web
 
-from cfa.api.parameters import choice, page
-from cfa.api.services.board import STATES, Board, worst_first
-from cfa.api.services.catalogue import Catalogue
-from cfa.api.services.detail import detail
+from cfa.api.parameters import parse_choice, parse_page
+from cfa.api.services.board import STATES, ServiceBoard, worst_first
+from cfa.api.services.catalogue import ServiceCatalogue
+from cfa.api.services.detail import service_detail
 from cfa.config.policy import BLIND_SECONDS
 from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
-from cfa.incidents.search import mentions
-from fivenines_core.io.responses import json_answer
+from cfa.incidents.search import matches_search
+from fivenines_core.io.responses import json_response
 
-BOARD_KEPT_SECONDS = 0.25
-INCIDENTS_MOST = 50
-SEARCH = frozenset({"q", "service", "severity", "limit", "offset"})
+BOARD_CACHE_SECONDS = 0.25
+MAX_INCIDENTS = 50
+SEARCH_PARAMETERS = frozenset({"q", "service", "severity", "limit", "offset"})
 """With one of these parameters, ``GET /v1/incidents`` is a search."""
 
 
@@ -31,87 +31,98 @@ class ServicesApi:
 
     def __init__(self, engine: Engine, store: StateStore, health: Callable[[], dict[str, Any]]) -> None:
         self._engine, self._store, self._health = engine, store, health
-        self.catalogue = Catalogue(engine.config.services)
-        self._kept: tuple[float, int, Board] | None = None
+        self.catalogue = ServiceCatalogue(engine.config.services)
+        self._cached: tuple[float, int, ServiceBoard] | None = None
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the service routes to ``router``."""
-        router.add_get("/v1/services", self._services)
-        router.add_get("/v1/services/{name}", self._service)
+        router.add_get("/v1/services", self._list_services)
+        router.add_get("/v1/services/{name}", self._get_service)
 
-    def board(self) -> Board:
+    def board(self) -> ServiceBoard:
         """Return the board that all viewers share, rebuilding it when it is stale or an operator has acted."""
-        evaluator, cached = self._engine.judge, self._kept
-        if cached is None or time.monotonic() - cached[0] > BOARD_KEPT_SECONDS or cached[1] != evaluator.triage.applied:
-            board = Board(evaluator, self.catalogue, self._live().values(), max(self._engine.now(), evaluator.at))
-            cached = self._kept = (time.monotonic(), evaluator.triage.applied, board)
+        evaluator, cached = self._engine.evaluator, self._cached
+        if (
+            cached is None
+            or time.monotonic() - cached[0] > BOARD_CACHE_SECONDS
+            or cached[1] != evaluator.triage.applied
+        ):
+            board = ServiceBoard(
+                evaluator, self.catalogue, self._live_incidents().values(), max(self._engine.now(), evaluator.at)
+            )
+            cached = self._cached = (time.monotonic(), evaluator.triage.applied, board)
         return cached[2]
 
-    def _live(self) -> dict[str, Incident]:
-        return {incident.id: incident for incident in (*self._engine.beside(), *self._engine.judge.incidents())}
+    def _live_incidents(self) -> dict[str, Incident]:
+        return {
+            incident.id: incident
+            for incident in (*self._engine.counter_incidents(), *self._engine.evaluator.incidents())
+        }
 
-    async def _services(self, request: web.Request) -> web.Response:
+    async def _list_services(self, request: web.Request) -> web.Response:
         stored = {incident.id: incident for incident in await self._store.run(self._store.open_incidents)}
-        incidents = worst_first(incident for incident in (stored | self._live()).values() if incident.state == "open")
+        incidents = worst_first(
+            incident for incident in (stored | self._live_incidents()).values() if incident.state == "open"
+        )
         board, names = self.board(), set(request.query.getall("service", ())) - {""}
-        matches = board.find(request.query.get("q", ""), choice(request, "state", STATES), names)
-        return json_answer(
+        matches = board.find(request.query.get("q", ""), parse_choice(request, "state", STATES), names)
+        return json_response(
             {
                 "at": board.at,
                 "region": self._engine.config.region,
-                "counts": board.by_state(),
+                "counts": board.count_by_state(),
                 "total": len(matches),
-                "services": [board.row(number) for number in matches[page(request)]],
-                "incidents": await self._shown(incidents[:INCIDENTS_MOST]),
+                "services": [board.row(number) for number in matches[parse_page(request)]],
+                "incidents": await self._incidents_json(incidents[:MAX_INCIDENTS]),
                 "incidents_open": len(incidents),
-                "monitoring": self._monitoring(board.at),
+                "monitoring": self._monitoring_status(board.at),
             }
         )
 
-    def _monitoring(self, at: float) -> dict[str, Any]:
-        evaluator = self._engine.judge
+    def _monitoring_status(self, at: float) -> dict[str, Any]:
+        evaluator = self._engine.evaluator
         overview: dict[str, Any] = evaluator.overview(at)
-        targets, report_times = overview.pop("targets"), evaluator.witnesses.heard_at.values()
+        targets, report_times = overview.pop("targets"), evaluator.observers.last_seen_at.values()
         return {
             **overview,
             **self._health(),
             "canaries": {"heard": sum(at - last <= BLIND_SECONDS for last in report_times), "known": len(report_times)},
             "targets_down": [target for target in targets if not target["up"]],
-            "recused": evaluator.witnesses.view(),
-            "mutes": evaluator.triage.in_force(at),
+            "recused": evaluator.observers.view(),
+            "mutes": evaluator.triage.active_mutes(at),
             "services_not_followed": len(self.catalogue.not_followed),
         }
 
-    async def _service(self, request: web.Request) -> web.Response:
+    async def _get_service(self, request: web.Request) -> web.Response:
         board, name = self.board(), request.match_info["name"]
         if not (matches := board.find(names={name})):
             suggestions = ", ".join(board.names[number] for number in (board.find(name[:3]) or board.order)[:5])
             raise web.HTTPNotFound(text=f"no service {name}" + (f"; try {suggestions}" if suggestions else ""))
-        return json_answer(detail(self._engine.judge, self.catalogue, board, matches[0]))
+        return json_response(service_detail(self._engine.evaluator, self.catalogue, board, matches[0]))
 
     async def search(self, request: web.Request, state: str, since: float) -> web.Response:
-        """Serve ``GET /v1/incidents`` when it has one of the :data:`SEARCH` parameters."""
+        """Serve ``GET /v1/incidents`` when it has one of the :data:`SEARCH_PARAMETERS` parameters."""
         text, service = request.query.get("q", ""), request.query.get("service", "").strip()
-        severity, page_slice = choice(request, "severity", SEVERITY_ORDER), page(request)
+        severity, page_slice = parse_choice(request, "severity", SEVERITY_ORDER), parse_page(request)
 
         def matches(incident: Incident) -> bool:
             is_kind = state in ("all", incident.state) and severity in (None, incident.severity)
             return (
                 is_kind
                 and (not service or service in self.catalogue.services_of(incident))
-                and mentions(incident, text)
+                and matches_search(incident, text)
             )
 
         results = await self.incidents(since, matches)
-        return json_answer({"incidents": await self._shown(results[page_slice]), "total": len(results)})
+        return json_response({"incidents": await self._incidents_json(results[page_slice]), "total": len(results)})
 
     async def incidents(self, since: float, matches: Callable[[Incident], bool]) -> list[Incident]:
         """Return the matching incidents that were open at any time since ``since``, newest first.
 
         The database is read in batches, so that a search never delays a page.
         """
-        evaluator, live, after = self._engine.judge, self._live(), ""
-        self.catalogue.learn(evaluator.intake, evaluator.counters.fleet.roster)
+        evaluator, live, after = self._engine.evaluator, self._live_incidents(), ""
+        self.catalogue.update(evaluator.intake, evaluator.counters.counter_set.table_index)
         results = [
             incident
             for incident in live.values()
@@ -122,7 +133,7 @@ class ServicesApi:
             after = batch[-1].id
         return sorted(results, key=lambda incident: (incident.opened_at, incident.id), reverse=True)
 
-    async def _shown(self, incidents: Sequence[Incident]) -> list[dict[str, Any]]:
+    async def _incidents_json(self, incidents: Sequence[Incident]) -> list[dict[str, Any]]:
         recipients = await self._store.run(self._store.recipients, [incident.id for incident in incidents])
         return [
             incident.to_json() | {"told": recipients[incident.id], "services": self.catalogue.services_of(incident)}

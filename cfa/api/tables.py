@@ -6,11 +6,11 @@ from collections.abc import Callable
 import msgspec
 from aiohttp import web
 
-from cfa.detectors.counters.fleet import Fleet
-from cfa.detectors.counters.roster import VANTAGES
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.table_index import VANTAGES
 from cfa.detectors.counters.views import ORDERS, table_view, tables_view
 
-LIMIT_MOST = 1000
+MAX_LIMIT = 1000
 
 
 class TablesApi:
@@ -19,8 +19,8 @@ class TablesApi:
     If a ``lock`` is given (its owner holds it during each tick), queries take it and run in a thread.
     """
 
-    def __init__(self, fleet: Callable[[], Fleet], lock: asyncio.Lock | None = None) -> None:
-        self._fleet, self._lock = fleet, lock
+    def __init__(self, counter_set: Callable[[], CounterSet], lock: asyncio.Lock | None = None) -> None:
+        self._counter_set, self._lock = counter_set, lock
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the table routes to ``router``."""
@@ -32,26 +32,28 @@ class TablesApi:
         order, limit = request.query.get("order", "burned"), request.query.get("limit", "20")
         if order not in ORDERS:
             raise web.HTTPBadRequest(text=f"order: one of {', '.join(ORDERS)}")
-        if not limit.isascii() or not limit.isdecimal() or not 1 <= int(limit) <= LIMIT_MOST:
-            raise web.HTTPBadRequest(text=f"limit: 1 to {LIMIT_MOST}")
-        return await self._answer(lambda counters: tables_view(counters, order, int(limit)))
+        if not limit.isascii() or not limit.isdecimal() or not 1 <= int(limit) <= MAX_LIMIT:
+            raise web.HTTPBadRequest(text=f"limit: 1 to {MAX_LIMIT}")
+        return await self._respond(lambda counters: tables_view(counters, order, int(limit)))
 
     async def table(self, request: web.Request) -> web.Response:
         """Show one table, once for each source (server or customer) that counts its requests."""
         name = request.match_info["name"]
 
-        def view(counters: Fleet) -> dict[str, object]:
-            subjects = [s for vantage in VANTAGES if (s := counters.roster.subject(vantage, name)) is not None]
+        def view(counters: CounterSet) -> dict[str, object]:
+            subjects = [
+                s for vantage in VANTAGES if (s := counters.table_index.find_subject(vantage, name)) is not None
+            ]
             if not subjects:
                 raise web.HTTPNotFound(text=f"no counters of a table {name}")
             return {"at": counters.at, "views": [table_view(counters, subject) for subject in subjects]}
 
-        return await self._answer(view)
+        return await self._respond(view)
 
-    async def _answer(self, view: Callable[[Fleet], dict[str, object]]) -> web.Response:
+    async def _respond(self, view: Callable[[CounterSet], dict[str, object]]) -> web.Response:
         if self._lock is None:
-            body = view(self._fleet())
+            body = view(self._counter_set())
         else:
             async with self._lock:
-                body = await asyncio.to_thread(view, self._fleet())
+                body = await asyncio.to_thread(view, self._counter_set())
         return web.Response(body=msgspec.json.encode(body), content_type="application/json")

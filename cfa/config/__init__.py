@@ -10,10 +10,10 @@ from cfa.config.burn_rates import Rule, parse
 from cfa.config.destinations import Destination, Escalation, Frozen, Heartbeat, Pair, Route, check_names
 from cfa.config.fire_drill import FireDrill
 from cfa.config.mitigation import MitigationConfig
-from cfa.config.openslo import targets
+from cfa.config.openslo import parse_objectives
 from cfa.config.report import ReportConfig
 from cfa.config.slow import SlowObjective
-from fivenines_core.io.text_file import text_in
+from fivenines_core.io.text_file import read_text_file
 
 __all__ = ["CfaConfig", "CollectorTlsConfig", "Destination", "DurabilityConfig", "Frozen", "Objectives"]
 
@@ -37,23 +37,23 @@ class Objectives(Frozen):
 
     @model_validator(mode="before")
     @classmethod
-    def _read_openslo(cls, given: Any) -> Any:
-        files = given.get("openslo") if isinstance(given, dict) else None
+    def _read_openslo(cls, data: Any) -> Any:
+        files = data.get("openslo") if isinstance(data, dict) else None
         if not files or not isinstance(files, list | tuple):
-            return given
-        imported = targets((str(name), text_in(Path(str(name)))) for name in files)
+            return data
+        imported = parse_objectives((str(name), read_text_file(Path(str(name)))) for name in files)
         default = {} if imported.default is None else {"default": imported.default}
-        explicit = {key: given.get(key) or {} for key in ("tables", "slow")}
+        explicit = {key: data.get(key) or {} for key in ("tables", "slow")}
         merged = {key: getattr(imported, key) | values for key, values in explicit.items() if isinstance(values, dict)}
-        return default | given | merged
+        return default | data | merged
 
 
-def rules_of(name: str) -> tuple[Rule, ...]:
+def load_burn_rate_rules(name: str) -> tuple[Rule, ...]:
     """Load the rules named by ``none``, ``builtin`` or a file path. Raises ``ValueError`` if they are invalid."""
     if name == "none":
         return ()
     path = BUILTIN_BURN_RATES if name == "builtin" else Path(name)
-    return parse(text_in(path), str(path))
+    return parse(read_text_file(path), str(path))
 
 
 class DurabilityConfig(Frozen):
@@ -78,7 +78,7 @@ class CollectorTlsConfig(Frozen):
     key_file: Path | None = Field(None, description="private key of the client certificate")
 
     @model_validator(mode="after")
-    def _is_whole(self) -> Self:
+    def _check_key_pair(self) -> Self:
         if (self.certificate_file is None) != (self.key_file is None):
             raise ValueError("certificate_file and key_file belong together")
         return self
@@ -172,15 +172,15 @@ class CfaConfig(Frozen):
     )
 
     @model_validator(mode="after")
-    def _names_are_known(self) -> Self:
+    def _check_destination_names(self) -> Self:
         check_names(self.destinations, self.routes, self.escalations)
         return self
 
     @field_validator("burn_rate_rules")
     @classmethod
-    def _rules_can_be_read(cls, given: str) -> str:
-        rules_of(given)
-        return given
+    def _check_burn_rate_rules(cls, name: str) -> str:
+        load_burn_rate_rules(name)
+        return name
 
     @property
     def false_pages_each(self) -> float:
@@ -190,7 +190,7 @@ class CfaConfig(Frozen):
     @cached_property
     def burn_rates(self) -> tuple[Rule, ...]:
         """The burn-rate rules that are evaluated in addition to the detector; none by default."""
-        return rules_of(self.burn_rate_rules)
+        return load_burn_rate_rules(self.burn_rate_rules)
 
     @property
     def report_zone(self) -> str:

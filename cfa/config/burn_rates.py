@@ -9,14 +9,14 @@ from typing import Annotated, Literal
 from pydantic import BeforeValidator, Field, ValidationError, model_validator
 
 from cfa.config.destinations import Frozen
-from fivenines_core.io.quantities import seconds_of
-from fivenines_core.io.validation_errors import explained
-from fivenines_core.io.yaml_tree import document
+from fivenines_core.io.quantities import parse_duration
+from fivenines_core.io.validation_errors import explain_errors
+from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import shape_of, values_of
 
 LONGEST_SECONDS = 30 * 86_400
 
-Window = Annotated[int, BeforeValidator(seconds_of)]
+Window = Annotated[int, BeforeValidator(parse_duration)]
 
 
 class Rule(Frozen):
@@ -28,7 +28,7 @@ class Rule(Frozen):
     short_seconds: Window = Field(alias="short")
 
     @model_validator(mode="after")
-    def _windows_fit(self) -> "Rule":
+    def _check_windows(self) -> "Rule":
         if not self.short_seconds < self.long_seconds <= LONGEST_SECONDS:
             raise ValueError("short must be less than long, and that at most 30d")
         if self.short_seconds % 10 or self.short_seconds < 60:
@@ -44,8 +44,8 @@ class Rules(Frozen):
 
 def parse(text: str, file: str = "rules") -> tuple[Rule, ...]:
     """Parse the text of a rules file. Raises ``ValueError`` with a description of the problem."""
-    tree, shape = document(text, file), shape_of(Rules)
+    tree, shape = parse_document(text, file), shape_of(Rules)
     try:
         return Rules.model_validate(values_of(tree, shape)).rules
     except ValidationError as error:
-        raise ValueError(explained(error.errors(), tree, shape)) from None
+        raise ValueError(explain_errors(error.errors(), tree, shape)) from None

@@ -13,14 +13,14 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
 
-Kind = Literal["log", "webhook", "alertmanager", "pagerduty", "slack", "smtp", "apprise"]
-Told = Literal["page", "ticket"]
+DestinationKind = Literal["log", "webhook", "alertmanager", "pagerduty", "slack", "smtp", "apprise"]
+NotifiedSeverity = Literal["page", "ticket"]
 
 PAGERDUTY_URL = "https://events.pagerduty.com/v2/enqueue"
 LOG_NAME = "log"
 
-_ACCESS = ("token_file", "username", "password_file", "ca_file", "certificate_file", "key_file", "tenant")
-_NEEDS: dict[Kind, tuple[tuple[str, ...], ...]] = {
+_ACCESS_FIELDS = ("token_file", "username", "password_file", "ca_file", "certificate_file", "key_file", "tenant")
+_REQUIRED_FIELDS: dict[DestinationKind, tuple[tuple[str, ...], ...]] = {
     "log": (),
     "webhook": (("url", "url_file"),),
     "alertmanager": (("url", "url_file"),),
@@ -30,17 +30,17 @@ _NEEDS: dict[Kind, tuple[tuple[str, ...], ...]] = {
     "apprise": (("url_file",),),
 }
 """For each kind, groups of fields of which exactly one must be set."""
-_MAY: dict[Kind, tuple[str, ...]] = {
+_OPTIONAL_FIELDS: dict[DestinationKind, tuple[str, ...]] = {
     "log": ("url",),
-    "webhook": (*_ACCESS, "secret_file"),
-    "alertmanager": _ACCESS,
+    "webhook": (*_ACCESS_FIELDS, "secret_file"),
+    "alertmanager": _ACCESS_FIELDS,
     "pagerduty": ("url", "ca_file"),
     "slack": ("ca_file",),
     "smtp": (),
     "apprise": (),
 }
-_ADDRESSES = (*_ACCESS, "url", "url_file", "secret_file", "routing_key_file", "smtp")
-GATHERS: frozenset[Kind] = frozenset({"slack", "smtp", "apprise"})
+_CONNECTION_FIELDS = (*_ACCESS_FIELDS, "url", "url_file", "secret_file", "routing_key_file", "smtp")
+BATCHING_KINDS: frozenset[DestinationKind] = frozenset({"slack", "smtp", "apprise"})
 """Kinds that can report several incidents in one message. The others track each incident by its own id."""
 
 
@@ -93,13 +93,13 @@ class SmtpConfig(Frozen):
 
     @field_validator("recipients")
     @classmethod
-    def _one_by_one(cls, given: tuple[str, ...]) -> tuple[str, ...]:
+    def _split_recipients(cls, entries: tuple[str, ...]) -> tuple[str, ...]:
         return tuple(
-            dict.fromkeys(address.strip() for entry in given for address in re.split("[,;]", entry.strip(",; ")))
+            dict.fromkeys(address.strip() for entry in entries for address in re.split("[,;]", entry.strip(",; ")))
         )
 
     @model_validator(mode="after")
-    def _is_safe(self) -> Self:
+    def _check_settings(self) -> Self:
         if self.security == "plain" and not is_loopback(self.host):
             raise ValueError("security: plain is only for a server on loopback; use starttls or tls")
         if (self.username is None) != (self.password_file is None):
@@ -122,7 +122,7 @@ class Access(Frozen):
     tenant: str = Field("", pattern=r"^[!-~]*$", description="Mimir or Cortex tenant; sent as X-Scope-OrgID")
 
     @model_validator(mode="after")
-    def _is_whole(self) -> Self:
+    def _check_credentials(self) -> Self:
         if (self.username is None) != (self.password_file is None):
             raise ValueError("username and password_file belong together")
         if (self.certificate_file is None) != (self.key_file is None):
@@ -132,14 +132,14 @@ class Access(Frozen):
         return self
 
 
-OPEN = Access()
+NO_CREDENTIALS = Access()
 """Access settings for a receiver that needs no authentication."""
 
 
 class Destination(Access):
     """A destination for notifications. The ``log`` destination always exists as well, and receives everything."""
 
-    kind: Kind
+    kind: DestinationKind
     name: str = Field(
         "", pattern=r"^[A-Za-z0-9_.-]{0,64}$", description="name used in routes and metrics; default: the kind"
     )
@@ -148,7 +148,7 @@ class Destination(Access):
     secret_file: Path | None = Field(None, description="file with the secret that signs a webhook")
     routing_key_file: Path | None = Field(None, description="file with PagerDuty's integration key")
     smtp: SmtpConfig | None = None
-    severities: tuple[Told, ...] = Field(
+    severities: tuple[NotifiedSeverity, ...] = Field(
         (), description="severities to send; default: pages (for the log: pages and tickets)"
     )
     fallback: str | None = Field(None, description="destination to notify if this one does not accept a page")
@@ -173,29 +173,29 @@ class Destination(Access):
 
     @field_validator("url")
     @classmethod
-    def _url_is_safe(cls, url: str) -> str:
+    def _check_url(cls, url: str) -> str:
         return checked_url(url) if url and not url.startswith(("file://", "/", ".")) else url
 
     @model_validator(mode="after")
-    def _fits_its_kind(self) -> Self:
-        present = {name for name in _ADDRESSES if getattr(self, name) not in ("", None)}
-        needed = _NEEDS[self.kind]
+    def _check_fields_for_kind(self) -> Self:
+        present = {name for name in _CONNECTION_FIELDS if getattr(self, name) not in ("", None)}
+        needed = _REQUIRED_FIELDS[self.kind]
         for group in needed:
             if len(present & set(group)) != 1:
                 raise ValueError(f"a destination of kind {self.kind} needs {' or '.join(group)}")
-        unexpected = present - {name for group in needed for name in group} - set(_MAY[self.kind])
+        unexpected = present - {name for group in needed for name in group} - set(_OPTIONAL_FIELDS[self.kind])
         if unexpected:
             raise ValueError(f"a destination of kind {self.kind} has no {', '.join(sorted(unexpected))}")
         if self.kind != "log" and self.url:
             checked_url(self.url)
-        if self.group_seconds and self.kind not in GATHERS:
+        if self.group_seconds and self.kind not in BATCHING_KINDS:
             raise ValueError(
-                f"group_seconds is for {', '.join(sorted(GATHERS))}: {self.kind} knows incidents one by one"
+                f"group_seconds is for {', '.join(sorted(BATCHING_KINDS))}: {self.kind} knows incidents one by one"
             )
         return self
 
     @property
-    def wants(self) -> frozenset[Told]:
+    def accepted_severities(self) -> frozenset[NotifiedSeverity]:
         """The severities that this destination is notified of."""
         return frozenset(self.severities or (("page", "ticket") if self.kind == "log" else ("page",)))
 
@@ -203,7 +203,7 @@ class Destination(Access):
 class Route(Frozen):
     """A rule that sends the incidents matching all its conditions to ``to``. An omitted condition matches all."""
 
-    severities: tuple[Told, ...] = ()
+    severities: tuple[NotifiedSeverity, ...] = ()
     scope: dict[str, tuple[str, ...]] = Field(
         {}, description='scope keys and the values to match, e.g. zone: [az1, az2]; ["*"]: any value'
     )
@@ -231,7 +231,7 @@ class Heartbeat(Access):
     )
 
     @model_validator(mode="after")
-    def _has_one_address(self) -> Self:
+    def _check_url(self) -> Self:
         if bool(self.url) == (self.url_file is not None):
             raise ValueError("a heartbeat needs url or url_file")
         if self.url:
@@ -254,11 +254,11 @@ class Pair(Frozen):
 
     @field_validator("peer")
     @classmethod
-    def _peer_is_safe(cls, peer: str) -> str:
+    def _check_peer(cls, peer: str) -> str:
         return checked_url(peer)
 
 
-def named(destinations: Iterable[Destination]) -> dict[str, Destination]:
+def destinations_by_name(destinations: Iterable[Destination]) -> dict[str, Destination]:
     """Return the destinations by name, the log first. A second unnamed one of a kind is called like ``webhook-2``.
 
     Raises ``ValueError`` when two have the same name.
@@ -283,7 +283,7 @@ def check_names(
     destinations: Iterable[Destination], routes: Iterable[Route], escalations: Iterable[Escalation]
 ) -> None:
     """Raise ``ValueError``, listing the valid names, if a fallback, route or escalation names no destination."""
-    known = named(destinations)
+    known = destinations_by_name(destinations)
     used = {destination.fallback for destination in known.values() if destination.fallback}
     used |= {name for route in routes for name in route.to} | {name for step in escalations for name in step.to}
     if unknown := sorted(used - set(known)):

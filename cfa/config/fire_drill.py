@@ -27,7 +27,7 @@ class FireDrill(Frozen):
     )
 
     @model_validator(mode="after")
-    def _ends_after_it_is_judged(self) -> "FireDrill":
+    def _check_open_seconds(self) -> "FireDrill":
         if self.open_seconds < self.objective_seconds:
             raise ValueError(
                 "open_seconds must be at least objective_seconds: a page that is late must be seen to be late"

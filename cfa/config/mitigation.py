@@ -28,7 +28,7 @@ class Hook(BaseModel):
     undo: bool = Field(True, description="undo the action once the incident is over and 'check' reports healthy")
 
     @model_validator(mode="after")
-    def _is_one_of_both(self) -> Self:
+    def _check_command_or_url(self) -> Self:
         if bool(self.command) == bool(self.url):
             raise ValueError("a hook has either a command or a url")
         if (self.socket or self.token_file) and not self.url:
@@ -53,7 +53,7 @@ class MitigationConfig(BaseModel):
     )
 
     @model_validator(mode="after")
-    def _names_differ(self) -> Self:
+    def _check_unique_names(self) -> Self:
         if len({hook.name for hook in self.hooks}) != len(self.hooks):
             raise ValueError("two hooks have the same name")
         return self

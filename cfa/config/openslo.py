@@ -12,10 +12,10 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from cfa.config.slow import SlowObjective, counted
+from cfa.config.slow import SlowObjective, check_latency_limit
 from fivenines_core.io.encodings import FileError
-from fivenines_core.io.quantities import share_of
-from fivenines_core.io.yaml_tree import Node, documents
+from fivenines_core.io.quantities import parse_ratio
+from fivenines_core.io.yaml_tree import Node, parse_documents
 
 TABLE_LABEL = "fivenines/table"
 MEASURES_LABEL = "fivenines/measures"
@@ -32,7 +32,7 @@ _STATISTIC = re.compile(r"quantile|percentile|average|(?<![a-z])(avg|p\d\d)(?![a
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Targets:
+class OpenSloObjectives:
     """The objectives read, as ratios. ``default`` is None if no file sets one; ``slow`` holds latency objectives."""
 
     default: float | None
@@ -40,75 +40,77 @@ class Targets:
     slow: Mapping[str, SlowObjective]
 
 
-def targets(files: Iterable[tuple[str, str]]) -> Targets:
+def parse_objectives(files: Iterable[tuple[str, str]]) -> OpenSloObjectives:
     """Parse the objectives in ``(name, text)`` pairs of files. Raises ``FileError``."""
     ratios: dict[str | None, float] = {}
     slow: dict[str, SlowObjective] = {}
-    objects = [(_kind(document), document) for name, text in files for document in _objects(text, name)]
+    objects = [
+        (_document_kind(document), document) for name, text in files for document in _parse_documents(text, name)
+    ]
     indicators = {name.text(): sli for kind, sli in objects if kind == "SLI" and (name := sli.get("metadata", "name"))}
     for slo in (document for kind, document in objects if kind == "SLO"):
-        table, ratio, limit = _table(slo), *_objective(slo, indicators)
+        table, ratio, limit = _table_label(slo), *_parse_objective(slo, indicators)
         if table in (ratios if limit is None else slow):
             duplicate = "a default" if table is None else f"an objective of table {table}"
-            raise slo.refuse(f"there is {duplicate} already", f"keep one, or label this one {TABLE_LABEL}")
+            raise slo.error(f"there is {duplicate} already", f"keep one, or label this one {TABLE_LABEL}")
         if limit is None:
             ratios[table] = ratio
         elif table is None:
-            raise slo.refuse("a limit for all tables", f"label it {TABLE_LABEL}: each table has a limit of its own")
+            raise slo.error("a limit for all tables", f"label it {TABLE_LABEL}: each table has a limit of its own")
         else:
             slow[table] = SlowObjective(limit_ms=limit, objective=ratio)
     if objects and not ratios and not slow:
-        raise objects[0][1].refuse("no kind: SLO in these files", "name the file that has the objectives as well")
+        raise objects[0][1].error("no kind: SLO in these files", "name the file that has the objectives as well")
     tables = {table: ratio for table, ratio in ratios.items() if table is not None}
-    return Targets(default=ratios.get(None), tables=tables, slow=slow)
+    return OpenSloObjectives(default=ratios.get(None), tables=tables, slow=slow)
 
 
-def _objects(text: str, file: str) -> list[Node]:
-    if objects := [node for document in documents(text, file) for node in document.several()]:
+def _parse_documents(text: str, file: str) -> list[Node]:
+    if objects := [node for document in parse_documents(text, file) for node in document.as_list()]:
         return objects
     raise FileError(file, 1, "the file is empty; write an SLO into it")
 
 
-def _kind(place: Node) -> str:
-    version, kind = place.get("apiVersion"), place.get("kind")
+def _document_kind(document: Node) -> str:
+    version, kind = document.get("apiVersion"), document.get("kind")
     if version is None or version.text() not in ("openslo/v1", "openslo/v1alpha"):
         problem = f"fivenines does not read {version.text()}" if version else "not an OpenSLO document"
-        raise (version or place).refuse(problem, "write apiVersion: openslo/v1")
-    if kind is None or (kind.text() != "SLO" and place.get("spec", "objectives")):
-        raise (kind or place).refuse("the kind is missing or wrong", "write kind: SLO")
+        raise (version or document).error(problem, "write apiVersion: openslo/v1")
+    if kind is None or (kind.text() != "SLO" and document.get("spec", "objectives")):
+        raise (kind or document).error("the kind is missing or wrong", "write kind: SLO")
     return kind.text()
 
 
-def _table(slo: Node) -> str | None:
+def _table_label(slo: Node) -> str | None:
     label = slo.get("metadata", "labels", TABLE_LABEL)
-    if label and len(label.several()) != 1:
-        raise label.refuse(f"{len(label.several())} values of {TABLE_LABEL}", "write one SLO for each table")
-    return label.several()[0].text() if label else None
+    if label and len(label.as_list()) != 1:
+        raise label.error(f"{len(label.as_list())} values of {TABLE_LABEL}", "write one SLO for each table")
+    return label.as_list()[0].text() if label else None
 
 
-def _words(*nodes: Node | None) -> str:
+def _leaf_text(*nodes: Node | None) -> str:
     return " ".join(leaf.text() for node in nodes if node for _, leaf in node.leaves())
 
 
-def _objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, float | None]:
+def _parse_objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, float | None]:
     """Return an SLO's target ratio and its latency limit in milliseconds, which is None for availability."""
     spec = slo.get("spec")
     if spec is None:
-        raise slo.refuse("no spec", "write spec with objectives")
+        raise slo.error("no spec", "write spec with objectives")
     objectives = spec.get("objectives")
     if objectives is None or len(objectives.items()) != 1:
-        raise (objectives or spec).refuse(
+        raise (objectives or spec).error(
             "not exactly one objective", "write one: there are no tiers or composites here"
         )
     (objective,) = objectives.items()
     _check_budget(spec)
-    indicator = _indicator(objective, indicators) or _indicator(spec, indicators)
+    indicator = _resolve_indicator(objective, indicators) or _resolve_indicator(spec, indicators)
     ratio = objective.get("ratioMetrics") or (indicator and indicator.get("ratioMetric"))
-    target, limit = _ratio(objective), _limit(objective, indicator, ratio)
+    target, limit = _target_ratio(objective), _latency_limit(objective, indicator, ratio)
     name, label = slo.get("metadata", "name"), slo.get("metadata", "labels", MEASURES_LABEL)
-    speed = _SPEED.search(_words(name, spec.get("indicatorRef"), ratio))
-    if limit is None and speed and "availability" not in _words(name, label):
-        raise slo.refuse(
+    speed = _SPEED.search(_leaf_text(name, spec.get("indicatorRef"), ratio))
+    if limit is None and speed and "availability" not in _leaf_text(name, label):
+        raise slo.error(
             f"'{speed[0]}' suggests an objective of speed", f"if not, label it {MEASURES_LABEL}: availability"
         )
     return target, limit
@@ -117,67 +119,65 @@ def _objective(slo: Node, indicators: Mapping[str, Node]) -> tuple[float, float 
 def _check_budget(spec: Node) -> None:
     method, windows = spec.get("budgetingMethod"), spec.get("timeWindow") or spec.get("timeWindows")
     if method is not None and method.text() != "Occurrences":
-        raise method.refuse(f"budgetingMethod {method.text()}", "write Occurrences: requests are counted, not slices")
-    for window in windows.several() if windows else ():
-        period = _words(window.get("duration"), window.get("count"), window.get("unit"))
+        raise method.error(f"budgetingMethod {method.text()}", "write Occurrences: requests are counted, not slices")
+    for window in windows.as_list() if windows else ():
+        period = _leaf_text(window.get("duration"), window.get("count"), window.get("unit"))
         if period and period not in PERIODS:
-            raise window.refuse(f"a budget for {period}", "write 30d: budgets are for 30 days here")
+            raise window.error(f"a budget for {period}", "write 30d: budgets are for 30 days here")
 
 
-def _indicator(owner: Node, indicators: Mapping[str, Node]) -> Node | None:
+def _resolve_indicator(owner: Node, indicators: Mapping[str, Node]) -> Node | None:
     reference = owner.get("indicatorRef")
     if reference is None:
         return owner.get("indicator") if owner.get("indicator", "thresholdMetric") else owner.get("indicator", "spec")
     if reference.text() not in indicators:
-        raise reference.refuse(f"no SLI {reference.text()} in these files", "name its file in openslo as well")
+        raise reference.error(f"no SLI {reference.text()} in these files", "name its file in openslo as well")
     return indicators[reference.text()].get("spec")
 
 
-def _limit(objective: Node, indicator: Node | None, ratio: Node | None) -> float | None:
+def _latency_limit(objective: Node, indicator: Node | None, ratio: Node | None) -> float | None:
     """Return the latency limit in milliseconds, or None. Rejects what could be mistaken for availability."""
     threshold = indicator and indicator.get("thresholdMetric")
     op, value = objective.get("op"), objective.get("value")
     if threshold:
         if op is None or value is None or op.text() not in ("lte", "lt"):
-            raise (op or objective).refuse("a thresholdMetric without an upper limit", "write op: lte and a value")
-        return _milliseconds(value, value.text(), _words(threshold))
+            raise (op or objective).error("a thresholdMetric without an upper limit", "write op: lte and a value")
+        return _to_milliseconds(value, value.text(), _leaf_text(threshold))
     if (bound := op or value) and not objective.get("ratioMetrics"):  # v1alpha has a value beside each ratio
-        raise bound.refuse("an objective with a threshold", "write a target alone, or a thresholdMetric")
+        raise bound.error("an objective with a threshold", "write a target alone, or a thresholdMetric")
     if indicator and not ratio:
-        raise indicator.refuse("an indicator without metric", "write a ratioMetric or a thresholdMetric")
-    if ratio and (bounds := set(_BUCKET.findall(_words(ratio))) - {"+Inf"}):
-        return _milliseconds(ratio, " and ".join(sorted(bounds)), _words(ratio))
+        raise indicator.error("an indicator without metric", "write a ratioMetric or a thresholdMetric")
+    if ratio and (bounds := set(_BUCKET.findall(_leaf_text(ratio))) - {"+Inf"}):
+        return _to_milliseconds(ratio, " and ".join(sorted(bounds)), _leaf_text(ratio))
     return None
 
 
-def _milliseconds(place: Node, limit: str, metric: str) -> float:
+def _to_milliseconds(node: Node, limit: str, metric: str) -> float:
     """Convert a limit to milliseconds, taking its unit from the metric's name."""
     if _STATISTIC.search(metric):
-        raise place.refuse(
-            "a limit for a statistic", "count answers: a ratioMetric with a bucket le, or each one's time"
-        )
+        raise node.error("a limit for a statistic", "count answers: a ratioMetric with a bucket le, or each one's time")
     units = {_UNITS[name] for name in _UNIT.findall(metric)}
     if len(units) != 1:
-        raise place.refuse(
+        raise node.error(
             f"the limit {limit} has no unit",
             "name a metric that ends in _seconds or _ms, or set cfa.objectives.slow in its place",
         )
     try:
-        return counted(round(float(limit) * units.pop(), 6))
+        return check_latency_limit(round(float(limit) * units.pop(), 6))
     except ValueError as error:
         problem, _, remedy = str(error).partition("; ")
-        raise place.refuse(problem, remedy or "write one number") from error
+        raise node.error(problem, remedy or "write one number") from error
 
 
-def _ratio(objective: Node) -> float:
+def _target_ratio(objective: Node) -> float:
     target, percent = objective.get("target"), objective.get("targetPercent")
     node = target or percent
     if node is None:
-        raise objective.refuse("an objective without target", "write target: 0.9999")
+        raise objective.error("an objective without target", "write target: 0.9999")
     try:
-        value = share_of(node.text() if target else node.text().removesuffix("%") + "%")
+        value = parse_ratio(node.text() if target else node.text().removesuffix("%") + "%")
     except ValueError as error:
-        raise node.refuse(f"{node.text()!r} is no number", "write target: 0.9999") from error
+        raise node.error(f"{node.text()!r} is no number", "write target: 0.9999") from error
     if not 0 < value < 1:
-        raise node.refuse(f"a target of {value:g}", "write a ratio above 0 and below 1, like 0.9999")
+        raise node.error(f"a target of {value:g}", "write a ratio above 0 and below 1, like 0.9999")
     return value

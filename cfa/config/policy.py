@@ -73,35 +73,35 @@ STABLE_TICKET_SECONDS = 3.0
 SCOPE_SAMPLES = {"page": 3, "ticket": 5}
 """Failing samples needed to name a scope. With fewer it is unknown, and the person paged needs a location. [scan]"""
 
-BUDGET_SHARE_PAGES = 0.02
+PAGE_BUDGET_FRACTION = 0.02
 """Page when this fraction of the 30-day budget has burned since the change point (SRE workbook, 1 h row)."""
 
-SHARE_PAGES = 0.5
+PAGE_FAILURE_RATIO = 0.5
 """Page when at least this fraction of the attempts in the scope keeps failing. [alarms]"""
 
 
-PATIENCE = (0.001, 2.0)
+REFERENCE_OUTAGE = (0.001, 2.0)
 """The smallest outage worth a page, as p0 and seconds: 2 s at 99.9 %, which is 0.08 % of the 30-day budget.
 
 A looser objective loses as much only later: after 20 s at 99 %. For comparison, a service restart takes 6 s.
 """
 
-PATIENCE_MOST_SECONDS = 45.0
+MAX_TOLERATED_OUTAGE_SECONDS = 45.0
 """An outage longer than this is unlikely to end by itself, so it is never tolerated, whatever the objective."""
 
 
-def patience(allowed: float) -> float:
+def tolerated_outage_seconds(allowed: float) -> float:
     """Return how long a total outage at p0 ``allowed`` takes to cost as much budget as the reference outage.
 
     The result is 0 at 99.9 % and above, where other waiting times are longer.
     """
-    strict, seconds = PATIENCE
+    strict, seconds = REFERENCE_OUTAGE
     times = round(allowed / strict, 6)
-    return min(seconds * times, PATIENCE_MOST_SECONDS) if times > 1 else 0.0
+    return min(seconds * times, MAX_TOLERATED_OUTAGE_SECONDS) if times > 1 else 0.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Gates:
+class PageThresholds:
     """The impact that a failure needs before it pages, in addition to statistical evidence.
 
     ``share`` is the failure ratio, ``budget_share`` the fraction of the error budget burned, and ``stable_seconds`` the
@@ -115,17 +115,19 @@ class Gates:
     sustained_seconds: float | None = None
     storage_sustained_seconds: float | None = None
 
-    def sustained(self, kind: "Kind", allowed: float) -> float:
+    def sustained(self, kind: "ScopePolicy", allowed: float) -> float:
         """Return how long a failure of this kind must last before it pages, at p0 ``allowed``."""
         faster = self.storage_sustained_seconds if kind.storage else self.sustained_seconds
         seconds = kind.sustained_seconds if faster is None else min(kind.sustained_seconds, faster)
-        return max(seconds, patience(allowed))
+        return max(seconds, tolerated_outage_seconds(allowed))
 
 
-CALM = Gates(share=SHARE_PAGES, budget_share=BUDGET_SHARE_PAGES, stable_seconds=STABLE_PAGE_SECONDS)
+NORMAL_THRESHOLDS = PageThresholds(
+    share=PAGE_FAILURE_RATIO, budget_share=PAGE_BUDGET_FRACTION, stable_seconds=STABLE_PAGE_SECONDS
+)
 """The thresholds in normal operation."""
 
-SPENT = Gates(
+REDUCED_REDUNDANCY_THRESHOLDS = PageThresholds(
     share=0.1,
     budget_share=0.005,
     stable_seconds=0.5,
@@ -138,7 +140,7 @@ A tenth of the attempts failing then pages, as does a quarter of the usual budge
 ends without a page.
 """
 
-SHARE_ENOUGH_ATTEMPTS = 20
+MIN_ATTEMPTS_FOR_RATIO = 20
 """With this many attempts the failure ratio itself is used; with fewer, its lower Jeffreys bound."""
 
 RUN_BREAKS_AFTER = 10
@@ -167,7 +169,7 @@ QUIET_SECONDS: tuple[float, ...] = (8.0, 15.0, 25.0, 60.0, 120.0)
 """Shortest time without failure before an incident closes; longer each time the same scope fails again soon after its
 close, so that flapping pages a few times and is then one long incident."""
 
-QUIET_MOST_SECONDS = 170.0
+MAX_QUIET_SECONDS = 170.0
 """An incident closes after this long without a failure and with any success, however few the attempts."""
 
 VANISHED_SECONDS = 30.0
@@ -184,7 +186,7 @@ It pages again with the current figures, because people were notified that it wa
 time.
 """
 
-FOLD_SHARE = 0.95
+FOLD_COVERAGE = 0.95
 """An incident is folded (merged) into a broader one that covers at least this fraction of its failures."""
 
 FOLD_STABLE_SECONDS = 2.0
@@ -205,7 +207,7 @@ KEEP_CLOSED_SECONDS = 3_600.0
 VERDICT_ALPHA = 1e-4
 """A window is in breach when a service at its objective would look so bad with at most this probability."""
 
-CELL_ATTEMPTS_AT_LEAST = 5
+MIN_CELL_ATTEMPTS = 5
 """A cell of the probe matrix with fewer attempts than this in a minute gets no verdict."""
 
 MAX_NODES = 32_000
@@ -216,7 +218,7 @@ There is room for 10,000 services with one check and one address each.
 
 
 @dataclass(frozen=True, slots=True)
-class Kind:
+class ScopePolicy:
     """The policy for one kind of scope: whether it may page, and for how long the failure must last first."""
 
     pages: bool
@@ -224,31 +226,31 @@ class Kind:
     storage: bool = False
 
 
-KINDS: MappingProxyType[str, Kind] = MappingProxyType(
+KINDS: MappingProxyType[str, ScopePolicy] = MappingProxyType(
     {
         # Before region and zone: one service's failure is reported as its own; the wider kinds win when several
         # services fail.
-        "service": Kind(pages=True, sustained_seconds=2.0),
-        "region": Kind(pages=True, sustained_seconds=2.0, storage=True),
+        "service": ScopePolicy(pages=True, sustained_seconds=2.0),
+        "region": ScopePolicy(pages=True, sustained_seconds=2.0, storage=True),
         # Before router and zone: if both explain the failures equally well, the new deployment is the likelier cause.
-        "version": Kind(pages=True, sustained_seconds=2.0),
-        "zone_service": Kind(pages=True, sustained_seconds=2.0),
-        "zone": Kind(pages=True, sustained_seconds=2.0),
-        "endpoint": Kind(pages=True, sustained_seconds=2.0),
-        "zone_endpoint": Kind(pages=True, sustained_seconds=2.0),
-        "router": Kind(pages=True, sustained_seconds=2.0),
+        "version": ScopePolicy(pages=True, sustained_seconds=2.0),
+        "zone_service": ScopePolicy(pages=True, sustained_seconds=2.0),
+        "zone": ScopePolicy(pages=True, sustained_seconds=2.0),
+        "endpoint": ScopePolicy(pages=True, sustained_seconds=2.0),
+        "zone_endpoint": ScopePolicy(pages=True, sustained_seconds=2.0),
+        "router": ScopePolicy(pages=True, sustained_seconds=2.0),
         # Longer than a leader's fail-over, which heals itself [lease].
-        "table": Kind(pages=True, sustained_seconds=10.0, storage=True),
-        "partition": Kind(pages=True, sustained_seconds=10.0, storage=True),
-        "node": Kind(pages=True, sustained_seconds=10.0, storage=True),
+        "table": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
+        "partition": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
+        "node": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
         # From the routers of one zone to one storage node: the network between them.
-        "path": Kind(pages=True, sustained_seconds=10.0, storage=True),
+        "path": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
         # One operation failing everywhere points to code or a deployment, not a component: see LOGICAL_NATS of the
         # scan.
-        "operation": Kind(pages=True, sustained_seconds=10.0, storage=True),
+        "operation": ScopePolicy(pages=True, sustained_seconds=10.0, storage=True),
         # A problem of the observer itself does not affect customers.
-        "observer_zone": Kind(pages=False, sustained_seconds=2.0),
-        "observer": Kind(pages=False, sustained_seconds=2.0),
+        "observer_zone": ScopePolicy(pages=False, sustained_seconds=2.0),
+        "observer": ScopePolicy(pages=False, sustained_seconds=2.0),
     }
 )
 """The kinds of scope, in order of preference on a tie. ``storage`` marks those that a fail-over can cause."""

@@ -18,7 +18,7 @@ WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", 
 _EVERY = re.compile(r"([a-z]{3,}?)s?\.?,?(?:\s+(?:at\s+)?(\d\d?)(?:[:.]([0-5]\d))?\s*([ap]m)?)?")
 
 
-def weekday_and_time(text: str) -> tuple[int, dt.time]:
+def parse_weekday_and_time(text: str) -> tuple[int, dt.time]:
     """Parse ``monday 08:00`` or ``Fri at 5 pm`` into a weekday (Monday is 0) and a time. Raises ``ValueError``."""
     if match := _EVERY.fullmatch(text.strip().lower()):
         days, hour = [n for n, name in enumerate(WEEKDAYS) if name.startswith(match[1])], int(match[2] or 8)
@@ -27,19 +27,19 @@ def weekday_and_time(text: str) -> tuple[int, dt.time]:
     raise ValueError(f"write a weekday and a time, such as 'monday 08:00', not {text!r}")
 
 
-def _words(given: Any) -> Any:
-    texts = given if isinstance(given, list | tuple) else [given]
+def _split_items(value: Any) -> Any:
+    texts = value if isinstance(value, list | tuple) else [value]
     return [item for text in texts for item in re.split(r"[,;\s]+", str(text)) if item]
 
 
-def _formats(given: Any) -> Any:
-    return [item.lower() for item in _words(given)]
+def _split_formats(value: Any) -> Any:
+    return [item.lower() for item in _split_items(value)]
 
 
 class Receiver(Frozen):
     """One receiver of the report: mail addresses, a mail server, a folder or an S3 bucket."""
 
-    addresses: Annotated[tuple[str, ...], BeforeValidator(_words)] = Field(
+    addresses: Annotated[tuple[str, ...], BeforeValidator(_split_items)] = Field(
         (), description="mail addresses; sent through the first mail destination's server, or else this machine's"
     )
     smtp: SmtpConfig | None = Field(None, description="send by mail through a separate server")
@@ -49,7 +49,7 @@ class Receiver(Frozen):
     region: str | None = Field(None, description="region of the bucket")
 
     @model_validator(mode="after")
-    def _is_one_place(self) -> Self:
+    def _check_single_target(self) -> Self:
         if sum(bool(value) for name, value in self if name not in ("endpoint_url", "region")) != 1:
             raise ValueError("name one place in each entry: boss@example.org, ./reports or s3://BUCKET/PREFIX")
         if (self.endpoint_url or self.region) and not self.bucket:
@@ -69,36 +69,38 @@ class Schedule(Frozen):
     time_zone: str = Field(
         "UTC", description="time zone of the schedule and of the report's weeks and days, e.g. Europe/Berlin"
     )
-    formats: Annotated[tuple[Format, ...], BeforeValidator(_formats, json_schema_input_type=str | list[str])] = Field(
-        (), description="formats written in addition to html; default: xlsx, csv, json, and pdf if it is installed"
+    formats: Annotated[tuple[Format, ...], BeforeValidator(_split_formats, json_schema_input_type=str | list[str])] = (
+        Field(
+            (), description="formats written in addition to html; default: xlsx, csv, json, and pdf if it is installed"
+        )
     )
 
     @field_validator("every")
     @classmethod
-    def _is_weekly(cls, given: str) -> str:
-        weekday_and_time(given)
-        return given
+    def _check_every(cls, text: str) -> str:
+        parse_weekday_and_time(text)
+        return text
 
     @field_validator("time_zone")
     @classmethod
-    def _is_a_zone(cls, given: str) -> str:
+    def _normalise_time_zone(cls, text: str) -> str:
         known = {name.lower(): name for name in sorted(zoneinfo.available_timezones())}
-        typed = given.strip().lower().replace(" ", "_")
+        typed = text.strip().lower().replace(" ", "_")
         if typed in known:
             return known[typed]
         suggestions = [name for name in known if name.endswith(f"/{typed}")] or difflib.get_close_matches(
             typed, known, 1, 0.8
         )
         raise ValueError(
-            f"{given!r} is no time zone; write a name such as {known[suggestions[0]] if suggestions else 'Europe/Berlin'}"
+            f"{text!r} is no time zone; write a name such as {known[suggestions[0]] if suggestions else 'Europe/Berlin'}"
         )
 
     @field_validator("formats")
     @classmethod
-    def _can_be_written(cls, given: tuple[Format, ...]) -> tuple[Format, ...]:
-        if "pdf" in given and importlib.util.find_spec("weasyprint") is None:
+    def _check_formats_installed(cls, formats: tuple[Format, ...]) -> tuple[Format, ...]:
+        if "pdf" in formats and importlib.util.find_spec("weasyprint") is None:
             raise ValueError("pdf needs an extra: pip install 'fivenines[pdf]'")
-        return given
+        return formats
 
 
 class ReportConfig(Schedule):

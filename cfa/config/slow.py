@@ -12,7 +12,7 @@ from cfa.config.destinations import Frozen
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 
-def counted(limit_ms: float) -> float:
+def check_latency_limit(limit_ms: float) -> float:
     """Return the limit if it is a latency bucket bound; otherwise raise ``ValueError`` naming the nearest two."""
     if limit_ms not in LATENCY_BOUNDS_MS:
         index = min(max(bisect(LATENCY_BOUNDS_MS, limit_ms), 1), len(LATENCY_BOUNDS_MS) - 1)
@@ -24,5 +24,5 @@ def counted(limit_ms: float) -> float:
 class SlowObjective(Frozen):
     """A latency objective: the fraction of successful responses that must arrive within the limit."""
 
-    limit_ms: Annotated[float, AfterValidator(counted)] = Field(description="1, 2, 5, 10, 20, 50 … 5000")
+    limit_ms: Annotated[float, AfterValidator(check_latency_limit)] = Field(description="1, 2, 5, 10, 20, 50 … 5000")
     objective: float = Field(0.99, gt=0, lt=1, description="fraction of successful responses that must meet the limit")

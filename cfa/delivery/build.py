@@ -4,64 +4,74 @@ from pathlib import Path
 from typing import TypeVar
 
 from cfa.config import CfaConfig
-from cfa.config.destinations import GATHERS, LOG_NAME, named
+from cfa.config.destinations import BATCHING_KINDS, LOG_NAME, destinations_by_name
 from cfa.config.destinations import Destination as DestinationConfig
 from cfa.delivery.destinations.alertmanager import AlertmanagerDestination
 from cfa.delivery.destinations.by_apprise import AppriseDestination
 from cfa.delivery.destinations.log import LogDestination
 from cfa.delivery.destinations.mail import SmtpDestination
 from cfa.delivery.destinations.pagerduty import PagerDutyDestination
-from cfa.delivery.destinations.port import Destination
+from cfa.delivery.destinations.port import DestinationClient
 from cfa.delivery.destinations.slack import SlackDestination
 from cfa.delivery.destinations.webhook import WebhookDestination
-from cfa.delivery.pacing import Pace
+from cfa.delivery.pacing import Pacer
 
 PAGES_FILE = "pages.log"
 
 T = TypeVar("T")
 
 
-def destinations(config: CfaConfig) -> list[Destination]:
+def build_destinations(config: CfaConfig) -> list[DestinationClient]:
     """Build the log destination and then the configured ones. Raises ``RuntimeError`` if a package is missing."""
-    return [_made(name, settings, config) for name, settings in named(config.destinations).items()]
+    return [
+        _build_destination(name, settings, config)
+        for name, settings in destinations_by_name(config.destinations).items()
+    ]
 
 
-def paces(config: CfaConfig) -> dict[str, Pace]:
+def build_pacers(config: CfaConfig) -> dict[str, Pacer]:
     """Build the grouping and rate limit of each destination except the log."""
     return {
-        name: Pace(
-            gathers=settings.kind in GATHERS,
+        name: Pacer(
+            can_batch=settings.kind in BATCHING_KINDS,
             group_seconds=settings.group_seconds,
             most_per_minute=settings.most_per_minute,
         )
-        for name, settings in named(config.destinations).items()
+        for name, settings in destinations_by_name(config.destinations).items()
         if name != LOG_NAME
     }
 
 
-def _made(name: str, one: DestinationConfig, config: CfaConfig) -> Destination:
+def _build_destination(name: str, settings: DestinationConfig, config: CfaConfig) -> DestinationClient:
     console, prefix = config.console_url, config.dedup_prefix
-    match one.kind:
+    match settings.kind:
         case "log":
-            path = Path(one.url.removeprefix("file://")) if one.url else config.data_dir / PAGES_FILE
+            path = Path(settings.url.removeprefix("file://")) if settings.url else config.data_dir / PAGES_FILE
             return LogDestination(path, console)
         case "webhook":
             return WebhookDestination(
-                name, one.url_file or one.url, console, one, secret_file=one.secret_file, dedup_prefix=prefix
+                name,
+                settings.url_file or settings.url,
+                console,
+                settings,
+                secret_file=settings.secret_file,
+                dedup_prefix=prefix,
             )
         case "alertmanager":
-            return AlertmanagerDestination(name, one.url_file or one.url, console, one)
+            return AlertmanagerDestination(name, settings.url_file or settings.url, console, settings)
         case "pagerduty":
-            return PagerDutyDestination(name, _given(one.routing_key_file), console, one.url, one, dedup_prefix=prefix)
+            return PagerDutyDestination(
+                name, _required(settings.routing_key_file), console, settings.url, settings, dedup_prefix=prefix
+            )
         case "slack":
-            return SlackDestination(name, _given(one.url_file), console, one)
+            return SlackDestination(name, _required(settings.url_file), console, settings)
         case "smtp":
-            return SmtpDestination(name, _given(one.smtp), console)
+            return SmtpDestination(name, _required(settings.smtp), console)
         case "apprise":
-            return AppriseDestination(name, _given(one.url_file), console)
+            return AppriseDestination(name, _required(settings.url_file), console)
 
 
-def _given(value: T | None) -> T:
+def _required(value: T | None) -> T:
     """Return a setting that validation has already shown not to be None."""
     assert value is not None
     return value

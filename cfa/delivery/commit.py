@@ -13,11 +13,11 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
 
-from cfa.delivery.planning import alert_labels, notification, title_of
+from cfa.delivery.planning import alert_labels, build_notification, title_of
 from cfa.delivery.routes import Routes
 from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.notification import Kind, Notification
+from cfa.incidents.notification import Notification, NotificationKind
 
 logger = logging.getLogger("cfa.incidents")
 
@@ -47,7 +47,7 @@ class Committer:
 
         ``durable`` is called after the notifications are planned, so that a snapshot in it includes them.
         """
-        commit = self._with(events, durable)
+        commit = self._build_commit(events, durable)
         return await self._write(lambda: self._store.apply(commit, self._clock()))
 
     async def decide(self, decide: Decide, *, since: float | None = None) -> int:
@@ -55,16 +55,16 @@ class Committer:
 
         Reading and writing are one step on the database thread, so no operator action can come between them.
         """
-        return await self._write(partial(self._decided, decide, since))
+        return await self._write(partial(self._decide_and_apply, decide, since))
 
-    def _decided(self, decide: Decide, since: float | None) -> int:
+    def _decide_and_apply(self, decide: Decide, since: float | None) -> int:
         incidents = self._store.open_incidents() if since is None else self._store.incidents(since)
         events = decide(incidents)
-        return self._store.apply(self._with(events, Commit), self._clock()) if events else 0
+        return self._store.apply(self._build_commit(events, Commit), self._clock()) if events else 0
 
-    def _with(self, events: Sequence[IncidentEvent], durable: Callable[[], Commit]) -> Commit:
+    def _build_commit(self, events: Sequence[IncidentEvent], durable: Callable[[], Commit]) -> Commit:
         for event in events:
-            is_internal = event.incident.is_our_own and event.incident.state == "open"
+            is_internal = event.incident.is_internal and event.incident.state == "open"
             level = logging.ERROR if is_internal else logging.INFO
             message = event.incident.summary if is_internal else event.reason
             logger.log(level, "%s %s: %s (%s)", event.incident.id, event.event, event.incident.severity, message)
@@ -88,20 +88,20 @@ class Committer:
         return new
 
 
-def machinery_plan(routes: Routes, region: str) -> Plan:
+def internal_plan(routes: Routes, region: str) -> Plan:
     """Return the planner for incidents about the engine itself. It is stateless: the database knows what is open."""
-    return partial(_told_of_machinery, routes, region)
+    return partial(_plan_internal, routes, region)
 
 
-def _told_of_machinery(routes: Routes, region: str, event: IncidentEvent) -> list[Notification]:
+def _plan_internal(routes: Routes, region: str, event: IncidentEvent) -> list[Notification]:
     """Plan a notification for every routed destination, except the one that the incident is about."""
     incident = event.incident
-    kind: Kind | None = "ticket" if incident.severity == "ticket" else event.notify
+    kind: NotificationKind | None = "ticket" if incident.severity == "ticket" else event.notify
     if kind is None:
         return []
     labels = alert_labels(incident, region)
     return [
-        notification(event, kind, 1, name, labels=labels, title=title_of(incident))
-        for name in routes.to(incident, "ticket" if kind == "ticket" else "page")
+        build_notification(event, kind, 1, name, labels=labels, title=title_of(incident))
+        for name in routes.destinations_for(incident, "ticket" if kind == "ticket" else "page")
         if name != incident.scope.get("destination")
     ]

@@ -14,19 +14,19 @@ from functools import partial
 from typing import Any
 
 from cfa.config import CfaConfig
-from cfa.config.destinations import named
-from cfa.delivery.commit import Committer, machinery_plan
+from cfa.config.destinations import destinations_by_name
+from cfa.delivery.commit import Committer, internal_plan
 from cfa.delivery.outbox import Outbox
-from cfa.delivery.routes import Routes, escalated, rescued
+from cfa.delivery.routes import Routes, escalation_notifications, fallback_notifications
 from cfa.delivery.time_to_page import summary
-from cfa.detectors.rules.failing_destinations import broken, evaluate, resolved_by_hand
+from cfa.detectors.rules.failing_destinations import broken_destinations, evaluate, resolved_by_hand
 from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Standing
+from cfa.incidents.notification import ABANDON_AFTER_SECONDS, DeliveryBacklog
 
 logger = logging.getLogger("cfa.delivery.dispatch")
 
-LOOK_SECONDS = 1.0
+POLL_SECONDS = 1.0
 VIEW_SECONDS = 5.0
 FOLLOW_SECONDS = 30 * 86400.0
 """Time for which a destination that was paged by fallback or escalation keeps getting the follow-ups."""
@@ -35,16 +35,16 @@ RESOLVED_SECONDS = 2 * ABANDON_AFTER_SECONDS
 SLI_SECONDS = 30 * 86400.0
 
 
-class Dispatch:
+class DeliveryMonitor:
     """A background task that checks the outbox once a second. Everything it adds is durable and idempotent."""
 
     def __init__(
         self, config: CfaConfig, store: StateStore, outbox: Outbox, *, clock: Callable[[], float] = time.time
     ) -> None:
         self._config = config
-        self._configured = named(config.destinations)
-        routes = Routes.of(config.destinations, config.routes)
-        self._own = Committer(store, machinery_plan(routes, config.region), outbox.wake, clock)
+        self._configured = destinations_by_name(config.destinations)
+        routes = Routes.from_config(config.destinations, config.routes)
+        self._committer = Committer(store, internal_plan(routes, config.region), outbox.wake, clock)
         self._store = store
         self._outbox = outbox
         self._clock = clock
@@ -59,38 +59,40 @@ class Dispatch:
         """Poll until cancelled."""
         while True:
             try:
-                await self.look()
+                await self.poll()
             except sqlite3.Error:
                 logger.exception("cannot look after the outbox")
-            await asyncio.sleep(LOOK_SECONDS)
+            await asyncio.sleep(POLL_SECONDS)
 
-    async def look(self) -> None:
+    async def poll(self) -> None:
         """Add the notifications that are due, in one transaction for each origin."""
         store, now, before = self._store, self._clock(), self.added.total()
         waiting = await store.run(store.triggers_waiting)
-        fallbacks = rescued(waiting, self._configured, self._outbox.refused_for_good, now)
+        fallbacks = fallback_notifications(waiting, self._configured, self._outbox.permanently_rejected, now)
         await self._add("fallback", fallbacks)
         if self._config.escalations:
             pages = await store.run(store.open_pages)
-            await self._add("escalation", escalated(pages, self._config.escalations, now))
-        await self._add("follow", await store.run(store.unfollowed, now - FOLLOW_SECONDS))
-        await self._watch_paths(now)
+            await self._add("escalation", escalation_notifications(pages, self._config.escalations, now))
+        await self._add("follow", await store.run(store.missing_follow_ups, now - FOLLOW_SECONDS))
+        await self._check_destinations(now)
         if self.added.total() > before:
             self._outbox.wake()
 
-    async def _add(self, origin: str, found: list[Any]) -> None:
-        if found:
-            new = await self._store.run(self._store.tell_too, found, origin, self._clock())
+    async def _add(self, origin: str, notifications: list[Any]) -> None:
+        if notifications:
+            new = await self._store.run(self._store.add_notifications, notifications, origin, self._clock())
             self.added[origin] += new
             if new:
                 logger.warning("%s: %d more notices", origin, new)
 
-    async def _watch_paths(self, now: float) -> None:
+    async def _check_destinations(self, now: float) -> None:
         store = self._store
-        failing = await store.run(store.standings)
-        unhealthy = broken(failing, self._configured, now)
+        failing = await store.run(store.failing_destinations)
+        unhealthy = broken_destinations(failing, self._configured, now)
         look_back = now - RESOLVED_SECONDS if unhealthy else None
-        self.added["pager_path"] += await self._own.decide(partial(self._judge_paths, unhealthy, now), since=look_back)
+        self.added["pager_path"] += await self._committer.decide(
+            partial(self._evaluate_destinations, unhealthy, now), since=look_back
+        )
         pending = await store.run(store.pending_counts)
         if now - self._sli_at >= VIEW_SECONDS:
             self._sli_at = now
@@ -102,7 +104,7 @@ class Dispatch:
                     "pending": pending.get(name, 0),
                     "page_waits_seconds": round(now - failing[name].waits_since, 3) if name in failing else 0.0,
                     "last_error": failing[name].error if name in failing else self._outbox.remarks.get(name),
-                    "taken_at": self._outbox.taken_at.get(name),
+                    "taken_at": self._outbox.delivered_at.get(name),
                     "broken": name in unhealthy,
                 }
                 for name in self._configured
@@ -110,6 +112,8 @@ class Dispatch:
             "time_to_page": self._sli,
         }
 
-    def _judge_paths(self, ill: dict[str, Standing], now: float, known: list[Incident]) -> list[IncidentEvent]:
-        resolved = resolved_by_hand(known)
-        return evaluate(ill, self._configured, self._outbox.taken_at, known, now, resolved=resolved)
+    def _evaluate_destinations(
+        self, unhealthy: dict[str, DeliveryBacklog], now: float, incidents: list[Incident]
+    ) -> list[IncidentEvent]:
+        resolved = resolved_by_hand(incidents)
+        return evaluate(unhealthy, self._configured, self._outbox.delivered_at, incidents, now, resolved=resolved)

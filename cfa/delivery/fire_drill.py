@@ -11,17 +11,24 @@ from typing import Any
 from cfa.config.fire_drill import DAYS, FireDrill
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.lifecycle import Details, Detection, Signal, begun, ended, machinery
-from cfa.incidents.notification import Told
+from cfa.incidents.lifecycle import (
+    AlarmSignal,
+    Detection,
+    IncidentDetails,
+    close_incident,
+    internal_problem_details,
+    open_incident,
+)
+from cfa.incidents.notification import DrillDelivery
 
-LATE_MOST_SECONDS = 3600.0
+MAX_START_DELAY_SECONDS = 3600.0
 """A drill delayed longer than this, by a real page or by engine downtime, waits for its next scheduled day."""
 
-TEST, OVER, ANSWERED, REAL_PAGE = "fire_drill", "fire_drill_over", "acknowledged", "a_real_page_goes_first"
+TEST, OVER, ACKNOWLEDGED, REAL_PAGE = "fire_drill", "fire_drill_over", "acknowledged", "a_real_page_goes_first"
 LATE, IN_TIME = "fire_drill_late", "fire_drill_in_time"
 
 
-def moments(config: FireDrill, now: float) -> tuple[float, float]:
+def scheduled_times(config: FireDrill, now: float) -> tuple[float, float]:
     """Return the latest scheduled time up to ``now``, and the next one after it."""
     hour, minute = map(int, config.at.split(":"))
     today = dt.datetime.fromtimestamp(now, tz=dt.UTC).replace(hour=hour, minute=minute, second=0, microsecond=0)
@@ -32,8 +39,8 @@ def moments(config: FireDrill, now: float) -> tuple[float, float]:
 
 def is_due(config: FireDrill, last_at: float | None, now: float) -> bool:
     """Return whether a drill should start now. One started manually since the scheduled time counts as done."""
-    moment, _ = moments(config, now)
-    return now - moment <= LATE_MOST_SECONDS and (last_at is None or last_at < moment)
+    moment, _ = scheduled_times(config, now)
+    return now - moment <= MAX_START_DELAY_SECONDS and (last_at is None or last_at < moment)
 
 
 def next_scope(config: FireDrill, region: str, last: Incident | None) -> dict[str, str]:
@@ -43,40 +50,42 @@ def next_scope(config: FireDrill, region: str, last: Incident | None) -> dict[st
     return dict(scopes[(before + 1) % len(scopes)])
 
 
-def page_of_test(scope: dict[str, str], by: str, now: float) -> list[IncidentEvent]:
+def start_drill(scope: dict[str, str], by: str, now: float) -> list[IncidentEvent]:
     """Return the events that open a test page. Its id begins with ``t``, unlike that of any real incident."""
     summary = (
         f"TEST, nobody is hurt: a fire drill of the page path, begun by {by}; acknowledge it as you would a real page"
     )
-    details: Details = {**machinery(scope, now, summary), "category": "fire_drill"}
-    return begun(Detection(Signal.PAGE, TEST, now, details), by=by)
+    details: IncidentDetails = {**internal_problem_details(scope, now, summary), "category": "fire_drill"}
+    return open_incident(Detection(AlarmSignal.PAGE, TEST, now, details), by=by)
 
 
-def over(config: FireDrill, drill: Incident, real_pages: Collection[Incident], now: float) -> IncidentEvent | None:
+def end_drill_if_due(
+    config: FireDrill, drill: Incident, real_pages: Collection[Incident], now: float
+) -> IncidentEvent | None:
     """Return the event that closes a drill if a real page is open, it was acknowledged, or its time is up."""
     if real_pages:
-        return ended(drill, now, REAL_PAGE)
+        return close_incident(drill, now, REAL_PAGE)
     if drill.acknowledged_at is not None:
-        return ended(drill, now, ANSWERED)
-    return ended(drill, now, OVER) if now - drill.opened_at >= config.open_seconds else None
+        return close_incident(drill, now, ACKNOWLEDGED)
+    return close_incident(drill, now, OVER) if now - drill.opened_at >= config.open_seconds else None
 
 
-def seconds_to(drill: Incident, told: Told) -> float | None:
+def delivery_seconds(drill: Incident, delivery: DrillDelivery) -> float | None:
     """Return the seconds from the drill's start until the destination accepted the page, or None if it has not."""
-    return None if told.delivered_at is None else max(0.0, told.delivered_at - drill.opened_at)
+    return None if delivery.delivered_at is None else max(0.0, delivery.delivered_at - drill.opened_at)
 
 
-def in_time(config: FireDrill, drill: Incident, told: Told, now: float) -> bool | None:
+def in_time(config: FireDrill, drill: Incident, delivery: DrillDelivery, now: float) -> bool | None:
     """Return whether a destination got the page in time; None if undecided, or if the drill ended too early to say."""
-    seconds = seconds_to(drill, told)
+    seconds = delivery_seconds(drill, delivery)
     if seconds is not None:
         return seconds <= config.objective_seconds
     until = now if drill.closed_at is None else drill.closed_at
     return False if until - drill.opened_at >= config.objective_seconds else None
 
 
-def tickets(
-    config: FireDrill, drill: Incident, told: Sequence[Told], known: Iterable[Incident], now: float
+def update_late_tickets(
+    config: FireDrill, drill: Incident, deliveries: Sequence[DrillDelivery], known: Iterable[Incident], now: float
 ) -> list[IncidentEvent]:
     """Open a ticket for each destination that was late in the newest drill, and close it after a punctual drill.
 
@@ -92,34 +101,34 @@ def tickets(
         if incident.closed_reason == RESOLVED and (incident.closed_at or 0.0) >= late_at
     }
     events = []
-    for delivery in told:
+    for delivery in deliveries:
         verdict, ticket = in_time(config, drill, delivery, now), late.get(delivery.destination)
         if verdict is False and ticket is None and delivery.destination not in resolved:
-            events += _late(config, drill, delivery, now)
+            events += _open_late_ticket(config, drill, delivery, now)
         elif verdict is True and ticket is not None and ticket.opened_at < drill.opened_at:
-            events.append(ended(ticket, now, IN_TIME))
+            events.append(close_incident(ticket, now, IN_TIME))
     return events
 
 
-def _late(config: FireDrill, drill: Incident, told: Told, now: float) -> list[IncidentEvent]:
-    seconds = seconds_to(drill, told)
+def _open_late_ticket(config: FireDrill, drill: Incident, delivery: DrillDelivery, now: float) -> list[IncidentEvent]:
+    seconds = delivery_seconds(drill, delivery)
     arrival = "has not come" if seconds is None else f"came after {seconds:.0f} s"
-    error = f" ({told.error})" if told.error else ""
-    summary = f"the test page {arrival} to {told.destination}{error}; {config.objective_seconds:g} s are allowed: a real page would be as late"
-    details = machinery({"fire_drill": told.destination}, drill.opened_at, summary)
-    return begun(Detection(Signal.TICKET, LATE, now, details))
+    error = f" ({delivery.error})" if delivery.error else ""
+    summary = f"the test page {arrival} to {delivery.destination}{error}; {config.objective_seconds:g} s are allowed: a real page would be as late"
+    details = internal_problem_details({"fire_drill": delivery.destination}, drill.opened_at, summary)
+    return open_incident(Detection(AlarmSignal.TICKET, LATE, now, details))
 
 
-def view(config: FireDrill, drill: Incident, told: Sequence[Told], now: float) -> dict[str, Any]:
+def view(config: FireDrill, drill: Incident, deliveries: Sequence[DrillDelivery], now: float) -> dict[str, Any]:
     """Return one drill as JSON for ``GET /v1/fire-drills``."""
     destinations = [
         {
             "name": delivery.destination,
-            "seconds": None if (seconds := seconds_to(drill, delivery)) is None else round(seconds, 3),
+            "seconds": None if (seconds := delivery_seconds(drill, delivery)) is None else round(seconds, 3),
             "in_time": in_time(config, drill, delivery, now),
             "error": delivery.error,
         }
-        for delivery in told
+        for delivery in deliveries
     ]
     verdicts = [destination["in_time"] for destination in destinations]
     return {

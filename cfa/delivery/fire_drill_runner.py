@@ -15,26 +15,34 @@ from prometheus_client.registry import Collector
 
 from cfa.config.fire_drill import FireDrill
 from cfa.delivery.commit import Committer
-from cfa.delivery.fire_drill import is_due, moments, next_scope, over, page_of_test, tickets, view
+from cfa.delivery.fire_drill import (
+    end_drill_if_due,
+    is_due,
+    next_scope,
+    scheduled_times,
+    start_drill,
+    update_late_tickets,
+    view,
+)
 from cfa.engine.state.database import StateStore
 from cfa.incidents.incident import Incident
 from cfa.statistics.metric_families import gauge
-from fivenines_core.io.responses import Refused, json_answer, json_body
+from fivenines_core.io.responses import RequestRejected, json_body, json_response
 
-LOOK_SECONDS = 1.0
+POLL_SECONDS = 1.0
 SETTLED_SECONDS = 60.0
 """Time after a drill's end in which its delivery results may still change."""
-SHOWN = 50
-BY = "schedule"
+MAX_LISTED = 50
+SCHEDULED_BY = "schedule"
 
 
-class Begin(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class StartDrillBody(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The body of a request to start a drill now."""
 
     by: str
 
 
-class FireDrills(Collector):
+class FireDrillRunner(Collector):
     """The background task, routes and metrics of fire drills. With ``config`` None, drills run only on request."""
 
     def __init__(
@@ -42,36 +50,37 @@ class FireDrills(Collector):
         config: FireDrill | None,
         region: str,
         store: StateStore,
-        own: Committer,
+        committer: Committer,
         *,
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._scheduled, self._config = config is not None, config or FireDrill()
-        self._region, self._store, self._own, self._clock = region, store, own, clock
+        self._region, self._store, self._committer, self._clock = region, store, committer, clock
         self._last: dict[str, Any] | None = None
 
     async def run(self) -> None:
         """Poll until cancelled."""
         while True:
-            await self.look()
-            await asyncio.sleep(LOOK_SECONDS)
+            await self.poll()
+            await asyncio.sleep(POLL_SECONDS)
 
-    async def look(self) -> None:
+    async def poll(self) -> None:
         """Start a drill that is due, end one that is over, and open tickets for late destinations."""
         now, real = self._clock(), await self._real_pages()
         latest = await self._store.run(self._store.fire_drills)
         drill, deliveries = latest[0] if latest else (None, [])
         if drill is not None and drill.state == "open":
-            end = over(self._config, drill, real, now)
+            end = end_drill_if_due(self._config, drill, real, now)
             if end is not None:
-                await self._own.commit([end])
+                await self._committer.commit([end])
         elif self._scheduled and not real and is_due(self._config, None if drill is None else drill.opened_at, now):
-            await self._own.commit(page_of_test(next_scope(self._config, self._region, drill), BY, now))
+            await self._committer.commit(start_drill(next_scope(self._config, self._region, drill), SCHEDULED_BY, now))
         if drill is not None:
-            await self._store.run(self._store.give_up_tests, now)
+            await self._store.run(self._store.abandon_test_pages, now)
             if now - (drill.closed_at or now) < SETTLED_SECONDS:
-                await self._own.decide(
-                    lambda incidents: tickets(self._config, drill, deliveries, incidents, now), since=drill.opened_at
+                await self._committer.decide(
+                    lambda incidents: update_late_tickets(self._config, drill, deliveries, incidents, now),
+                    since=drill.opened_at,
                 )
             self._last = view(self._config, drill, deliveries, now)
 
@@ -82,35 +91,35 @@ class FireDrills(Collector):
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Add the fire drill routes to ``router``."""
-        router.add_get("/v1/fire-drills", self.answer)
+        router.add_get("/v1/fire-drills", self.list_drills)
         router.add_post("/v1/fire-drills", self.begin)
 
-    async def answer(self, _: web.Request) -> web.Response:
+    async def list_drills(self, _: web.Request) -> web.Response:
         """Serve ``GET /v1/fire-drills``: the schedule and the drills, newest first."""
         now = self._clock()
-        drills = await self._store.run(self._store.fire_drills, SHOWN)
+        drills = await self._store.run(self._store.fire_drills, MAX_LISTED)
         shown = [view(self._config, drill, deliveries, now) for drill, deliveries in drills]
-        return json_answer({**self.view(), "drills": shown})
+        return json_response({**self.view(), "drills": shown})
 
     async def begin(self, request: web.Request) -> web.Response:
         """Serve ``POST /v1/fire-drills``: start a drill now, unless a real page or another drill is open."""
-        by = (await json_body(request, Begin)).by.strip()
+        by = (await json_body(request, StartDrillBody)).by.strip()
         if not by or len(by) > 100 or not by.isprintable():
-            raise Refused(422, "bad_value", "say who does it: by, at most 100 characters")
+            raise RequestRejected(422, "bad_value", "say who does it: by, at most 100 characters")
         now, real = self._clock(), await self._real_pages()
         if real:
-            raise Refused(409, "real_page", f"{real[0].id} is open; a drill must not stand beside it")
+            raise RequestRejected(409, "real_page", f"{real[0].id} is open; a drill must not stand beside it")
         latest = await self._store.run(self._store.fire_drills)
         last = latest[0][0] if latest else None
         if last is not None and last.state == "open":
-            raise Refused(409, "exists", f"{last.id} is on; it ends by itself, or acknowledge it")
-        events = page_of_test(next_scope(self._config, self._region, last), by, now)
-        await self._own.commit(events)
-        return json_answer(events[-1].incident.to_json(), 201)
+            raise RequestRejected(409, "exists", f"{last.id} is on; it ends by itself, or acknowledge it")
+        events = start_drill(next_scope(self._config, self._region, last), by, now)
+        await self._committer.commit(events)
+        return json_response(events[-1].incident.to_json(), 201)
 
     def view(self) -> dict[str, Any]:
         """Return the ``fire_drill`` field of the status's ``delivery`` section."""
-        upcoming = moments(self._config, self._clock())[1] if self._scheduled else None
+        upcoming = scheduled_times(self._config, self._clock())[1] if self._scheduled else None
         return {"next_at": upcoming, "objective_seconds": self._config.objective_seconds, "last": self._last}
 
     # --- metrics --------------------------------------------------------------------------------------------------------

@@ -29,7 +29,7 @@ IGNORED_SECONDS = 15.0
 """Delay after a heartbeat that was not counted, because healthchecks.io accepts five a minute."""
 
 
-class Heartbeat:
+class HeartbeatSender:
     """A background task that sends a heartbeat every ``every_seconds``, and sooner after a failure."""
 
     def __init__(
@@ -82,11 +82,11 @@ class Heartbeat:
 
     async def _send(self, now: float) -> None:
         if self._config.kind == "alertmanager":
-            await self._poster.post([self._watchdog(now)])
+            await self._poster.post([self._watchdog_alert(now)])
         elif (response := await self._poster.post_bytes(b"")).startswith(NOT_COUNTED):
             raise DeliveryFailed(f"the receiver does not count it: {response}", wait_seconds=IGNORED_SECONDS)
 
-    def _watchdog(self, now: float) -> dict[str, Any]:
+    def _watchdog_alert(self, now: float) -> dict[str, Any]:
         """Build an alert that always fires, so that its absence is the alarm."""
         return {
             "labels": {"alertname": "Watchdog", "severity": "none", **self._labels},

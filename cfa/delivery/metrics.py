@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from prometheus_client.core import HistogramMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from cfa.delivery.dispatch import Dispatch
-from cfa.delivery.heartbeat import Heartbeat
+from cfa.delivery.dispatch import DeliveryMonitor
+from cfa.delivery.heartbeat import HeartbeatSender
 from cfa.delivery.outbox import Outbox
 from cfa.statistics.metric_families import counter, gauge, quantiles
 
@@ -16,7 +16,9 @@ ACTIVE = ("cfa_active", "1 while this alarm engine is the one that tells people"
 class DeliveryMetrics(Collector):
     """Collector of the delivery metrics. An engine that runs ``alone`` is reported as active; a pair reports itself."""
 
-    def __init__(self, outbox: Outbox, dispatch: Dispatch, heartbeat: Heartbeat | None, *, alone: bool) -> None:
+    def __init__(
+        self, outbox: Outbox, dispatch: DeliveryMonitor, heartbeat: HeartbeatSender | None, *, alone: bool
+    ) -> None:
         self._outbox, self._dispatch, self._heartbeat, self._alone = outbox, dispatch, heartbeat, alone
 
     def collect(self) -> Iterator[Metric]:

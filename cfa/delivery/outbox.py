@@ -14,8 +14,13 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, TypeVar
 
-from cfa.delivery.destinations.port import WAIT_SECONDS_MOST, DeliveryFailed, Destination, Gathering
-from cfa.delivery.pacing import LOOK_SECONDS_MOST, Batch, Pace
+from cfa.delivery.destinations.port import (
+    MAX_RETRY_AFTER_SECONDS,
+    BatchingDestination,
+    DeliveryFailed,
+    DestinationClient,
+)
+from cfa.delivery.pacing import MAX_POLL_SECONDS, Batch, Pacer
 from cfa.delivery.planning import retry_at
 from cfa.delivery.time_to_page import TimeToPage
 from cfa.engine.state.database import StateStore
@@ -23,21 +28,21 @@ from cfa.incidents.notification import LOG, UNANSWERED_SECONDS, Notification
 
 logger = logging.getLogger("cfa.delivery.outbox")
 
-IN_FLIGHT_MOST = 8
+MAX_IN_FLIGHT = 8
 """Concurrent deliveries to one destination, so that one stuck incident does not hold up the next."""
-PERMIT_SECONDS_LEAST = 1.0
+MIN_LEASE_SECONDS = 1.0
 """No delivery starts with less than this left of the lease."""
-ATTEMPT_SECONDS_MOST = 660.0
+ATTEMPT_TIMEOUT_SECONDS = 660.0
 """Long, because retrying before the response sends twice: a mail server may take ten minutes (RFC 5321 §4.5.3.2.6)."""
-END_SECONDS = 900.0
+RESEND_RESOLVED_SECONDS = 900.0
 """Time for which a resolve is resent, as Prometheus does, because Alertmanager loses its alerts on a restart."""
 
 T = TypeVar("T")
-Keep = Callable[[str, Callable[[], Awaitable[None]]], Coroutine[Any, Any, None]]
+Supervise = Callable[[str, Callable[[], Awaitable[None]]], Coroutine[Any, Any, None]]
 """A function that runs a task under a name."""
 
 
-async def _once(_name: str, work: Callable[[], Awaitable[None]]) -> None:
+async def _run_once(_name: str, work: Callable[[], Awaitable[None]]) -> None:
     await work()
 
 
@@ -51,30 +56,30 @@ class Outbox:
     def __init__(
         self,
         store: StateStore,
-        destinations: Sequence[Destination],
+        destinations: Sequence[DestinationClient],
         *,
-        paces: Mapping[str, Pace] | None = None,
+        paces: Mapping[str, Pacer] | None = None,
         clock: Callable[[], float] = time.time,
-        chance: Callable[[], float] = random.random,
+        jitter: Callable[[], float] = random.random,
         permit: Callable[[], float] = lambda: math.inf,
-        keep: Keep = _once,
+        supervise: Supervise = _run_once,
     ) -> None:
         self._store = store
         self._destinations = tuple(destinations)
         self._paces = dict(paces or {})
         self._clock = clock
-        self._chance = chance
+        self._jitter = jitter
         self._permit = permit
-        self._keep = keep
+        self._supervise = supervise
         self._wakes = {destination.name: asyncio.Event() for destination in self._destinations}
         outcomes = ("delivered", "failed", "abandoned")
         self.outcomes = {(destination.name, outcome): 0 for destination in self._destinations for outcome in outcomes}
         """Attempts by destination and outcome. The counters start at zero so that metrics show the first failure."""
-        self.taken_at: dict[str, float] = {}
+        self.delivered_at: dict[str, float] = {}
         """The time of each destination's last successful delivery, including refreshes."""
         self.remarks: dict[str, str | None] = {}
         """The problem, if any, with each destination's last fully or partly accepted notification."""
-        self.refused_for_good: set[int] = set()
+        self.permanently_rejected: set[int] = set()
         """The outbox numbers of the notifications that their destination has rejected permanently."""
         self.time_to_page = TimeToPage()
 
@@ -93,29 +98,29 @@ class Outbox:
         dropped = await self._store.run(self._store.abandon_unknown, self.names, self._clock())
         if dropped:
             logger.warning("gave up %d notices for destinations that are no longer configured", dropped)
-        self.taken_at = await self._store.run(self._store.taken_at) | self.taken_at
+        self.delivered_at = await self._store.run(self._store.last_delivery_times) | self.delivered_at
         async with asyncio.TaskGroup() as tasks:
             for destination in self._destinations:
                 name = f"outbox-{destination.name}"
-                tasks.create_task(self._keep(name, partial(self._carry, destination)), name=name)
+                tasks.create_task(self._supervise(name, partial(self._run_worker, destination)), name=name)
 
-    async def _carry(self, destination: Destination) -> None:
-        await _Courier(self, destination).run()
+    async def _run_worker(self, destination: DestinationClient) -> None:
+        await _DestinationWorker(self, destination).run()
 
 
-class _Courier:
+class _DestinationWorker:
     """The delivery loop of one destination."""
 
-    def __init__(self, outbox: Outbox, destination: Destination) -> None:
+    def __init__(self, outbox: Outbox, destination: DestinationClient) -> None:
         self._outbox = outbox
         self._store = outbox._store
         self._destination = destination
-        self._pace = outbox._paces.get(destination.name) or Pace(gathers=False)
+        self._pace = outbox._paces.get(destination.name) or Pacer(can_batch=False)
         self._busy: set[str] = set()
         self._slow: set[str] = set()
         """The busy incidents that have waited long for a response, and no longer hold other messages back."""
         self._refreshed: dict[str, float] = {}
-        self._left_alone_until = 0.0
+        self._paused_until = 0.0
         self._wake = outbox._wakes[destination.name]
 
     async def run(self) -> None:
@@ -126,7 +131,7 @@ class _Courier:
                     wait = await self._start_due(deliveries)
                 except sqlite3.Error:
                     logger.exception("cannot read the outbox")
-                    wait = LOOK_SECONDS_MOST
+                    wait = MAX_POLL_SECONDS
                 try:
                     async with asyncio.timeout(max(0.005, wait)):
                         await self._wake.wait()
@@ -137,28 +142,28 @@ class _Courier:
         """Start the deliveries that are due, and return the seconds until the next check."""
         # The store has one thread: a delivery that ended before this read is marked in it, and a later one is still in
         # _busy.
-        query = self._store.waiting if self._pace.gathers else self._store.heads
+        query = self._store.waiting if self._pace.is_batching else self._store.oldest_pending_per_incident
         waiting = await self._store.run(query, self._destination.name)
         now = self._outbox._clock()
-        if self._outbox._permit() < PERMIT_SECONDS_LEAST:
-            return PERMIT_SECONDS_LEAST
+        if self._outbox._permit() < MIN_LEASE_SECONDS:
+            return MIN_LEASE_SECONDS
         if (
-            0 < (wait := self._left_alone_until - now) <= WAIT_SECONDS_MOST
+            0 < (wait := self._paused_until - now) <= MAX_RETRY_AFTER_SECONDS
         ):  # a longer wait means the clock was set back
-            return min(wait, LOOK_SECONDS_MOST)
+            return min(wait, MAX_POLL_SECONDS)
         batches, wait = self._pace.choose(waiting, self._busy, now, slow=self._slow)
-        for batch in batches[: self._room()]:
+        for batch in batches[: self._free_slots()]:
             self._busy |= {pending.notification.incident.id for pending in batch}
-            self._pace.sent(batch, now)
+            self._pace.record_sent(batch, now)
             deliveries.create_task(self._deliver(batch))
         if self._destination.refresh_seconds is not None:
             await self._refresh(deliveries, {pending.notification.incident.id for pending in waiting}, now)
         return wait
 
-    def _room(self) -> int:
-        return max(0, IN_FLIGHT_MOST - len(self._busy - self._slow))
+    def _free_slots(self) -> int:
+        return max(0, MAX_IN_FLIGHT - len(self._busy - self._slow))
 
-    def _free(self, incidents: set[str]) -> None:
+    def _release(self, incidents: set[str]) -> None:
         self._busy -= incidents
         self._slow -= incidents
         self._wake.set()
@@ -169,14 +174,14 @@ class _Courier:
                 [pending.notification for pending in batch], [pending.number for pending in batch]
             )
         except DeliveryFailed as failure:
-            await self._note_refused(batch, failure, self._outbox._clock())
+            await self._record_failure(batch, failure, self._outbox._clock())
         else:
             now = self._outbox._clock()
-            await self._mark(partial(self._store.delivered, [pending.number for pending in batch], now, remark))
+            await self._mark(partial(self._store.mark_delivered, [pending.number for pending in batch], now, remark))
             self._outbox.remarks[self._destination.name] = remark
-            self._note_taken(batch, now)
+            self._record_success(batch, now)
         finally:
-            self._free({pending.notification.incident.id for pending in batch})
+            self._release({pending.notification.incident.id for pending in batch})
 
     async def _mark(self, mark: Callable[[], T]) -> T:
         """Retry a status update until it is written, so that a full disk does not cause a second delivery."""
@@ -187,21 +192,26 @@ class _Courier:
                 logger.exception("cannot mark what went to %s", self._destination.name)
                 await asyncio.sleep(1.0)
 
-    async def _note_refused(self, batch: Batch, failure: DeliveryFailed, now: float) -> None:
-        self._left_alone_until = max(self._left_alone_until, now + failure.wait_seconds)
+    async def _record_failure(self, batch: Batch, failure: DeliveryFailed, now: float) -> None:
+        self._paused_until = max(self._paused_until, now + failure.wait_seconds)
         if failure.only:
             self._outbox.remarks[self._destination.name] = str(failure)
         for pending in batch:
-            next_at = retry_at(attempts=pending.attempts + 1, now=now, jitter=self._outbox._chance())
+            next_at = retry_at(attempts=pending.attempts + 1, now=now, jitter=self._outbox._jitter())
             next_at = max(next_at, now + failure.wait_seconds)
             remainder = replace(pending.notification, only=failure.only) if failure.only else None
             abandoned = await self._mark(
                 partial(
-                    self._store.failed, pending.number, error=str(failure), next_at=next_at, now=now, left=remainder
+                    self._store.mark_failed,
+                    pending.number,
+                    error=str(failure),
+                    next_at=next_at,
+                    now=now,
+                    left=remainder,
                 )
             )
-            if failure.for_good:
-                self._outbox.refused_for_good.add(pending.number)
+            if failure.permanent:
+                self._outbox.permanently_rejected.add(pending.number)
             self._count("abandoned" if abandoned else "failed")
             log = logger.error if abandoned else logger.warning
             log(
@@ -212,13 +222,13 @@ class _Courier:
                 failure,
             )
 
-    def _note_taken(self, batch: Batch, now: float) -> None:
+    def _record_success(self, batch: Batch, now: float) -> None:
         name = self._destination.name
-        self._outbox.taken_at[name] = now
+        self._outbox.delivered_at[name] = now
         first = name != LOG or len(self._outbox.names) == 1
         for pending in batch:
             self._count("delivered")
-            self._outbox.refused_for_good.discard(pending.number)
+            self._outbox.permanently_rejected.discard(pending.number)
             incident = pending.notification.incident
             self._refreshed[incident.id] = now
             if (
@@ -232,7 +242,7 @@ class _Courier:
     async def _send(self, notifications: Sequence[Notification], numbers: Sequence[int] = ()) -> str | None:
         """Make one attempt. Raises ``DeliveryFailed``, also for an unexpected exception in the destination's code."""
         now = self._outbox._clock()
-        if len(notifications) == 1 or not isinstance(self._destination, Gathering):
+        if len(notifications) == 1 or not isinstance(self._destination, BatchingDestination):
             attempt = asyncio.ensure_future(self._destination.send(notifications[0], now))
         else:
             attempt = asyncio.ensure_future(self._destination.send_together(notifications, now))
@@ -254,13 +264,13 @@ class _Courier:
         began = clock()
         while not attempt.done():
             waited = clock() - began
-            left = min(ATTEMPT_SECONDS_MOST - waited, self._outbox._permit())
+            left = min(ATTEMPT_TIMEOUT_SECONDS - waited, self._outbox._permit())
             if left <= 0:
                 raise DeliveryFailed(f"no answer within {waited:.0f} s")
             if waited >= UNANSWERED_SECONDS and not incidents <= self._slow:
                 self._slow |= incidents
                 self._wake.set()
-                await self._mark(partial(self._store.unanswered, numbers))
+                await self._mark(partial(self._store.mark_unanswered, numbers))
             await asyncio.wait((attempt,), timeout=min(left, UNANSWERED_SECONDS))
 
     async def _refresh(self, deliveries: asyncio.TaskGroup, waiting: set[str], now: float) -> None:
@@ -269,7 +279,9 @@ class _Courier:
         Incidents with a pending delivery are skipped, so that a refresh cannot undo a resolve.
         """
         period = self._destination.refresh_seconds or 0.0
-        delivered = await self._store.run(self._store.told, self._destination.name, now - END_SECONDS)
+        delivered = await self._store.run(
+            self._store.last_delivered, self._destination.name, now - RESEND_RESOLVED_SECONDS
+        )
         current = [
             notification for notification, incident in delivered if notification.is_end == (incident.state == "closed")
         ]
@@ -278,22 +290,22 @@ class _Courier:
         for notification in current:
             name = notification.incident.id
             fresh = now - self._refreshed.get(name, 0.0) < period
-            if not fresh and name not in waiting and name not in self._busy and self._room():
+            if not fresh and name not in waiting and name not in self._busy and self._free_slots():
                 self._busy.add(name)
-                deliveries.create_task(self._tell_again(notification, now))
+                deliveries.create_task(self._resend(notification, now))
 
-    async def _tell_again(self, notification: Notification, now: float) -> None:
+    async def _resend(self, notification: Notification, now: float) -> None:
         try:
             current = await self._store.run(self._store.incident, notification.incident.id)
             if current is not None and notification.is_end == (current.state == "closed"):
                 await self._send([replace(notification, incident=current)])
                 self._count("refreshed")
-                self._outbox.taken_at[self._destination.name] = self._outbox._clock()
+                self._outbox.delivered_at[self._destination.name] = self._outbox._clock()
         except DeliveryFailed:
             self._count("refresh_failed")
         finally:
             self._refreshed[notification.incident.id] = now
-            self._free({notification.incident.id})
+            self._release({notification.incident.id})
 
     def _count(self, outcome: str) -> None:
         key = (self._destination.name, outcome)

@@ -10,66 +10,64 @@ from collections import deque
 from collections.abc import Collection, Sequence
 from itertools import takewhile
 
-from cfa.incidents.notification import Pending
+from cfa.incidents.notification import PendingNotification
 
-LOOK_SECONDS_MOST = 5.0
+MAX_POLL_SECONDS = 5.0
 MINUTE = 60.0
-TOGETHER_MOST = 100
+MAX_BATCH_SIZE = 100
 """Maximum notifications in one message. The rest go into the next message."""
 
-Batch = tuple[Pending, ...]
+Batch = tuple[PendingNotification, ...]
 
 
-class Pace:
+class Pacer:
     """The grouping and rate limit of one destination, with the times of its recent messages."""
 
-    def __init__(self, *, gathers: bool, group_seconds: float = 0.0, most_per_minute: int | None = None) -> None:
-        self._gathers = gathers
+    def __init__(self, *, can_batch: bool, group_seconds: float = 0.0, most_per_minute: int | None = None) -> None:
+        self._can_batch = can_batch
         self._group_seconds = group_seconds
-        self._most = most_per_minute
+        self._max_per_minute = most_per_minute
         self._sent: deque[float] = deque()
         self._paged_at = float("-inf")
-        self._told_at = float("-inf")
-        self._test: str | None = None
+        self._last_sent_at = float("-inf")
+        self._drill_id: str | None = None
         """The id of the last fire drill that was sent."""
 
     @property
     def paced(self) -> bool:
         """True if grouping or a rate limit is configured."""
-        return self._group_seconds > 0 or self._most is not None
+        return self._group_seconds > 0 or self._max_per_minute is not None
 
     @property
-    def gathers(self) -> bool:
+    def is_batching(self) -> bool:
         """True if notifications are combined and sent one message at a time."""
-        return self._gathers and self.paced
+        return self._can_batch and self.paced
 
     def choose(
-        self, waiting: Sequence[Pending], busy: Collection[str], now: float, *, slow: Collection[str] = ()
+        self, waiting: Sequence[PendingNotification], busy: Collection[str], now: float, *, slow: Collection[str] = ()
     ) -> tuple[list[Batch], float]:
         """Return the batches to send now, one message each, and the seconds until the next check.
 
         ``busy`` holds the incidents with a delivery in flight; ``slow`` holds those of them that must not block other
         messages.
         """
-        by_incident: dict[str, list[Pending]] = {}
+        by_incident: dict[str, list[PendingNotification]] = {}
         for pending in waiting:
             by_incident.setdefault(pending.notification.incident.id, []).append(pending)
         free = {name: rows for name, rows in by_incident.items() if name not in busy}
         due = [rows for rows in free.values() if rows[0].next_at <= now]
-        wait = min(
-            (rows[0].next_at - now for rows in free.values() if rows[0].next_at > now), default=LOOK_SECONDS_MOST
-        )
-        wait = min(wait, LOOK_SECONDS_MOST)
+        wait = min((rows[0].next_at - now for rows in free.values() if rows[0].next_at > now), default=MAX_POLL_SECONDS)
+        wait = min(wait, MAX_POLL_SECONDS)
         due = [rows for rows in due if not rows[0].notification.incident.is_test] or due
         if not due:
             return [], wait
         due.sort(key=lambda rows: (rows[0].notification.notify != "trigger", rows[0].number))
-        left = self._left(now)
+        left = self._remaining_quota(now)
         if left <= 0:
             return [], min(wait, self._sent[0] + MINUTE - now)
-        if not self.gathers:
+        if not self.is_batching:
             return [(rows[0],) for rows in due[: int(min(left, len(due)))]], wait
-        if any(name != self._test and name not in slow for name in busy):
+        if any(name != self._drill_id and name not in slow for name in busy):
             return [], wait
         if due[0][0].notification.incident.is_test:
             return [(due[0][0],)], wait
@@ -80,30 +78,30 @@ class Pace:
             return [(rows[0],) for rows in due[:1]], 0.0
         recipients = due[0][0].notification.only
         alike = (takewhile(lambda pending: pending.notification.only == recipients, rows) for rows in due)
-        together = tuple(pending for rows in alike for pending in rows)[:TOGETHER_MOST]
+        together = tuple(pending for rows in alike for pending in rows)[:MAX_BATCH_SIZE]
         return [together], wait
 
-    def sent(self, batch: Batch, now: float) -> None:
+    def record_sent(self, batch: Batch, now: float) -> None:
         """Record that a message is being sent."""
         if batch[0].notification.incident.is_test:
-            self._test = batch[0].notification.incident.id
+            self._drill_id = batch[0].notification.incident.id
             return
         self._sent.append(now)
-        self._told_at = now
+        self._last_sent_at = now
         if any(pending.notification.notify == "trigger" for pending in batch):
             self._paged_at = now
 
-    def _left(self, now: float) -> float:
+    def _remaining_quota(self, now: float) -> float:
         """Return how many more messages the limit per minute allows now."""
-        if self._most is None:
+        if self._max_per_minute is None:
             return float("inf")
         while self._sent and self._sent[0] <= now - MINUTE:
             self._sent.popleft()
-        return self._most - len(self._sent)
+        return self._max_per_minute - len(self._sent)
 
-    def _held_until(self, due: Sequence[Sequence[Pending]], now: float) -> float:
+    def _held_until(self, due: Sequence[Sequence[PendingNotification]], now: float) -> float:
         """Return the end of the grouping window: that of the last page for a page, else that of the last message."""
         if not self._group_seconds:
             return now
         pages = any(rows[0].notification.notify == "trigger" for rows in due)
-        return (self._paged_at if pages else self._told_at) + self._group_seconds
+        return (self._paged_at if pages else self._last_sent_at) + self._group_seconds

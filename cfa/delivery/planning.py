@@ -10,16 +10,16 @@ from typing import Self
 import msgspec
 
 from cfa.delivery.routes import Routes
-from cfa.incidents.incident import Incident, IncidentEvent, both_spellings
-from cfa.incidents.notification import Kind, Notification
+from cfa.incidents.incident import Incident, IncidentEvent, with_table_alias
+from cfa.incidents.notification import Notification, NotificationKind
 
-REMEMBERED = 1000
+MAX_TRACKED_INCIDENTS = 1000
 """Number of incidents that the planner remembers: far more than can be open at a time."""
 BACKOFF_FIRST_SECONDS = 0.5
-BACKOFF_MOST_SECONDS = 60.0
+MAX_BACKOFF_SECONDS = 60.0
 
 
-class _Memory(msgspec.Struct, frozen=True):
+class _PlannerState(msgspec.Struct, frozen=True):
     counts: dict[str, dict[str, int]]
     labels: dict[str, dict[str, str]]
     told: dict[str, dict[str, str]] = {}
@@ -34,19 +34,21 @@ ALERT_NAMES = {
 }
 """Alertmanager's name of an incident, by its category; all others are ``CustomerFacingAlarm``."""
 
-OWN_ALERT_NAMES = {"destination": "PagerPathBroken", "task": "JudgementTaskFails", "fire_drill": "FireDrillLate"}
+INTERNAL_ALERT_NAMES = {"destination": "PagerPathBroken", "task": "JudgementTaskFails", "fire_drill": "FireDrillLate"}
 """The alert name of an incident about the alarm engine itself, by the key in its scope."""
 
 
 def alert_name(incident: Incident) -> str:
     """Return the incident's alert name, as used in Alertmanager, PagerDuty and mail."""
-    internal_names = (OWN_ALERT_NAMES[key] for key in incident.scope if incident.is_our_own and key in OWN_ALERT_NAMES)
+    internal_names = (
+        INTERNAL_ALERT_NAMES[key] for key in incident.scope if incident.is_internal and key in INTERNAL_ALERT_NAMES
+    )
     return next(internal_names, ALERT_NAMES.get(incident.category, "CustomerFacingAlarm"))
 
 
 def alert_labels(incident: Incident, region: str) -> dict[str, str]:
     """Return the incident's bounded set of alert labels: name, severity, scope and affected operations."""
-    scope = {key: value for key, value in both_spellings(incident.scope).items() if key != "region"}
+    scope = {key: value for key, value in with_table_alias(incident.scope).items() if key != "region"}
     return {
         "alertname": alert_name(incident),
         "severity": incident.severity,
@@ -64,8 +66,8 @@ def title_of(incident: Incident) -> str:
     return incident.summary.partition(";")[0]
 
 
-def notification(
-    event: IncidentEvent, kind: Kind, n: int, destination: str, *, labels: dict[str, str], title: str
+def build_notification(
+    event: IncidentEvent, kind: NotificationKind, n: int, destination: str, *, labels: dict[str, str], title: str
 ) -> Notification:
     """Build the ``n``-th notification of its kind.
 
@@ -97,36 +99,38 @@ class Planner:
         self._counts: dict[str, Counter[str]] = {}
         self._labels: dict[str, dict[str, str]] = {}
         self._titles: dict[str, str] = {}
-        self._told: dict[str, dict[str, str]] = {}
+        self._notified: dict[str, dict[str, str]] = {}
         """For each incident, the destinations that were notified and at which level: ``page`` or ``ticket``."""
 
     def plan(self, event: IncidentEvent) -> tuple[Notification, ...]:
         """Return the notifications for one event, one per destination."""
-        kind, incident = _kind(event), event.incident
+        kind, incident = _notification_kind(event), event.incident
         is_silent = incident.muted_by or incident.severity == "page"
-        if kind is None or (kind == "ticket" and is_silent and incident.id not in self._told):
+        if kind is None or (kind == "ticket" and is_silent and incident.id not in self._notified):
             return ()
-        return self._numbered(event, kind)
+        return self._build_notifications(event, kind)
 
-    def _numbered(self, event: IncidentEvent, kind: Kind) -> tuple[Notification, ...]:
+    def _build_notifications(self, event: IncidentEvent, kind: NotificationKind) -> tuple[Notification, ...]:
         incident = event.incident
         counts = self._counts.setdefault(incident.id, Counter())
-        while len(self._counts) > REMEMBERED:
+        while len(self._counts) > MAX_TRACKED_INCIDENTS:
             oldest = next(iter(self._counts))
             del self._counts[oldest]
             for name in (oldest, f"{oldest}/ticket"):
                 self._labels.pop(name, None)
                 self._titles.pop(name, None)
-            self._told.pop(oldest, None)
+            self._notified.pop(oldest, None)
         counts.update(
             {kind, "ticket"} if kind == "resolve" else {kind}
         )  # destinations that got a ticket learn of the end through another ticket
         return tuple(
-            self._as_first_told(event, destination_kind, counts[destination_kind], destination)
-            for destination, destination_kind in self._addressed(incident, kind)
+            self._with_original_labels(event, destination_kind, counts[destination_kind], destination)
+            for destination, destination_kind in self._choose_recipients(incident, kind)
         )
 
-    def _as_first_told(self, event: IncidentEvent, kind: Kind, n: int, destination: str) -> Notification:
+    def _with_original_labels(
+        self, event: IncidentEvent, kind: NotificationKind, n: int, destination: str
+    ) -> Notification:
         """Build a notification with the labels and title of the incident's first one.
 
         Tickets have their own, which would otherwise fix the severity before the incident pages.
@@ -134,22 +138,22 @@ class Planner:
         name = f"{event.incident.id}/ticket" if kind == "ticket" else event.incident.id
         labels = self._labels.setdefault(name, alert_labels(event.incident, self._region))
         title = self._titles.setdefault(name, title_of(event.incident))
-        return notification(event, kind, n, destination, labels=labels, title=title)
+        return build_notification(event, kind, n, destination, labels=labels, title=title)
 
-    def _addressed(self, incident: Incident, kind: Kind) -> list[tuple[str, Kind]]:
+    def _choose_recipients(self, incident: Incident, kind: NotificationKind) -> list[tuple[str, NotificationKind]]:
         """Return each destination to notify, with the kind of notification that it gets.
 
         A destination that got the beginning also gets the end, whatever the routes say by then. If an incident grows to
         match a new route after its trigger, that route's destinations get this update as their trigger.
         """
-        notified = self._told.setdefault(incident.id, {})
-        routed = self._routes.to(incident, "ticket" if kind == "ticket" else "page")
+        notified = self._notified.setdefault(incident.id, {})
+        routed = self._routes.destinations_for(incident, "ticket" if kind == "ticket" else "page")
         if notified and kind == "ticket" and incident.state == "closed":
             routed = tuple(name for name in routed if name in notified)
-        if incident.is_of_delivery:  # a broken destination is not notified about itself
+        if incident.is_about_delivery:  # a broken destination is not notified about itself
             routed = tuple(name for name in routed if name != incident.scope["destination"])
         paged = [name for name in self._routes.names if notified.get(name) == "page"]
-        recipients: dict[str, Kind] = {}
+        recipients: dict[str, NotificationKind] = {}
         if kind in ("ticket", "resolve"):  # destinations that got only the ticket learn that it is over
             recipients |= {name: "ticket" for name in self._routes.names if notified.get(name) == "ticket"}
         if kind in ("ticket", "trigger") or not paged:
@@ -165,24 +169,24 @@ class Planner:
     def snapshot(self) -> bytes:
         """Serialise the state for :meth:`restore`. It belongs to the same cursor as the evaluator's snapshot."""
         counts = {incident: dict(numbers) for incident, numbers in self._counts.items()}
-        return msgspec.msgpack.encode(_Memory(counts, self._labels, self._told, self._titles))
+        return msgspec.msgpack.encode(_PlannerState(counts, self._labels, self._notified, self._titles))
 
     @classmethod
     def restore(cls, routes: Routes | tuple[str, ...], region: str, data: bytes) -> Self:
         """Rebuild a planner from a :meth:`snapshot`. Raises ``ValueError`` on damaged bytes."""
         try:
-            state = msgspec.msgpack.decode(data, type=_Memory)
+            state = msgspec.msgpack.decode(data, type=_PlannerState)
         except msgspec.DecodeError as error:
             raise ValueError(f"damaged notices: {error}") from error
         planner = cls(routes, region)
         planner._counts = {incident: Counter(numbers) for incident, numbers in state.counts.items()}
         planner._labels = state.labels
-        planner._told = state.told
+        planner._notified = state.told
         planner._titles = state.titles
         return planner
 
 
-def _kind(event: IncidentEvent) -> Kind | None:
+def _notification_kind(event: IncidentEvent) -> NotificationKind | None:
     """Return the kind of notification that an event causes, or None.
 
     Only pages wake people. A ticket is notified when it opens and when it closes, and a watch never. The end of a muted
@@ -200,5 +204,5 @@ def retry_at(*, attempts: int, now: float, jitter: float) -> float:
 
     ``jitter`` in [0, 1) shortens the delay by up to half, so that many notifications do not retry in step.
     """
-    wait = min(BACKOFF_MOST_SECONDS, BACKOFF_FIRST_SECONDS * 2.0 ** min(attempts - 1, 16))
+    wait = min(MAX_BACKOFF_SECONDS, BACKOFF_FIRST_SECONDS * 2.0 ** min(attempts - 1, 16))
     return now + wait * (1.0 - 0.5 * jitter)

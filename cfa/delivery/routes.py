@@ -8,9 +8,9 @@ gets the updates and the resolve.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from cfa.config.destinations import LOG_NAME, Destination, Escalation, Route, Told, named
-from cfa.incidents.incident import Incident, both_spellings
-from cfa.incidents.notification import Notification, Pending
+from cfa.config.destinations import LOG_NAME, Destination, Escalation, NotifiedSeverity, Route, destinations_by_name
+from cfa.incidents.incident import Incident, with_table_alias
+from cfa.incidents.notification import Notification, PendingNotification
 
 
 class Routes:
@@ -22,48 +22,51 @@ class Routes:
     routes loses none.
     """
 
-    def __init__(self, wants: dict[str, frozenset[Told]], routes: Sequence[Route] = ()) -> None:
-        self._wants = wants
+    def __init__(self, severities: dict[str, frozenset[NotifiedSeverity]], routes: Sequence[Route] = ()) -> None:
+        self._severities = severities
         self._routes = tuple(routes)
 
     @classmethod
-    def of(cls, destinations: Iterable[Destination], routes: Sequence[Route] = ()) -> "Routes":
+    def from_config(cls, destinations: Iterable[Destination], routes: Sequence[Route] = ()) -> "Routes":
         """Build the table from the configured destinations and routes."""
-        return cls({name: destination.wants for name, destination in named(destinations).items()}, routes)
+        return cls(
+            {name: destination.accepted_severities for name, destination in destinations_by_name(destinations).items()},
+            routes,
+        )
 
     @classmethod
     def everywhere(cls, names: Iterable[str]) -> "Routes":
         """Build a table that sends pages to every destination and tickets only to the log."""
-        both: frozenset[Told] = frozenset({"page", "ticket"})
-        pages: frozenset[Told] = frozenset({"page"})
+        both: frozenset[NotifiedSeverity] = frozenset({"page", "ticket"})
+        pages: frozenset[NotifiedSeverity] = frozenset({"page"})
         return cls({name: both if name == LOG_NAME else pages for name in names})
 
     @property
     def names(self) -> tuple[str, ...]:
         """The names of all destinations, the log first."""
-        return tuple(self._wants)
+        return tuple(self._severities)
 
-    def to(self, incident: Incident, severity: Told) -> tuple[str, ...]:
+    def destinations_for(self, incident: Incident, severity: NotifiedSeverity) -> tuple[str, ...]:
         """Return the destinations to notify of an incident, in the order of the configuration."""
         if incident.finding == "monitoring_blind":
             return self.names
-        accepting = [name for name, severities in self._wants.items() if severity in severities]
+        accepting = [name for name, severities in self._severities.items() if severity in severities]
         if not self._routes:
             return tuple(accepting)
-        matching = [route for route in self._routes if _fits(route, incident, severity)]
+        matching = [route for route in self._routes if _matches(route, incident, severity)]
         if not matching and severity == "page":
             return tuple(accepting)
         chosen = {name for route in matching for name in route.to} | {LOG_NAME}
         return tuple(name for name in accepting if name in chosen)
 
 
-def _fits(route: Route, incident: Incident, severity: Told) -> bool:
+def _matches(route: Route, incident: Incident, severity: NotifiedSeverity) -> bool:
     if route.severities and severity not in route.severities:
         return False
     category = "availability" if incident.is_test else incident.category  # route a fire drill like a real page
     if route.categories and category not in route.categories:
         return False
-    scope = both_spellings(incident.scope)
+    scope = with_table_alias(incident.scope)
     for key, values in route.scope.items():
         if key not in scope or ("*" not in values and scope[key] not in values):
             return False
@@ -72,8 +75,8 @@ def _fits(route: Route, incident: Incident, severity: Told) -> bool:
     return not route.tables or bool((tables | services) & set(route.tables))
 
 
-def rescued(
-    waiting: Iterable[Pending], configured: Mapping[str, Destination], rejected: Collection[int], now: float
+def fallback_notifications(
+    waiting: Iterable[PendingNotification], configured: Mapping[str, Destination], rejected: Collection[int], now: float
 ) -> list[Notification]:
     """Return copies of undelivered pages for their fallback destinations.
 
@@ -93,7 +96,7 @@ def rescued(
     return fallbacks
 
 
-def escalated(
+def escalation_notifications(
     open_pages: Iterable[tuple[Incident, Notification]], steps: Sequence[Escalation], now: float
 ) -> list[Notification]:
     """Return copies of overdue, unacknowledged pages for the escalation destinations. The outbox drops duplicates."""

@@ -15,12 +15,12 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from cfa.delivery.commit import Committer
-from cfa.detectors.rules.tasks import WELL_SECONDS, Task, evaluate
+from cfa.detectors.rules.tasks import HEALTHY_AFTER_SECONDS, TaskStatus, evaluate
 from cfa.statistics.metric_families import counter, gauge
 
 logger = logging.getLogger("cfa.upkeep")
 
-LOOK_SECONDS = 5.0
+POLL_SECONDS = 5.0
 
 Work = Callable[[], Awaitable[None]]
 Sleep = Callable[[float], Awaitable[None]]
@@ -31,28 +31,28 @@ class BackgroundTasks(Collector):
 
     def __init__(self, clock: Callable[[], float] = time.time, sleep: Sleep = asyncio.sleep) -> None:
         self._clock, self._sleep = clock, sleep
-        self.tasks: dict[str, Task] = {}
+        self.tasks: dict[str, TaskStatus] = {}
 
-    async def keep(self, name: str, work: Work) -> None:
+    async def supervise(self, name: str, work: Work) -> None:
         """Run ``work`` until it returns or is cancelled, restarting it with a growing delay whenever it raises."""
-        task = self.tasks[name] = Task(name=name, began_at=self._clock())
+        task = self.tasks[name] = TaskStatus(name=name, began_at=self._clock())
         while True:
             try:
                 await work()
             except Exception as error:
-                task = self.tasks[name] = task.failed(_said(error), self._clock())
+                task = self.tasks[name] = task.with_failure(_describe_error(error), self._clock())
                 wait = task.began_at - self._clock()
                 logger.exception("%s failed and begins again in %.0f s", name, wait)
                 await self._sleep(wait)
             else:
                 return
 
-    async def tell(self, own: Committer) -> None:
+    async def report_failures(self, committer: Committer) -> None:
         """Open a ticket for each task that fails. Runs until cancelled."""
         while True:
             now = self._clock()
-            await own.decide(partial(evaluate, self.tasks, now=now), since=now - WELL_SECONDS)
-            await self._sleep(LOOK_SECONDS)
+            await committer.decide(partial(evaluate, self.tasks, now=now), since=now - HEALTHY_AFTER_SECONDS)
+            await self._sleep(POLL_SECONDS)
 
     def view(self) -> list[dict[str, Any]]:
         """Return the ``tasks`` section of the status: the tasks that have failed since the process started."""
@@ -62,11 +62,11 @@ class BackgroundTasks(Collector):
         """Yield the failure count and the health of every task."""
         failures = {name: task.failures for name, task in self.tasks.items()}
         yield counter("cfa_task_failures", "Times that a task of the alarm engine raised", failures, "task")
-        unhealthy = {name: task.is_ill(self._clock()) for name, task in self.tasks.items()}
+        unhealthy = {name: task.is_unhealthy(self._clock()) for name, task in self.tasks.items()}
         yield gauge("cfa_task_ill", "1 for a task that raised within ten minutes", unhealthy, "task")
 
 
-def _said(error: BaseException) -> str:
+def _describe_error(error: BaseException) -> str:
     """Return the error's type and message. Uses a group's first error, because the group's own text is generic."""
     while isinstance(error, BaseExceptionGroup):
         error = error.exceptions[0]

@@ -20,13 +20,19 @@ from cfa.config import CfaConfig
 from cfa.delivery.commit import Committer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
-from cfa.engine.evaluator import Judgement
-from cfa.engine.operator_actions import Actions, Answer
-from cfa.engine.recovery import Cell, answered_cells, orphans
+from cfa.engine.evaluator import Evaluator
+from cfa.engine.operator_actions import ActionQueue, ActionResult
+from cfa.engine.recovery import Cell, close_orphans, responding_cells
 from cfa.engine.state.database import Commit, Snapshot, StateStore
+from cfa.feeds.merged_feed import MergedFeed
 from cfa.feeds.port import Feed, FeedGap, FeedState, FeedUnavailable
-from cfa.feeds.several import MergedFeed
-from cfa.incidents.actions import Action, Recorded, Refusal, about_incident, on_record
+from cfa.incidents.actions import (
+    ActionRejection,
+    OperatorAction,
+    RecordedAction,
+    apply_to_stored_incident,
+    validate_incident_action,
+)
 from cfa.incidents.incident import Incident, IncidentEvent
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.series import FeedEntry
@@ -37,9 +43,9 @@ BATCH_ENTRIES = 500
 WAIT_SECONDS = 10.0
 TICK_SECONDS = 1.0
 SNAPSHOT_SECONDS = 5.0
-SNAPSHOT_SHARE = 0.02
+SNAPSHOT_TIME_FRACTION = 0.02
 """Maximum fraction of time spent on snapshots: large ones are taken less often."""
-BACKOFF_MOST_SECONDS = 5.0
+MAX_BACKOFF_SECONDS = 5.0
 YIELD_SECONDS = 0.02
 """Time spent evaluating entries before yielding to the API and the deliveries."""
 FED_SECONDS = 10.0
@@ -57,16 +63,16 @@ class Engine:
         config: CfaConfig,
         store: StateStore,
         feed: Feed,
-        evaluator: Judgement,
+        evaluator: Evaluator,
         planner: Planner,
         *,
         clock: Callable[[], float] = time.time,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self.config = config
-        self.judge = evaluator
+        self.evaluator = evaluator
         self.cursor = 0
-        self.answered: set[Cell] = set()
+        self.responding_cells: set[Cell] = set()
         self.fed_at: float | None = None
         """Monotonic time of the last entry; None before the first entry of this process run."""
         self._feed_error: str | None = None
@@ -74,13 +80,13 @@ class Engine:
         self.gaps = 0
         self.entries = 0
         self.step_seconds = 0.0
-        self.beside: Callable[[], list[Incident]] = list
+        self.counter_incidents: Callable[[], list[Incident]] = list
         """Callback that returns the open incidents of the counter pipeline, which commits to the same database."""
-        self.acted: Callable[[], Awaitable[None]] | None = None
+        self.on_action: Callable[[], Awaitable[None]] | None = None
         """Callback that notifies the counter pipeline of a new record in the journal of operator actions."""
         self._store = store
         self._feed = feed
-        self._actions = Actions(evaluator)
+        self._actions = ActionQueue(evaluator)
         self._merged = feed if isinstance(feed, MergedFeed) else None
         self._planner = planner
         self._clock = clock
@@ -91,7 +97,7 @@ class Engine:
         self._saved_at = monotonic()
         self._save_period = SNAPSHOT_SECONDS
         self._reconciled = False
-        self._committed = 0
+        self._committed_cursor = 0
         """The cursor that an earlier run reached. Until it is reached again, the database is ahead of the evaluator."""
         self._uncommitted = False
         """True while the evaluator is ahead of the database. A snapshot then would hide events not yet notified."""
@@ -102,7 +108,7 @@ class Engine:
         config: CfaConfig,
         store: StateStore,
         feed: Feed,
-        factory: type[Judgement],
+        factory: type[Evaluator],
         routes: Routes | tuple[str, ...],
         **clocks: Callable[[], float],
     ) -> Self:
@@ -116,31 +122,35 @@ class Engine:
                 logger.warning("cannot use the snapshot at cursor %d: %s", snapshot.cursor, error)
                 continue
             engine = cls(config, store, feed, evaluator, planner, **clocks)
-            engine.cursor, engine._received_at, engine.answered = snapshot.cursor, snapshot.received_at, answered
+            engine.cursor, engine._received_at, engine.responding_cells = (
+                snapshot.cursor,
+                snapshot.received_at,
+                answered,
+            )
             engine._anchor = (max(engine._anchor[0], snapshot.received_at), engine._anchor[1])
             break
         else:
             engine = cls(config, store, feed, factory(config), Planner(routes, config.region), **clocks)
-        engine._committed = await store.run(store.committed_cursor)
+        engine._committed_cursor = await store.run(store.committed_cursor)
         if engine._merged is not None:
             engine._merged.resume(engine.cursor, engine._received_at)
-        engine._actions.follow(await store.run(store.actions_after, engine.judge.triage.applied))
+        engine._actions.load_for_replay(await store.run(store.actions_after, engine.evaluator.triage.applied))
         return engine
 
-    def on_told(self, told: Callable[[], None]) -> None:
+    def on_notifications(self, wake: Callable[[], None]) -> None:
         """Set the callback to run when new notifications have been committed."""
-        self._committer.wake = told
+        self._committer.wake = wake
 
     def now(self) -> float:
         """Return UTC on the collector's clock: the time of the last entry plus the monotonic time since."""
         at, mono = self._anchor
         return at + self._monotonic() - mono
 
-    async def act(self, action: Action) -> Answer:
+    async def act(self, action: OperatorAction) -> ActionResult:
         """Apply an operator's action and return once it is durable, or return the reason for rejecting it."""
-        result = await self._actions.ask(action)
-        if isinstance(result, Recorded) and self.acted is not None:
-            await self.acted()
+        result = await self._actions.submit(action)
+        if isinstance(result, RecordedAction) and self.on_action is not None:
+            await self.on_action()
         return result
 
     def can_save(self) -> bool:
@@ -180,15 +190,15 @@ class Engine:
                     entries = await self._read()
                 except FeedGap as gap:
                     await self._start_at(gap.oldest)
-                    await self._rest(0.1)
+                    await self._back_off(0.1)
                 except FeedUnavailable as error:
                     failures += 1
-                    self._note_unavailable(error, failures)
-                    await self._rest(min(BACKOFF_MOST_SECONDS, 0.25 * 2.0 ** min(failures, 8)))
+                    self._mark_feed_unavailable(error, failures)
+                    await self._back_off(min(MAX_BACKOFF_SECONDS, 0.25 * 2.0 ** min(failures, 8)))
                 else:
                     failures = 0
-                    self._note_available()
-                    await self._judge_batch(entries)
+                    self._mark_feed_available()
+                    await self._evaluate_batch(entries)
         finally:
             if not self._uncommitted:  # otherwise the next run evaluates the same entries again
                 with contextlib.suppress(Exception):
@@ -200,28 +210,28 @@ class Engine:
             self._feed.read(self.cursor, limit=BATCH_ENTRIES, wait_seconds=WAIT_SECONDS),
         )
         try:
-            while not await self._waited(reading, TICK_SECONDS):
+            while not await self._wait_for_entries(reading, TICK_SECONDS):
                 await self._tick()
             return reading.result()
         finally:
             reading.cancel()
 
-    async def _waited(self, reading: asyncio.Future[list[FeedEntry]] | None, seconds: float) -> bool:
+    async def _wait_for_entries(self, reading: asyncio.Future[list[FeedEntry]] | None, seconds: float) -> bool:
         """Wait up to ``seconds`` for entries, applying any operator actions. Return whether the entries arrived."""
-        action_queued = asyncio.ensure_future(self._actions.asked.wait())
+        action_queued = asyncio.ensure_future(self._actions.queued.wait())
         try:
             futures: set[asyncio.Future[Any]] = {action_queued} if reading is None else {action_queued, reading}
             await asyncio.wait(futures, timeout=seconds, return_when=asyncio.FIRST_COMPLETED)
         finally:
             action_queued.cancel()
-        if self._actions.asked.is_set():
-            await self._carry_out()
+        if self._actions.queued.is_set():
+            await self._apply_queued_actions()
         return reading is not None and reading.done()
 
-    async def _rest(self, seconds: float) -> None:
+    async def _back_off(self, seconds: float) -> None:
         end = self._monotonic() + seconds
         while (left := end - self._monotonic()) > 0:
-            await self._waited(None, min(TICK_SECONDS, left))
+            await self._wait_for_entries(None, min(TICK_SECONDS, left))
             await self._tick()
 
     async def _commit_replayed(self) -> None:
@@ -232,62 +242,68 @@ class Engine:
             await self._save(events, snapshot=False)
             self._uncommitted = False
 
-    async def _carry_out(self) -> None:
+    async def _apply_queued_actions(self) -> None:
         """Apply the queued operator actions, committing each one separately with its events."""
-        for action, future in self._actions.take_asked():
-            result = await self._do(action)
+        for action, future in self._actions.drain():
+            result = await self._apply_action(action)
             if not future.done():
                 future.set_result(result)
 
-    async def _do(self, action: Action) -> Answer:
+    async def _apply_action(self, action: OperatorAction) -> ActionResult:
         at = max(self.now(), self._received_at)
-        if self.cursor < self._committed:  # its position in the feed would be in the past
-            return Refusal("catching_up", "the alarm engine has just started and is catching up; try again in a moment")
-        rejection, stored = self._actions.refusal(action, at), None
+        if self.cursor < self._committed_cursor:  # its position in the feed would be in the past
+            return ActionRejection(
+                "catching_up", "the alarm engine has just started and is catching up; try again in a moment"
+            )
+        rejection, stored = self._actions.check(action, at), None
         if rejection is not None and rejection.reason == "unknown_incident":
             stored = await self._store.run(self._store.incident, action.subject)
-            rejection = rejection if stored is None else self._refuses_stored(action, stored, rejection)
+            rejection = rejection if stored is None else self._check_stored_incident(action, stored, rejection)
         if rejection is not None:
             return rejection
         self._uncommitted = True
-        recorded, events = self._actions.do(action, after=self.cursor, at=at)
-        if stored is not None and not self._is_beside(
+        recorded, events = self._actions.apply(action, after=self.cursor, at=at)
+        if stored is not None and not self._is_counter_incident(
             stored
         ):  # the counter pipeline reads actions on its incidents from the journal
-            events = [on_record(stored, recorded)]
+            events = [apply_to_stored_incident(stored, recorded)]
         await self._save(events, snapshot=self._snapshot_due())
         self._uncommitted = False
         return recorded
 
-    def _is_beside(self, incident: Incident) -> bool:
-        return any(other.id == incident.id for other in self.beside())
+    def _is_counter_incident(self, incident: Incident) -> bool:
+        return any(other.id == incident.id for other in self.counter_incidents())
 
-    def _refuses_stored(self, action: Action, incident: Incident, unknown: Refusal) -> Refusal | None:
+    def _check_stored_incident(
+        self, action: OperatorAction, incident: Incident, unknown: ActionRejection
+    ) -> ActionRejection | None:
         """Return the rejection, if any, of an action on a stored incident that the evaluator does not know.
 
         If such an incident is open, it belongs to the counter pipeline, to the engine's self-monitoring, or to nothing.
         """
-        if incident.state == "closed" or incident.is_our_own or self._is_beside(incident):
-            return about_incident(action, incident)
-        if self.acted is not None:  # the counter pipeline opened it in an earlier run, or has just closed it
-            return Refusal("catching_up", f"{incident.id} is not known yet by who judges it; try again in a moment")
-        return about_incident(action, incident) if action.kind == "note" else unknown
+        if incident.state == "closed" or incident.is_internal or self._is_counter_incident(incident):
+            return validate_incident_action(action, incident)
+        if self.on_action is not None:  # the counter pipeline opened it in an earlier run, or has just closed it
+            return ActionRejection(
+                "catching_up", f"{incident.id} is not known yet by who judges it; try again in a moment"
+            )
+        return validate_incident_action(action, incident) if action.kind == "note" else unknown
 
     async def _tick(self) -> None:
         """Advance the evaluator's clock. Ticks cannot be replayed from the feed, so their events force a snapshot."""
         self._uncommitted = True
-        events = self.judge.tick(self.now())
+        events = self.evaluator.tick(self.now())
         if events or self._snapshot_due():
             await self._save(events, snapshot=True)
         self._uncommitted = False
 
-    async def _judge_batch(self, entries: list[FeedEntry]) -> None:
+    async def _evaluate_batch(self, entries: list[FeedEntry]) -> None:
         if entries:
             self._uncommitted = True
             events = await self._step_all(entries)
             await self._save(events, snapshot=self._snapshot_due())
             self._uncommitted = False
-        if not self._reconciled and entries and self.cursor >= self._committed:
+        if not self._reconciled and entries and self.cursor >= self._committed_cursor:
             self._reconciled = True
             await self._close_orphans()
 
@@ -297,15 +313,15 @@ class Engine:
         for entry in entries:
             before = self._monotonic()
             events += self._actions.replay(entry.cursor)
-            events += self.judge.step(entry)
+            events += self.evaluator.step(entry)
             self.step_seconds += self._monotonic() - before
-            self._note_entry(entry)
+            self._record_entry(entry)
             if self._monotonic() - yielded_at > YIELD_SECONDS:
                 await asyncio.sleep(0)
                 yielded_at = self._monotonic()
         return events
 
-    def _note_entry(self, entry: FeedEntry) -> None:
+    def _record_entry(self, entry: FeedEntry) -> None:
         self.cursor = entry.cursor
         self.entries += 1
         before, self._received_at = self._received_at, feed_time(self._received_at, entry.received_at)
@@ -313,24 +329,24 @@ class Engine:
             logger.warning("the collector's clock was set back by %.0f s", before - self._received_at)
         self.fed_at = self._monotonic()
         self._anchor = (self._received_at, self.fed_at)
-        self.answered |= answered_cells(entry, self.config.seldom_asked_seconds)
+        self.responding_cells |= responding_cells(entry, self.config.seldom_asked_seconds)
 
     def _snapshot_due(self) -> bool:
         return self._monotonic() - self._saved_at >= self._save_period
 
     async def _save(self, events: list[IncidentEvent], *, snapshot: bool) -> None:
         """Commit the events together with the feed position that they belong to."""
-        await self._committer.commit(events, partial(self._durable, snapshot))
+        await self._committer.commit(events, partial(self._build_commit, snapshot))
 
-    def _durable(self, snapshot: bool) -> Commit:
-        forget_after, runs = self._merged.journal() if self._merged else (None, ())
+    def _build_commit(self, snapshot: bool) -> Commit:
+        forget_after, runs = self._merged.drain_journal() if self._merged else (None, ())
         return Commit(
             cursor=self.cursor,
             received_at=self._received_at,
             snapshot=self._take_snapshot() if snapshot else None,
             runs=runs,
             forget_runs_after=forget_after,
-            actions=self._actions.made(),
+            actions=self._actions.pop_uncommitted(),
         )
 
     def _take_snapshot(self) -> Snapshot:
@@ -338,18 +354,18 @@ class Engine:
         snapshot = Snapshot(
             cursor=self.cursor,
             received_at=self._received_at,
-            judgement=self.judge.snapshot(),
+            judgement=self.evaluator.snapshot(),
             notifications=self._planner.snapshot(),
-            answered=msgspec.json.encode(sorted(self.answered)),
+            answered=msgspec.json.encode(sorted(self.responding_cells)),
         )
         self._saved_at = self._monotonic()
-        self._save_period = max(SNAPSHOT_SECONDS, (self._saved_at - began) / SNAPSHOT_SHARE)
+        self._save_period = max(SNAPSHOT_SECONDS, (self._saved_at - began) / SNAPSHOT_TIME_FRACTION)
         return snapshot
 
     async def _close_orphans(self) -> None:
         """Close and notify stored open incidents that the evaluator does not know because its snapshots were lost."""
         stored = await self._store.run(self._store.open_incidents)
-        events = orphans(stored, [*self.judge.incidents(), *self.beside()], self.now())
+        events = close_orphans(stored, [*self.evaluator.incidents(), *self.counter_incidents()], self.now())
         if events:
             logger.warning("ending %d incidents that the alarm engine no longer knows", len(events))
             await self._save(events, snapshot=True)
@@ -360,20 +376,20 @@ class Engine:
             self.gaps += 1
             logger.warning("the collector has another ledger: from entry %d back to %d", self.cursor, oldest)
             await self._store.run(self._store.forget_cursor)
-            self._committed = 0
+            self._committed_cursor = 0
         elif self.cursor:
             self.gaps += 1
             logger.warning("entries %d to %d are gone: the alarm engine did not see them", self.cursor + 1, oldest - 1)
         self.cursor = oldest - 1
 
-    def _note_unavailable(self, error: FeedUnavailable, failures: int) -> None:
+    def _mark_feed_unavailable(self, error: FeedUnavailable, failures: int) -> None:
         self._feed_error = str(error)
         if failures == 1 or self._feed_since is None:
             self._feed_since = self._clock()
         if failures == 1:
             logger.warning("the collector does not feed us: %s", error)
 
-    def _note_available(self) -> None:
+    def _mark_feed_available(self) -> None:
         if self._feed_error is not None:
             logger.info("the collector feeds us again")
         if self._feed_error is not None or self._feed_since is None:

@@ -1,7 +1,7 @@
 """The evaluator: a state machine that turns feed entries and operator actions into incident events (pure).
 
 :mod:`cfa.engine.engine` passes it each entry of the collector's feed. Its only clock is ``FeedEntry.received_at`` and
-the ``at`` of an action or a :meth:`Judgement.tick`. The same entries and actions in the same order therefore give the
+the ``at`` of an action or a :meth:`Evaluator.tick`. The same entries and actions in the same order therefore give the
 same events with the same incident ids, and a replay from a snapshot after kill -9 pages nobody twice.
 
 A recused host is a canary host whose results are not trusted. The evaluator is blind while no canary reports.
@@ -23,26 +23,26 @@ from cfa.config.policy import (
     SCAN_WINDOW_SECONDS,
     STABLE_PAGE_SECONDS,
 )
-from cfa.detectors.counters.views import seen_late
+from cfa.detectors.counters.views import slow_to_detect_tables
 from cfa.detectors.rules import no_canaries
-from cfa.detectors.store.context import Scene
-from cfa.detectors.store.scan import Explanation, Scan
+from cfa.detectors.store.context import EvaluationContext
+from cfa.detectors.store.scan import Explanation, ScopeScan
 from cfa.detectors.store.server_view import REMEMBERED_SECONDS
 from cfa.engine import snapshots
 from cfa.engine.evaluator_state import EvaluatorState
 from cfa.engine.views import availability_view, targets_view
-from cfa.incidents.actions import RESOLVED, Action, Recorded, Refusal, refusal
+from cfa.incidents.actions import RESOLVED, ActionRejection, OperatorAction, RecordedAction, validate_action
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.lifecycle import Detection, Signal
+from cfa.incidents.lifecycle import AlarmSignal, Detection
 from cfa.incidents.removal import NO_LONGER_WATCHED, is_removed
-from cfa.statistics.burn_rate import severities
-from cfa.statistics.evidence import lent
+from cfa.statistics.burn_rate import burn_rate_severities
+from cfa.statistics.evidence import shared_threshold
 from fivenines_core.wire.feed_time import feed_time
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
 
 
-class Judgement(EvaluatorState):
+class Evaluator(EvaluatorState):
     """The state machine that updates the statistics, runs all detectors and triages their incidents."""
 
     def step(self, entry: FeedEntry) -> list[IncidentEvent]:
@@ -53,31 +53,36 @@ class Judgement(EvaluatorState):
             self.canary_at += at - self.at  # nothing at all arrived: a clock was set forward, or the collector was away
         self.at = at
         self.intake.advance(self.at)
-        self.servers.forget(self.at)
+        self.servers.prune(self.at)
         early_events = [
-            *self._miss(self.at),
-            *(event for detector in self.counted for event in detector.evaluate(self.at)),
+            *self._detect_missing_canaries(self.at),
+            *(event for detector in self.counter_detectors for event in detector.evaluate(self.at)),
         ]
-        if entry.host not in self.witnesses.recused:
-            for detector in self.counted:
-                detector.take(entry)
+        if entry.host not in self.observers.untrusted:
+            for detector in self.counter_detectors:
+                detector.ingest(entry)
         if entry.vantage is Vantage.CANARY:
-            self._hear(entry)
-            self.refused_canaries.take(entry)
-            self.expiring_certificates.take(entry)
-            if entry.host not in self.witnesses.recused:
-                self.stale_replicas.take(entry)
+            self._ingest_canary_entry(entry)
+            self.refused_canaries.ingest(entry)
+            self.expiring_certificates.ingest(entry)
+            if entry.host not in self.observers.untrusted:
+                self.stale_replicas.ingest(entry)
         elif entry.vantage is Vantage.SERVER:
-            self.servers.take(entry)
-            self.joins.take(entry)
-            self.stalled_archive.take(entry)
-        if entry.host not in self.witnesses.recused:
+            self.servers.ingest(entry)
+            self.joins.ingest(entry)
+            self.stalled_archive.ingest(entry)
+        if entry.host not in self.observers.untrusted:
             self.intake.exclude(entry.excluded)
-            self.versions.take(entry, self.at)
-        events = [*self._miss(self.at), *self._look(self.at), *self._evaluate(), *self._detect()]
-        return self.triage.tell([*early_events, *events, *self._end_removed()], self.at)
+            self.versions.ingest(entry, self.at)
+        events = [
+            *self._detect_missing_canaries(self.at),
+            *self._update_blindness(self.at),
+            *self._evaluate(),
+            *self._run_simple_detectors(),
+        ]
+        return self.triage.process_events([*early_events, *events, *self._resolve_removed()], self.at)
 
-    def _end_removed(self) -> list[IncidentEvent]:
+    def _resolve_removed(self) -> list[IncidentEvent]:
         removed = self.config.removed
         open_incidents = [
             triaged.incident
@@ -87,7 +92,7 @@ class Judgement(EvaluatorState):
         gone = [
             incident.id
             for incident in open_incidents
-            if is_removed(incident, self._place(incident.scope), removed, self.at)
+            if is_removed(incident, self._widen_scope(incident.scope), removed, self.at)
         ]
         return [event for identity in gone for event in self._resolve(identity, NO_LONGER_WATCHED)]
 
@@ -100,38 +105,40 @@ class Judgement(EvaluatorState):
     def tick(self, at: float) -> list[IncidentEvent]:
         """Advance to ``at`` without an entry. Stale data is INSUFFICIENT_DATA, which is never an incident by itself."""
         at = max(at, self.at)
-        return self.triage.tell([*self._miss(at, no_canaries.NOTICED_SECONDS), *self._look(at)], at)
+        return self.triage.process_events(
+            [*self._detect_missing_canaries(at, no_canaries.TIMER_GRACE_SECONDS), *self._update_blindness(at)], at
+        )
 
-    def refuses(self, action: Action, at: float) -> Refusal | None:
+    def check_action(self, action: OperatorAction, at: float) -> ActionRejection | None:
         """Return the reason why an action cannot be applied now, or None if it can."""
         known = {incident.id: incident for incident in self.incidents()}
-        return refusal(action, max(at, self.at), known, self.triage.mutes)
+        return validate_action(action, max(at, self.at), known, self.triage.mutes)
 
-    def act(self, recorded: Recorded) -> list[IncidentEvent]:
+    def act(self, recorded: RecordedAction) -> list[IncidentEvent]:
         """Apply an operator's action between two entries and return the resulting events."""
         self.at = max(self.at, recorded.at)
         self.triage.applied = recorded.number
         action = recorded.action
         closed: list[IncidentEvent] = []
         if action.kind == "resolve":
-            self.triage.sign(action, self.at)
+            self.triage.record_manual_close(action, self.at)
             closed = self._resolve(action.subject)
-        return [*self.triage.take(action, self.at), *self.triage.tell(closed, self.at)]
+        return [*self.triage.apply_action(action, self.at), *self.triage.process_events(closed, self.at)]
 
     def _resolve(self, incident_id: str, reason: str = RESOLVED) -> list[IncidentEvent]:
         """Close an incident because an operator resolved it or its subject was removed from the configuration."""
-        events = self.canaries.resolve(incident_id, self._scene(), reason)
+        events = self.canaries.resolve(incident_id, self._build_context(), reason)
         if events:
-            self._settle()
+            self._reset_after_close()
         for key in [key for key, incident in self.others.open.items() if incident.id == incident_id]:
-            events += self.others.take(Detection(Signal.CLEAR, reason, self.at, key=key))
+            events += self.others.apply(Detection(AlarmSignal.CLEAR, reason, self.at, key=key))
             for detector in self.detectors:
                 if detector.key == key:
-                    detector.resolved()
+                    detector.mark_resolved()
         return events + [
             event
-            for detector in self.counted
-            for event in detector.incidents.resolve(incident_id, detector.fleet, reason)
+            for detector in self.counter_detectors
+            for event in detector.incidents.resolve(incident_id, detector.counter_set, reason)
         ]
 
     def incidents(self) -> list[Incident]:
@@ -142,14 +149,14 @@ class Judgement(EvaluatorState):
         incidents += [
             *self.others.open.values(),
             *self.others.closed,
-            *(incident for detector in self.counted for incident in detector.incidents.told),
+            *(incident for detector in self.counter_detectors for incident in detector.incidents.all_incidents),
         ]
         return sorted(map(self.triage.view, incidents), key=lambda i: (i.opened_at, i.id), reverse=True)
 
-    def status(self, at: float, most: int | None = None) -> dict[str, object]:
+    def status(self, at: float, limit: int | None = None) -> dict[str, object]:
         """Return the body of ``GET /v1/status`` (``docs/reference/api.md``), with up to ``limit`` scopes per kind."""
         cells = self.intake.matrix.view(max(at, self.at), self.intake.objective.allowed())
-        answered, expected = self.intake.matrix.answered, self.config.matrix_cells
+        answered, expected = self.intake.matrix.responding_cells, self.config.matrix_cells
         return {
             "at": at,
             "region": self.config.region,
@@ -159,12 +166,12 @@ class Judgement(EvaluatorState):
             "cells_expected": expected or len(self.intake.matrix.cells),
             **self.overview(at),
             "matrix": [cell for cell in cells if f"endpoint={cell['endpoint']}" not in self.config.removed],
-            "availability": self.availability(at, most),
-            "seen_late": seen_late(self.counters.fleet),
-            "recused": self.witnesses.view(),
+            "availability": self.availability(at, limit),
+            "seen_late": slow_to_detect_tables(self.counters.counter_set),
+            "recused": self.observers.view(),
             "incidents_open": sum(incident.state == "open" for incident in self.incidents()),
             "false_pages_per_year": self.config.false_pages_per_year,
-            "mutes": [asdict(mute) for mute in self.triage.in_force(max(at, self.at))],
+            "mutes": [asdict(mute) for mute in self.triage.active_mutes(max(at, self.at))],
         }
 
     def overview(self, at: float) -> dict[str, object]:
@@ -174,10 +181,10 @@ class Judgement(EvaluatorState):
         state = "INSUFFICIENT_DATA" if blind else "ALARM" if self.canaries.open else "OK"
         return {"data_age_seconds": age, "state": state, "targets": targets_view(self.servers)}
 
-    def availability(self, at: float, most: int | None = None) -> list[dict[str, object]]:
+    def availability(self, at: float, limit: int | None = None) -> list[dict[str, object]]:
         """Return the ``availability`` section of the status: the windows of every observed scope and side at ``at``."""
         self.intake.windows.advance(max(at, self.at))
-        return availability_view(self.intake, max(at, self.at), most)
+        return availability_view(self.intake, max(at, self.at), limit)
 
     def snapshot(self) -> bytes:
         """Serialise everything that :meth:`restore` needs as versioned msgpack."""
@@ -190,13 +197,13 @@ class Judgement(EvaluatorState):
         snapshots.load(evaluator, data)
         return evaluator
 
-    def _hear(self, entry: FeedEntry) -> None:
+    def _ingest_canary_entry(self, entry: FeedEntry) -> None:
         """Ingest a canary's entry: its health reports first, then its results."""
-        self.witnesses.hear(entry.host, entry.zone, self.at)
+        self.observers.record_report(entry.host, entry.zone, self.at)
         for health in entry.health:
-            if self.witnesses.health(health, self.at):
-                self._disbelieve(health.host)
-        self.intake.take(entry, believed=entry.host not in self.witnesses.recused)
+            if self.observers.apply_self_check(health, self.at):
+                self._retract_host(health.host)
+        self.intake.ingest(entry, trusted=entry.host not in self.observers.untrusted)
         if entry.readings or entry.unobserved or entry.health:
             self.canary_at = self.at
         failed = self.intake.last_bad_at
@@ -205,43 +212,43 @@ class Judgement(EvaluatorState):
                 self.episode_at = min((f.at for r in entry.readings for f in r.failures), default=failed)
             self.failed_at = failed
 
-    def _disbelieve(self, host: str) -> None:
+    def _retract_host(self, host: str) -> None:
         """Retract a host's results of the last minute from all statistics and open alerts."""
         rows = self.intake.attempts.rows()
         recent = rows.compress(rows["received"] >= self.at - SCAN_WINDOW_SECONDS)
-        node = self.intake.cube.node(("observer", (host,)))
+        node = self.intake.cube.node_index(("observer", (host,)))
         if node >= 0 and len(recent):
             # Results from before the host was last readmitted were either retracted then or never counted.
-            counted = recent["received"] > self.witnesses.returned_at.get(host, 0.0)
-            self.intake.retract(recent.compress(counted & self.intake.cube.covered(node, recent["place"])))
-        self.intake.weigh_anew(self.witnesses.believed(self.intake.cube, recent))
+            counted = recent["received"] > self.observers.returned_at.get(host, 0.0)
+            self.intake.retract(recent.compress(counted & self.intake.cube.node_mask(node, recent["place"])))
+        self.intake.rebuild_evidence(self.observers.trusted_rows(self.intake.cube, recent))
         self.versions.retract(host, self.at - SCAN_WINDOW_SECONDS)
         self.canaries.forget_candidates()
-        self.canaries.recount(self._scene())
+        self.canaries.recount(self._build_context())
 
-    def _scene(self) -> Scene:
+    def _build_context(self) -> EvaluationContext:
         intake = self.intake
-        rows = self.witnesses.believed(intake.cube, intake.attempts.rows())
+        rows = self.observers.trusted_rows(intake.cube, intake.attempts.rows())
         episode = self.episode_at if self.episode_at is not None else self.at
-        return Scene(
+        return EvaluationContext(
             at=self.at,
             since=max(self.at - SCAN_WINDOW_SECONDS, episode - SCAN_LEAD_SECONDS),
             region=self.config.region,
             cube=intake.cube,
             rows=rows,
-            failures=[f for f in intake.attempts.failures if self.witnesses.believes(f.host, f.received)],
+            failures=[f for f in intake.attempts.failures if self.observers.is_trusted(f.host, f.received)],
             log_evidence=intake.evidence.log_evidence(),
-            change=intake.evidence.change,
+            change=intake.evidence.change_point,
             failing_since=intake.windows.failing_since,
-            log_threshold=lent(self.intake.evidence.log_evidence(), self._threshold()),
+            log_threshold=shared_threshold(self.intake.evidence.log_evidence(), self._threshold()),
             alone_log_threshold=self._threshold(),
-            burning=self._burning(),
+            burning=self._burn_severities(),
             updates_per_year=intake.evidence.updates_per_year(),
             allowed=intake.allowed,
             allowed_by_default=intake.objective.allowed(),
             servers=self.servers,
             joins=self.joins,
-            recused=tuple(sorted(self.witnesses.recused)),
+            recused=tuple(sorted(self.observers.untrusted)),
             silent=self._silent_zones(),
             blamed=tuple(
                 alert.node
@@ -250,10 +257,10 @@ class Judgement(EvaluatorState):
             ),
         )
 
-    def _burning(self) -> NDArray[np.int8] | None:
+    def _burn_severities(self) -> NDArray[np.int8] | None:
         """Return the severity of the burn-rate rules that each node meets, or None without rules or nodes."""
         rules, allowed = self.config.burn_rates, np.array(self.intake.allowed_by_node)
-        return severities(self.intake.windows, allowed, rules) if rules and len(allowed) else None
+        return burn_rate_severities(self.intake.windows, allowed, rules) if rules and len(allowed) else None
 
     def _threshold(self) -> float:
         return self.intake.evidence.log_threshold(self.config.false_pages_each)
@@ -261,69 +268,69 @@ class Judgement(EvaluatorState):
     def _silent_zones(self) -> tuple[str, ...]:
         """Return the zones in which all canaries have stopped reporting."""
         last_report_at: dict[str, float] = {}
-        for host, zone in self.witnesses.zones.items():
-            last_report_at[zone] = max(last_report_at.get(zone, 0.0), self.witnesses.heard_at[host])
+        for host, zone in self.observers.zones.items():
+            last_report_at[zone] = max(last_report_at.get(zone, 0.0), self.observers.last_seen_at[host])
         return tuple(sorted(zone for zone, at in last_report_at.items() if at < self.at - BLIND_SECONDS / 3))
 
-    def _miss(self, at: float, patience: float = 0.0) -> list[IncidentEvent]:
+    def _detect_missing_canaries(self, at: float, grace_seconds: float = 0.0) -> list[IncidentEvent]:
         """Open or close the single incident that reports that no canary is sending results."""
         since = self.canary_at
-        if since is None or (at - since <= BLIND_SECONDS + patience and no_canaries.KEY not in self.others.open):
+        if since is None or (at - since <= BLIND_SECONDS + grace_seconds and no_canaries.KEY not in self.others.open):
             return []
         region = self.config.region
-        servers = self.servers.about({"region": region}, since, 0)
-        return self.others.take(no_canaries.silence(region, at, since, servers))
+        servers = self.servers.assess({"region": region}, since, 0)
+        return self.others.apply(no_canaries.detect_silence(region, at, since, servers))
 
-    def _look(self, at: float) -> list[IncidentEvent]:
+    def _update_blindness(self, at: float) -> list[IncidentEvent]:
         """Track whether any canary is reporting, and update the open incidents once when that changes."""
         blind = self.canary_at is None or at - self.canary_at > BLIND_SECONDS
         if blind == self.is_blind or self.canary_at is None:
             return []
         self.is_blind = blind
         self.at = max(self.at, at)
-        return self.canaries.blind(self._scene(), blind=blind) if self.canaries.open else []
+        return self.canaries.set_blind(self._build_context(), set_blind=blind) if self.canaries.open else []
 
     def _needs_evaluation(self) -> bool:
         if self.is_blind or self.at - self.evaluated_at < EVALUATION_SECONDS:
             return False
-        if self.canaries.open or any(not r.itself for r in self.witnesses.recused.values()):
+        if self.canaries.open or any(not r.itself for r in self.observers.untrusted.values()):
             return True
         if self.failed_at is None or self.at - self.failed_at > SCAN_WINDOW_SECONDS:
             return False
         log_evidence = self.intake.evidence.log_evidence()
-        evident = bool((log_evidence >= lent(log_evidence, self._threshold())).any())
+        evident = bool((log_evidence >= shared_threshold(log_evidence, self._threshold())).any())
         return evident or self.intake.attempts.failed_sequence > self.looked_at_sequence
 
     def _evaluate(self) -> list[IncidentEvent]:
         if not self._needs_evaluation():
             return []
         self.evaluated_at, self.looked_at_sequence = self.at, self.intake.attempts.failed_sequence
-        self.witnesses.readmit(self.intake.cube, self.intake.attempts.rows(), self.at)
-        context = self._scene()
+        self.observers.readmit(self.intake.cube, self.intake.attempts.rows(), self.at)
+        context = self._build_context()
         scan, explanations = self._explain(context)
-        self.canaries.observe(explanations, context)
-        if self._recuse_lone(explanations, context):
-            context = self._scene()
+        self.canaries.track_candidates(explanations, context)
+        if self._distrust_lone_observers(explanations, context):
+            context = self._build_context()
             scan, explanations = self._explain(context)
-            self.canaries.observe(explanations, context)
+            self.canaries.track_candidates(explanations, context)
         events = self.canaries.evaluate(explanations, scan, context)
         if any(event.event == "closed" for event in events):
-            self._settle()
+            self._reset_after_close()
         return events
 
-    def _detect(self) -> list[IncidentEvent]:
+    def _run_simple_detectors(self) -> list[IncidentEvent]:
         """Evaluate the simple detectors (archive, refused canaries, certificates, replicas) and return their events."""
         events: list[IncidentEvent] = []
         for detector in self.detectors:
             detection = detector.evaluate(self.at, self.others.open.get(detector.key))
-            events += self.others.take(detection) if detection else []
+            events += self.others.apply(detection) if detection else []
         return events
 
-    def _explain(self, context: Scene) -> tuple[Scan | None, tuple[Explanation, ...]]:
-        scan = context.scan(self.canaries.explained(context), self.canaries.favoured)
+    def _explain(self, context: EvaluationContext) -> tuple[ScopeScan | None, tuple[Explanation, ...]]:
+        scan = context.build_scan(self.canaries.closed_alert_mask(context), self.canaries.favoured)
         return scan, () if scan is None else scan.explain()
 
-    def _recuse_lone(self, explanations: tuple[Explanation, ...], context: Scene) -> bool:
+    def _distrust_lone_observers(self, explanations: tuple[Explanation, ...], context: EvaluationContext) -> bool:
         """Distrust each host that alone sees failures while a peer finds the same targets healthy.
 
         Return whether any host was distrusted.
@@ -334,21 +341,21 @@ class Judgement(EvaluatorState):
                 explanation.node, self.at, STABLE_PAGE_SECONDS
             )
             since = context.rows.compress(context.rows["at"] >= context.since)
-            if stable and self.witnesses.contradicted(self.intake.cube, since, explanation):
+            if stable and self.observers.is_contradicted(self.intake.cube, since, explanation):
                 host = self.intake.cube.nodes[explanation.node][1][0]
-                self.witnesses.recuse(host, self.at)
-                self._disbelieve(host)
+                self.observers.mark_untrusted(host, self.at)
+                self._retract_host(host)
                 distrusted = True
         return distrusted
 
-    def _settle(self) -> None:
+    def _reset_after_close(self) -> None:
         """Reset the evidence after an incident has closed, and end the failure episode if none is left open."""
         keep = np.zeros(self.intake.evidence.size, np.bool_)
         keep[[alert.node for alert in self.canaries.open]] = True
         self.intake.evidence.reset(keep)
         if not self.canaries.open:
-            rows = self._scene().rows
-            reported_until = max((alert.told_until for alert in self.canaries.closed), default=0.0)
+            rows = self._build_context().rows
+            reported_until = max((alert.covers_until for alert in self.canaries.closed), default=0.0)
             later = rows["at"][(rows["bad"] > 0) & (rows["at"] > reported_until)]
             self.episode_at = float(later.min()) if len(later) else None  # earlier failures are already reported
             self.failed_at = self.intake.last_bad_at

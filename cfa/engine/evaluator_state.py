@@ -8,26 +8,26 @@ from collections.abc import Mapping
 
 from cfa.config import CfaConfig
 from cfa.config.policy import (
-    CALM,
-    SPENT,
-    Gates,
+    NORMAL_THRESHOLDS,
+    REDUCED_REDUNDANCY_THRESHOLDS,
+    PageThresholds,
 )
 from cfa.deployments.gate.history import VersionHistory
-from cfa.detectors.counters.counters import Counters
-from cfa.detectors.counters.slow import SlowAnswers
-from cfa.detectors.rules.archive import StalledArchive
-from cfa.detectors.rules.expiring_certificates import ExpiringCertificates
-from cfa.detectors.rules.refused_canaries import RefusedCanaries
-from cfa.detectors.rules.stale_replicas import StaleReplicas
+from cfa.detectors.counters.request_failures import RequestFailureDetector
+from cfa.detectors.counters.slow import SlowResponseDetector
+from cfa.detectors.rules.archive import StalledArchiveDetector
+from cfa.detectors.rules.expiring_certificates import CertificateExpiryDetector
+from cfa.detectors.rules.refused_canaries import RejectedCanariesDetector
+from cfa.detectors.rules.stale_replicas import StaleReplicaDetector
 from cfa.detectors.store.detector import CanaryDetector
-from cfa.detectors.store.joins import Joins
-from cfa.detectors.store.observers import Witnesses
+from cfa.detectors.store.observers import ObserverTrust
+from cfa.detectors.store.request_outcomes import RequestOutcomes
 from cfa.detectors.store.server_view import ServersView
 from cfa.incidents.incident import Incident
 from cfa.incidents.open_incidents import OpenIncidents
-from cfa.incidents.silence import widened
+from cfa.incidents.silence import expand_scope
 from cfa.incidents.triage import Triage
-from cfa.statistics.intake import Intake
+from cfa.statistics.intake import CanaryStatistics
 from fivenines_core.wire.series import service_of
 
 
@@ -36,26 +36,28 @@ class EvaluatorState:
 
     def __init__(self, config: CfaConfig) -> None:
         self.config = config
-        self.intake = Intake(config)
-        self.witnesses = Witnesses()
+        self.intake = CanaryStatistics(config)
+        self.observers = ObserverTrust()
         self.servers = ServersView()
-        self.joins = Joins()
+        self.joins = RequestOutcomes()
         self.versions = VersionHistory()
-        self.canaries = CanaryDetector(self._gates)
+        self.canaries = CanaryDetector(self._gates_for)
         self._zones: dict[str, str] = {}
         self._services: dict[str, str | None] = {}
         """The service that each check or address belongs to; None if it belongs to several or to none."""
         self._paths_known = 0
         settings = (config.region, self.intake.objective, config.false_pages_each, config.table_groups)
-        self.triage = Triage(self._place, self._explained)
-        self.counters = Counters(settings, self.triage, config.endpoint_via)
+        self.triage = Triage(self._widen_scope, self._counter_causes)
+        self.counters = RequestFailureDetector(settings, self.triage, config.endpoint_via)
         slow = config.objectives.slow
-        self.slow = SlowAnswers(config.region, slow, config.false_pages_each, self.triage) if slow else None
-        self.counted: tuple[Counters, ...] = (self.counters, self.slow) if self.slow else (self.counters,)
-        self.stalled_archive = StalledArchive(config.region, config.durability)
-        self.refused_canaries = RefusedCanaries(config.region)
-        self.expiring_certificates = ExpiringCertificates(config.region)
-        self.stale_replicas = StaleReplicas(config.region)
+        self.slow = SlowResponseDetector(config.region, slow, config.false_pages_each, self.triage) if slow else None
+        self.counter_detectors: tuple[RequestFailureDetector, ...] = (
+            (self.counters, self.slow) if self.slow else (self.counters,)
+        )
+        self.stalled_archive = StalledArchiveDetector(config.region, config.durability)
+        self.refused_canaries = RejectedCanariesDetector(config.region)
+        self.expiring_certificates = CertificateExpiryDetector(config.region)
+        self.stale_replicas = StaleReplicaDetector(config.region)
         self.detectors = (self.stalled_archive, self.refused_canaries, self.expiring_certificates, self.stale_replicas)
         """The simple detectors, in the order in which they are evaluated."""
         self.others = OpenIncidents()
@@ -68,13 +70,13 @@ class EvaluatorState:
         self.is_blind = False
         self.looked_at_sequence = 0
 
-    def _gates(self, scope: Mapping[str, str]) -> Gates:
-        return SPENT if self.triage.redundancy_spent(scope, self.at) else CALM
+    def _gates_for(self, scope: Mapping[str, str]) -> PageThresholds:
+        return REDUCED_REDUNDANCY_THRESHOLDS if self.triage.is_redundancy_reduced(scope, self.at) else NORMAL_THRESHOLDS
 
-    def _explained(self, incident: Incident, at: float) -> list[str]:
-        return [cause for detector in self.counted for cause in detector.explained(incident, at)]
+    def _counter_causes(self, incident: Incident, at: float) -> list[str]:
+        return [cause for detector in self.counter_detectors for cause in detector.explaining_ids(incident, at)]
 
-    def _place(self, scope: Mapping[str, str]) -> Mapping[str, str]:
+    def _widen_scope(self, scope: Mapping[str, str]) -> Mapping[str, str]:
         """Add to a scope the zone of its component and the service of its check or address, where they are known."""
         for path in self.intake.cube.paths[self._paths_known :]:
             for name, zone in (
@@ -90,6 +92,6 @@ class EvaluatorState:
                     self._services[name] = None
         self._paths_known = len(self.intake.cube.paths)
         zones = {name: state.zone for name, state in self.servers.targets.items()} | self._zones
-        return widened(
+        return expand_scope(
             scope, self.config.region, zones, {name: owner for name, owner in self._services.items() if owner}
         )

@@ -8,64 +8,66 @@ import asyncio
 from collections import deque
 from collections.abc import Iterable
 
-from cfa.engine.evaluator import Judgement
-from cfa.incidents.actions import Action, Recorded, Refusal
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.actions import ActionRejection, OperatorAction, RecordedAction
 from cfa.incidents.incident import IncidentEvent
 
-WAITING_MOST = 64
+MAX_QUEUED = 64
 
-Answer = Recorded | Refusal
+ActionResult = RecordedAction | ActionRejection
 
 
-class Actions:
+class ActionQueue:
     """New actions waiting to be applied, and stored ones waiting to be replayed. ``queued`` wakes the engine's loop."""
 
-    def __init__(self, evaluator: Judgement) -> None:
-        self._judge = evaluator
-        self._script: deque[Recorded] = deque()
-        self._waiting: list[tuple[Action, asyncio.Future[Answer]]] = []
-        self._made: list[Recorded] = []
-        self.asked = asyncio.Event()
+    def __init__(self, evaluator: Evaluator) -> None:
+        self._evaluator = evaluator
+        self._to_replay: deque[RecordedAction] = deque()
+        self._waiting: list[tuple[OperatorAction, asyncio.Future[ActionResult]]] = []
+        self._uncommitted: list[RecordedAction] = []
+        self.queued = asyncio.Event()
 
-    def follow(self, known: Iterable[Recorded]) -> None:
+    def load_for_replay(self, stored: Iterable[RecordedAction]) -> None:
         """Load the stored actions that the evaluator's snapshot does not include."""
-        self._script = deque(sorted(known, key=lambda recorded: recorded.number))
+        self._to_replay = deque(sorted(stored, key=lambda recorded: recorded.number))
 
     def replay(self, before: int) -> list[IncidentEvent]:
         """Replay the actions that precede entry ``before``. Their events were already notified under the same ids."""
         events: list[IncidentEvent] = []
-        while self._script and self._script[0].after < before:
-            events += self._judge.act(self._script.popleft())
+        while self._to_replay and self._to_replay[0].after < before:
+            events += self._evaluator.act(self._to_replay.popleft())
         return events
 
-    async def ask(self, action: Action) -> Answer:
+    async def submit(self, action: OperatorAction) -> ActionResult:
         """Queue an action and return its result once it is durable or rejected."""
-        if len(self._waiting) >= WAITING_MOST:
-            return Refusal("too_many", f"{WAITING_MOST} actions wait already; try again in a second")
-        future: asyncio.Future[Answer] = asyncio.get_running_loop().create_future()
+        if len(self._waiting) >= MAX_QUEUED:
+            return ActionRejection("too_many", f"{MAX_QUEUED} actions wait already; try again in a second")
+        future: asyncio.Future[ActionResult] = asyncio.get_running_loop().create_future()
         self._waiting.append((action, future))
-        self.asked.set()
+        self.queued.set()
         return await future
 
-    def take_asked(self) -> list[tuple[Action, asyncio.Future[Answer]]]:
+    def drain(self) -> list[tuple[OperatorAction, asyncio.Future[ActionResult]]]:
         """Empty the queue and return the actions whose callers still wait. The loop must complete each future."""
-        self.asked.clear()
+        self.queued.clear()
         waiting, self._waiting = self._waiting, []
         return [(action, future) for action, future in waiting if not future.done()]
 
-    def refusal(self, action: Action, at: float) -> Refusal | None:
+    def check(self, action: OperatorAction, at: float) -> ActionRejection | None:
         """Return the reason why an action cannot be applied now, or None if it can."""
-        if self._script:
-            return Refusal("catching_up", "the alarm engine has just started and is catching up; try again in a moment")
-        return self._judge.refuses(action, at)
+        if self._to_replay:
+            return ActionRejection(
+                "catching_up", "the alarm engine has just started and is catching up; try again in a moment"
+            )
+        return self._evaluator.check_action(action, at)
 
-    def do(self, action: Action, *, after: int, at: float) -> tuple[Recorded, list[IncidentEvent]]:
-        """Apply a new action after the entry ``after``. The caller must commit it through :meth:`made`."""
-        recorded = Recorded(number=self._judge.triage.applied + 1, after=after, at=at, action=action)
-        self._made.append(recorded)
-        return recorded, self._judge.act(recorded)
+    def apply(self, action: OperatorAction, *, after: int, at: float) -> tuple[RecordedAction, list[IncidentEvent]]:
+        """Apply a new action after the entry ``after``. The caller must commit it through :meth:`pop_uncommitted`."""
+        recorded = RecordedAction(number=self._evaluator.triage.applied + 1, after=after, at=at, action=action)
+        self._uncommitted.append(recorded)
+        return recorded, self._evaluator.act(recorded)
 
-    def made(self) -> tuple[Recorded, ...]:
+    def pop_uncommitted(self) -> tuple[RecordedAction, ...]:
         """Return the actions applied since the last call, to be stored with the next commit."""
-        actions, self._made = tuple(self._made), []
+        actions, self._uncommitted = tuple(self._uncommitted), []
         return actions

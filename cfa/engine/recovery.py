@@ -7,7 +7,7 @@ combination of zone, endpoint, operation and connection that canaries probe.
 from collections.abc import Collection, Iterable
 
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.lifecycle import ended
+from cfa.incidents.lifecycle import close_incident
 from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry
 
@@ -17,7 +17,7 @@ Cell = tuple[str, str, str, str]
 STATE_LOST = "judgement_state_lost"
 
 
-def answered_cells(entry: FeedEntry, seldom: Collection[str] = ()) -> set[Cell]:
+def responding_cells(entry: FeedEntry, rare_operations: Collection[str] = ()) -> set[Cell]:
     """Return the cells in which a canary got a response. A throttle counts; a refused connection does not.
 
     Leaves out ``rare_operations``, which are probed too rarely to wait for, and attempts that confirm another host's
@@ -29,12 +29,12 @@ def answered_cells(entry: FeedEntry, seldom: Collection[str] = ()) -> set[Cell]:
         (reading.series.zone, reading.series.endpoint, reading.series.operation.value, reading.series.connection.value)
         for reading in entry.readings
         if reading.series.endpoint is not None and reading.series.connection is not None
-        if reading.series.level is Level.ATTEMPT and reading.series.operation.value not in seldom
+        if reading.series.level is Level.ATTEMPT and reading.series.operation.value not in rare_operations
         if any(n and (outcome is Outcome.SUCCESS or outcome.is_excluded) for outcome, n in reading.counts.items())
     }
 
 
-def orphans(stored: Iterable[Incident], known: Iterable[Incident], at: float) -> list[IncidentEvent]:
+def close_orphans(stored: Iterable[Incident], known: Iterable[Incident], at: float) -> list[IncidentEvent]:
     """Return a closing event for every stored open incident that the evaluator does not know.
 
     Anyone who was paged is notified that it is over. Incidents about the alarm engine itself are skipped, because the
@@ -42,7 +42,7 @@ def orphans(stored: Iterable[Incident], known: Iterable[Incident], at: float) ->
     """
     known_ids = {incident.id for incident in known}
     return [
-        ended(incident, at, STATE_LOST)
+        close_incident(incident, at, STATE_LOST)
         for incident in stored
-        if incident.state == "open" and incident.id not in known_ids and not incident.is_our_own
+        if incident.state == "open" and incident.id not in known_ids and not incident.is_internal
     ]

@@ -10,19 +10,19 @@ import msgspec
 
 from cfa.detectors.counters.policy import TICK_SECONDS
 from cfa.detectors.rules import archive, no_canaries
-from cfa.detectors.store.alert import Case
-from cfa.detectors.store.candidates import Candidate
-from cfa.detectors.store.observers import Recused
+from cfa.detectors.store.alert import ProbeAlert
+from cfa.detectors.store.candidates import CandidateScope
+from cfa.detectors.store.observers import UntrustedHost
 from cfa.engine.evaluator_state import EvaluatorState
-from cfa.statistics.cube import Path
-from cfa.statistics.set_back import earlier
+from cfa.statistics.cube import AttemptPath
+from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import service_of
 
 VERSION = 10
-BEFORE = (5, 6, 7, 8, 9)
+OLDER_VERSIONS = (5, 6, 7, 8, 9)
 """Older snapshot versions that can still be read."""
-COUNTED = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
+LEGACY_COUNTER_DETECTORS = {"masked": ("", Vantage.SERVER), "uncovered": ("customers", Vantage.CUSTOMER)}
 """The counter detectors up to version 7, each with its incident key and the source of the counts it evaluated."""
 SCALARS = (
     "at",
@@ -35,83 +35,85 @@ SCALARS = (
 )
 
 
-def _parts(judgement: EvaluatorState) -> dict[str, Any]:
+def _components(evaluator: EvaluatorState) -> dict[str, Any]:
     """Return the components that have their own ``state`` and ``load`` methods, by their key in a snapshot."""
     return {
-        **{name: getattr(judgement.intake, name) for name in ("windows", "matrix", "evidence", "attempts")},
-        **{name: getattr(judgement, name) for name in ("servers", "joins", "others", "versions")},
-        "durability": judgement.stalled_archive,
-        "refused": judgement.refused_canaries,
-        "expiring": judgement.expiring_certificates,
-        "stale": judgement.stale_replicas,
-        "desk": judgement.triage,
+        **{name: getattr(evaluator.intake, name) for name in ("windows", "matrix", "evidence", "attempts")},
+        **{name: getattr(evaluator, name) for name in ("servers", "joins", "others", "versions")},
+        "durability": evaluator.stalled_archive,
+        "refused": evaluator.refused_canaries,
+        "expiring": evaluator.expiring_certificates,
+        "stale": evaluator.stale_replicas,
+        "desk": evaluator.triage,
     }
 
 
-def dump(judgement: EvaluatorState) -> bytes:
+def dump(evaluator: EvaluatorState) -> bytes:
     """Serialise all state that can affect a later decision."""
-    intake, canaries, observers = judgement.intake, judgement.canaries, judgement.witnesses
+    intake, canaries, observers = evaluator.intake, evaluator.canaries, evaluator.observers
     return msgspec.msgpack.encode(
         {
             "version": VERSION,
-            "scalars": {name: getattr(judgement, name) for name in SCALARS},
+            "scalars": {name: getattr(evaluator, name) for name in SCALARS},
             "cube": intake.cube.state(),
-            **{name: component.state() for name, component in _parts(judgement).items()},
+            **{name: component.state() for name, component in _components(evaluator).items()},
             "last_bad_at": intake.last_bad_at,
             "open": canaries.open,
             "closed": canaries.closed,
             "candidates": list(canaries.candidates.items()),
-            "recused": list(observers.recused.values()),
+            "recused": list(observers.untrusted.values()),
             "zones": observers.zones,
-            "heard_at": observers.heard_at,
+            "heard_at": observers.last_seen_at,
             "returned_at": observers.returned_at,
-            "counters": judgement.counters.state(),
-            "slow": judgement.slow and judgement.slow.state(),
+            "counters": evaluator.counters.state(),
+            "slow": evaluator.slow and evaluator.slow.state(),
         }
     )
 
 
-def load(judgement: EvaluatorState, data: bytes) -> None:
+def load(evaluator: EvaluatorState, data: bytes) -> None:
     """Load a snapshot into a new evaluator. Raises ``ValueError`` on an unsupported version or damaged bytes."""
     try:
         state = msgspec.msgpack.decode(data)
         version = state.get("version") if isinstance(state, dict) else None
-        if version not in (VERSION, *BEFORE):
-            raise ValueError(f"a snapshot of version {VERSION} is needed, or of {' or '.join(map(str, BEFORE))}")
-        _load(judgement, _upgraded(state))
+        if version not in (VERSION, *OLDER_VERSIONS):
+            raise ValueError(
+                f"a snapshot of version {VERSION} is needed, or of {' or '.join(map(str, OLDER_VERSIONS))}"
+            )
+        _load_state(evaluator, _upgrade(state))
     except (msgspec.DecodeError, KeyError, TypeError) as error:
         raise ValueError(f"damaged snapshot: {error}") from error
 
 
-def set_back(judgement: EvaluatorState, seconds: int) -> None:
+def set_back(evaluator: EvaluatorState, seconds: int) -> None:
     """Shift every time in the evaluator's state back by ``seconds``."""
-    state = msgspec.msgpack.decode(dump(judgement))
+    state = msgspec.msgpack.decode(dump(evaluator))
     rings = {name: state.pop(name) for name in ("windows", "matrix")}
-    _load(judgement, earlier(state, seconds) | rings)
-    for detector in judgement.counted:
-        detector.fleet.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
-    judgement.intake.windows.set_back(seconds)
-    judgement.intake.matrix.set_back(seconds)
-    judgement.versions.set_back(seconds)
+    _load_state(evaluator, shift_timestamps(state, seconds) | rings)
+    for detector in evaluator.counter_detectors:
+        detector.counter_set.set_back(-(-seconds // TICK_SECONDS) * TICK_SECONDS)
+    evaluator.intake.windows.set_back(seconds)
+    evaluator.intake.matrix.set_back(seconds)
+    evaluator.versions.set_back(seconds)
 
 
-def _upgraded(state: dict[str, Any]) -> dict[str, Any]:
+def _upgrade(state: dict[str, Any]) -> dict[str, Any]:
     """Upgrade a snapshot to the current layout.
 
     Components that were added later start empty. Up to version 8 no mute repeats, which is the default anyway.
     """
     state = {"refused": {}, "expiring": {}, "stale": {}, "versions": {}} | state
-    state = state if state["version"] > 5 else _with_others(state)
-    return state if state["version"] > 6 else _with_services(state)
+    state = state if state["version"] > 5 else _upgrade_from_v5(state)
+    return state if state["version"] > 6 else _upgrade_from_v6(state)
 
 
-def _with_others(state: dict[str, Any]) -> dict[str, Any]:
+def _upgrade_from_v5(state: dict[str, Any]) -> dict[str, Any]:
     """Gather under ``others`` the incidents that version 5 keeps per detector: one open at most, and recent ones."""
     keys = {
-        "masked": COUNTED["masked"][0],
+        "masked": LEGACY_COUNTER_DETECTORS["masked"][0],
         "durability": archive.KEY,
         "blindness": no_canaries.KEY,
-        "uncovered": COUNTED["uncovered"][0],
+        "uncovered": LEGACY_COUNTER_DETECTORS["uncovered"][0],
     }
     open_by_key = {key: state[name]["incident"] for name, key in keys.items()}
     closed = [incident for name in keys for incident in state[name]["closed"]]
@@ -123,13 +125,13 @@ def _with_others(state: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-def _with_services(state: dict[str, Any]) -> dict[str, Any]:
+def _upgrade_from_v6(state: dict[str, Any]) -> dict[str, Any]:
     """Rename to ``service`` the nodes, alerts and incidents of checks, which up to version 6 are stored as ``table``.
 
     Without this, their open incidents would page again.
     """
     tables: dict[str, set[str | None]] = {}
-    for path in (Path(*values) for values in state["cube"]["paths"]):
+    for path in (AttemptPath(*values) for values in state["cube"]["paths"]):
         tables.setdefault(path.table, set()).add(service_of(path.table, path.operation))
     services = {table for table, owners in tables.items() if owners == {table}}
     nodes = [
@@ -146,40 +148,40 @@ def _with_services(state: dict[str, Any]) -> dict[str, Any]:
     return state | {"cube": state["cube"] | {"nodes": nodes}}
 
 
-def _load(judgement: EvaluatorState, state: dict[str, Any]) -> None:
-    intake, canaries, observers = judgement.intake, judgement.canaries, judgement.witnesses
+def _load_state(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
+    intake, canaries, observers = evaluator.intake, evaluator.canaries, evaluator.observers
     for name in SCALARS:
-        setattr(judgement, name, state["scalars"][name])
+        setattr(evaluator, name, state["scalars"][name])
     intake.cube.load(state["cube"]["nodes"], state["cube"]["paths"])
-    for name, component in _parts(judgement).items():
+    for name, component in _components(evaluator).items():
         component.load(state[name])
     intake.last_bad_at = state["last_bad_at"]
     intake.reserve()
-    canaries.open = msgspec.convert(state["open"], list[Case], dec_hook=_counter)
-    canaries.closed = msgspec.convert(state["closed"], list[Case], dec_hook=_counter)
-    candidates = msgspec.convert(state["candidates"], list[tuple[int, Candidate]], dec_hook=_counter)
+    canaries.open = msgspec.convert(state["open"], list[ProbeAlert], dec_hook=_decode_counter)
+    canaries.closed = msgspec.convert(state["closed"], list[ProbeAlert], dec_hook=_decode_counter)
+    candidates = msgspec.convert(state["candidates"], list[tuple[int, CandidateScope]], dec_hook=_decode_counter)
     canaries.candidates = dict(candidates)
-    observers.recused = {r.host: r for r in msgspec.convert(state["recused"], list[Recused])}
-    observers.zones, observers.heard_at = state["zones"], state["heard_at"]
+    observers.untrusted = {r.host: r for r in msgspec.convert(state["recused"], list[UntrustedHost])}
+    observers.zones, observers.last_seen_at = state["zones"], state["heard_at"]
     observers.returned_at = state["returned_at"]
     if "counters" in state:
-        judgement.counters.load(state["counters"])
-        if judgement.slow and state["slow"]:
-            judgement.slow.load(state["slow"])
+        evaluator.counters.load(state["counters"])
+        if evaluator.slow and state["slow"]:
+            evaluator.slow.load(state["slow"])
     else:
-        _adopt(judgement, state)
+        _adopt_legacy_incidents(evaluator, state)
 
 
-def _adopt(judgement: EvaluatorState, state: dict[str, Any]) -> None:
+def _adopt_legacy_incidents(evaluator: EvaluatorState, state: dict[str, Any]) -> None:
     """Hand the open incidents of the two counter detectors of version 7 and earlier to the current detector."""
-    for name, (key, vantage) in COUNTED.items():
-        incident = judgement.others.open.pop(key, None)
+    for name, (key, vantage) in LEGACY_COUNTER_DETECTORS.items():
+        incident = evaluator.others.open.pop(key, None)
         if incident is not None:
             tables = [values[0] for family, values in state[name]["nodes"] if family == "table"]
-            judgement.counters.adopt(incident, vantage, tables)
+            evaluator.counters.adopt(incident, vantage, tables)
 
 
-def _counter(kind: type, value: Any) -> Any:
+def _decode_counter(kind: type, value: Any) -> Any:
     """Decode a ``Counter``, which msgpack stores as a plain dict."""
     if getattr(kind, "__origin__", kind) is Counter:
         return Counter(value)

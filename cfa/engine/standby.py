@@ -21,32 +21,32 @@ from prometheus_client.registry import Collector
 from yarl import URL
 
 from cfa.config import CfaConfig
-from cfa.delivery.heartbeat import Heartbeat
+from cfa.delivery.heartbeat import HeartbeatSender
 from cfa.delivery.metrics import ACTIVE
 from cfa.engine.background import BackgroundTasks
 from cfa.engine.standby_follower import Follower
 from cfa.engine.standby_lease import Lease
 from cfa.engine.state.database import StateStore
 from cfa.statistics.metric_families import counter, gauge
-from fivenines_core.io.access import Access, Token
+from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.listener import listening
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.io.validation_errors import without_secrets
 
 logger = logging.getLogger("cfa.pair.side")
 
-PATIENCE_LEASES = 3.0
+TAKEOVER_WAIT_LEASES = 3.0
 """Lease periods that an engine which has never reached its peer waits before it takes over."""
-WAIT_SECONDS_MOST = 10.0
-LOOK_SECONDS = 0.01
-LAG_SECONDS_MOST = 10.0
+MAX_WAIT_SECONDS = 10.0
+POLL_SECONDS = 0.01
+MAX_LAG_SECONDS = 10.0
 """A standby that lags by more than this stops sending its heartbeat."""
 
 
-class SideBySide(Collector):
+class PairMember(Collector):
     """One engine of an active/standby pair: tracks its role, runs the work of that role and exports metrics on it."""
 
-    def __init__(self, config: CfaConfig, store: StateStore, tls: ssl.SSLContext | None, access: Access) -> None:
+    def __init__(self, config: CfaConfig, store: StateStore, tls: ssl.SSLContext | None, access: AccessPolicy) -> None:
         assert config.pair is not None
         self._config, self._access = config, access
         self._pair = config.pair
@@ -61,28 +61,28 @@ class SideBySide(Collector):
             tls=tls,
         )
         self._follower: Follower | None = None
-        self.is_fit: Callable[[], bool] = lambda: True
+        self.is_healthy: Callable[[], bool] = lambda: True
         """Health check of the active engine. One that cannot page lets its lease expire."""
         self._background = BackgroundTasks()
-        self._leads = False
+        self._is_leader = False
         self.takeovers = 0
 
     @property
     def active(self) -> bool:
         """True while this engine leads. A freeze longer than the lease makes it False before the loop notices."""
-        return self._leads and self._lease.remaining() > 0
+        return self._is_leader and self._lease.remaining() > 0
 
     @property
     def lag_seconds(self) -> float | None:
         """Seconds since this standby was last in sync with its peer; None if it is not following."""
         return None if self._follower is None else self._follower.lag_seconds
 
-    def permit(self) -> float:
+    def lease_seconds_left(self) -> float:
         """Return the seconds for which this engine may still send notifications."""
         return self._lease.remaining()
 
     async def run(
-        self, work: Callable[["SideBySide"], Coroutine[Any, Any, None]], ready: asyncio.Event | None = None
+        self, work: Callable[["PairMember"], Coroutine[Any, Any, None]], ready: asyncio.Event | None = None
     ) -> None:
         """Alternate between standby and active until cancelled. ``work`` runs the engine while it is active."""
         try:
@@ -97,14 +97,14 @@ class SideBySide(Collector):
     async def _follow(self, ready: asyncio.Event | None) -> None:
         """Run as the standby until the lease is acquired."""
         self._follower = follower = Follower(self._pair, self._store)
-        heartbeat = self._heartbeat(follower)
+        heartbeat = self._build_heartbeat(follower)
         try:
-            async with listening(self._application(), self._config.host, self._config.port):
+            async with listening(self._build_standby_app(), self._config.host, self._config.port):
                 logger.info("%s follows %s", self._pair.name, self._pair.peer)
                 if ready is not None:
                     ready.set()
                 works = {"follower": follower.run} | ({} if heartbeat is None else {"heartbeat": heartbeat.run})
-                keep = self._background.keep
+                keep = self._background.supervise
                 tasks = [asyncio.create_task(keep(name, work), name=f"cfa-{name}") for name, work in works.items()]
                 try:
                     while not await self._may_lead(follower):
@@ -120,27 +120,27 @@ class SideBySide(Collector):
             self._follower = None
 
     async def _may_lead(self, follower: Follower) -> bool:
-        return follower.ready_to_lead(PATIENCE_LEASES * self._pair.lease_seconds) and await self._lease.ask()
+        return follower.ready_to_lead(TAKEOVER_WAIT_LEASES * self._pair.lease_seconds) and await self._lease.acquire()
 
-    async def _lead(self, work: Callable[["SideBySide"], Coroutine[Any, Any, None]]) -> None:
+    async def _lead(self, work: Callable[["PairMember"], Coroutine[Any, Any, None]]) -> None:
         """Run as the active engine until the lease is lost."""
-        await self._store.run(self._store.lead, self._lease.epoch)
-        self._leads = True
+        await self._store.run(self._store.become_primary, self._lease.epoch)
+        self._is_leader = True
         self.takeovers += 1
         logger.warning("%s is the active alarm engine, epoch %d", self._pair.name, self._lease.epoch)
         task = asyncio.create_task(work(self), name="cfa-judge")
         try:
             while not task.done() and self._lease.remaining() > 0:
                 await asyncio.wait({task}, timeout=self._lease.pause_seconds)
-                if self.is_fit():
-                    await self._lease.ask()
+                if self.is_healthy():
+                    await self._lease.acquire()
             if task.done():
                 await task
             logger.warning(
-                "%s is not the active alarm engine any more; %s is", self._pair.name, self._lease.other or "none"
+                "%s is not the active alarm engine any more; %s is", self._pair.name, self._lease.other_holder or "none"
             )
         finally:
-            self._leads, self.is_fit = False, lambda: True
+            self._is_leader, self.is_healthy = False, lambda: True
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
 
@@ -152,20 +152,20 @@ class SideBySide(Collector):
 
     async def changes(self, request: web.Request) -> web.Response:
         """Serve ``GET /v1/changes?after=SEQ&wait=SECONDS``, a long poll for database changes, to the peer only."""
-        Access(read=Token("cfa.pair.token_file", self._pair.token_file)).check(request)
+        AccessPolicy(read=Token("cfa.pair.token_file", self._pair.token_file)).check(request)
         try:
             after, wait = int(request.query["after"]), float(request.query.get("wait", "0"))
         except (KeyError, ValueError):
             return web.json_response({"error": "after is the number of a change, wait a number of seconds"}, status=400)
-        deadline = asyncio.get_running_loop().time() + min(max(0.0, wait), WAIT_SECONDS_MOST)
+        deadline = asyncio.get_running_loop().time() + min(max(0.0, wait), MAX_WAIT_SECONDS)
         while True:
-            writes = self._store.writes()
+            writes = self._store.write_count()
             changes = await self._store.run(self._store.changes, after, active=self.active)
             left = deadline - asyncio.get_running_loop().time()
             if changes.rows or after > changes.newest or left <= 0:
                 return web.Response(body=msgspec.msgpack.encode(changes), content_type="application/msgpack")
-            while self._store.writes() == writes and asyncio.get_running_loop().time() < deadline:
-                await asyncio.sleep(LOOK_SECONDS)
+            while self._store.write_count() == writes and asyncio.get_running_loop().time() < deadline:
+                await asyncio.sleep(POLL_SECONDS)
 
     def view(self) -> dict[str, Any]:
         """Return the ``pair`` section of the status."""
@@ -175,7 +175,7 @@ class SideBySide(Collector):
             "epoch": self._lease.epoch,
             "lease_seconds_left": round(self._lease.remaining(), 3),
             "takeovers": self.takeovers,
-            "holder": self._pair.name if self.active else self._lease.other,
+            "holder": self._pair.name if self.active else self._lease.other_holder,
             "lag_seconds": self.lag_seconds,
             "problem": None if self._follower is None else self._follower.problem,
         }
@@ -186,7 +186,7 @@ class SideBySide(Collector):
         yield counter("cfa_takeovers", "Times that this alarm engine has become the active one", self.takeovers)
         yield gauge("cfa_follower_lag_seconds", "Seconds since the active one's changes were had", self.lag_seconds)
 
-    def _application(self) -> web.Application:
+    def _build_standby_app(self) -> web.Application:
         """Build the standby's API, which serves its role and the replicated incidents. It never reports ready."""
         registry = CollectorRegistry()
         registry.register(PROCESS)
@@ -196,10 +196,12 @@ class SideBySide(Collector):
         self.add_routes(app.router)
 
         async def ready(_: web.Request) -> web.Response:
-            return web.json_response({"ready": False, "reason": f"follows {self._lease.other or 'nobody'}"}, status=503)
+            return web.json_response(
+                {"ready": False, "reason": f"follows {self._lease.other_holder or 'nobody'}"}, status=503
+            )
 
         async def status(_: web.Request) -> web.Response:
-            pair = self.view() | {"peer_console": self._peer_console()}
+            pair = self.view() | {"peer_console": self._peer_console_url()}
             return web.json_response({"ready": False, "delivery": {"pair": pair}, "tasks": self._background.view()})
 
         async def incidents(_: web.Request) -> web.Response:
@@ -220,18 +222,20 @@ class SideBySide(Collector):
         app.router.add_get("/metrics", metrics)
         return app
 
-    def _peer_console(self) -> str | None:
+    def _peer_console_url(self) -> str | None:
         """Return the URL of the peer's console, assuming that both machines are configured alike."""
         own, host = URL(self._config.console_url or ""), URL(self._pair.peer).host
         return str(own.with_user(None).with_host(host)) if host and own.host not in (None, host) else None
 
-    def _heartbeat(self, follower: Follower) -> Heartbeat | None:
+    def _build_heartbeat(self, follower: Follower) -> HeartbeatSender | None:
         """Build the standby's own dead man's switch, so that a standby that stops replicating is noticed too."""
         if self._config.heartbeat is None:
             return None
 
         def alive() -> bool:
             lag = follower.lag_seconds
-            return lag is not None and lag < LAG_SECONDS_MOST
+            return lag is not None and lag < MAX_LAG_SECONDS
 
-        return Heartbeat(self._config.heartbeat, alive, {"region": self._config.region, "judgement": self._pair.name})
+        return HeartbeatSender(
+            self._config.heartbeat, alive, {"region": self._config.region, "judgement": self._pair.name}
+        )

@@ -10,15 +10,15 @@ import msgspec
 
 from cfa.config.destinations import Pair
 from cfa.engine.state.database import StateStore
-from cfa.engine.state.replica_rows import Changes, Position
-from cfa.feeds.feed import bearer
+from cfa.engine.state.replica_rows import Changes, ReplicaPosition
+from cfa.feeds.collector_client import bearer_header
 from fivenines_core.io.client_tls import client_tls
 
 logger = logging.getLogger("cfa.pair.follower")
 
 WAIT_SECONDS = 1.0
-ANSWER_BYTES_MOST = 64 * 1024 * 1024
-COPY_BYTES_MOST = 1024 * 1024 * 1024
+MAX_RESPONSE_BYTES = 64 * 1024 * 1024
+MAX_COPY_BYTES = 1024 * 1024 * 1024
 
 
 class Follower:
@@ -30,25 +30,25 @@ class Follower:
         self._monotonic = monotonic
         tls = client_tls(pair.ca_file) if pair.ca_file else True
         self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=tls))
-        self._began = monotonic()
-        self.answered_at: float | None = None
+        self._started_at = monotonic()
+        self.synced_at: float | None = None
         """Monotonic time at which the peer last responded and had no changes left to send."""
         self.problem: str | None = None
 
-    def ready_to_lead(self, patience_seconds: float) -> bool:
+    def ready_to_lead(self, timeout_seconds: float) -> bool:
         """Return whether this engine has synced with its peer, or has waited long enough for it."""
-        return self.answered_at is not None or self._monotonic() - self._began > patience_seconds
+        return self.synced_at is not None or self._monotonic() - self._started_at > timeout_seconds
 
     @property
     def lag_seconds(self) -> float | None:
         """Seconds since the last complete sync; None before the first."""
-        return None if self.answered_at is None else self._monotonic() - self.answered_at
+        return None if self.synced_at is None else self._monotonic() - self.synced_at
 
     async def run(self) -> None:
         """Replicate until cancelled, retrying after errors."""
         while True:
             try:
-                await self.follow()
+                await self.sync()
                 self.problem = None
             except (TimeoutError, aiohttp.ClientError, OSError, msgspec.DecodeError, ValueError) as error:
                 if self.problem is None:
@@ -56,42 +56,50 @@ class Follower:
                 self.problem = str(error) or type(error).__name__
                 await asyncio.sleep(0.3)
 
-    async def follow(self) -> None:
+    async def sync(self) -> None:
         """Fetch and apply the new changes, or a full copy if the peer's database is not the one replicated so far."""
         position = await self._store.run(self._store.position)
-        changes = await self._get(position.seq if position.source else 0, wait=WAIT_SECONDS if position.source else 0.0)
+        changes = await self._fetch_changes(
+            position.seq if position.source else 0, wait=WAIT_SECONDS if position.source else 0.0
+        )
         newer = changes.epoch > position.epoch or (changes.active and changes.epoch == position.epoch)
         if not newer:
             await asyncio.sleep(0.2)  # the peer has nothing newer
         elif changes.store == position.source and position.seq >= changes.pruned:
-            await self._take(changes, anew=False)
+            await self._fetch_and_apply(changes, full_copy=False)
         else:
             logger.info("copying the other alarm engine's state")
-            await self._take(changes if not position.source else await self._get(0, wait=0.0), anew=True)
-        self.answered_at = self._monotonic()
+            await self._fetch_and_apply(
+                changes if not position.source else await self._fetch_changes(0, wait=0.0), full_copy=True
+            )
+        self.synced_at = self._monotonic()
 
-    async def _take(self, answer: Changes, *, anew: bool) -> None:
+    async def _fetch_and_apply(self, changes: Changes, *, full_copy: bool) -> None:
         """Fetch up to the newest change, then apply all at once: a prefix could hold a snapshot without its pages."""
-        rows, size = list(answer.rows), 0
-        while answer.rows and answer.rows[-1][0] < answer.newest:
-            answer = await self._get(answer.rows[-1][0], wait=0.0)
-            rows += answer.rows
-            size += 1024 * len(answer.rows)
-            if size > COPY_BYTES_MOST:
+        rows, size = list(changes.rows), 0
+        while changes.rows and changes.rows[-1][0] < changes.newest:
+            changes = await self._fetch_changes(changes.rows[-1][0], wait=0.0)
+            rows += changes.rows
+            size += 1024 * len(changes.rows)
+            if size > MAX_COPY_BYTES:
                 raise ValueError("the other alarm engine's state is too large")
-        if rows or anew:
-            at = Position(source=answer.store, seq=rows[-1][0] if rows else answer.newest, epoch=answer.epoch)
-            await self._store.run(self._store.take_changes, rows, at, anew=anew)
+        if rows or full_copy:
+            at = ReplicaPosition(source=changes.store, seq=rows[-1][0] if rows else changes.newest, epoch=changes.epoch)
+            await self._store.run(self._store.apply_changes, rows, at, full_copy=full_copy)
 
-    async def _get(self, after: int, *, wait: float) -> Changes:
+    async def _fetch_changes(self, after: int, *, wait: float) -> Changes:
         url = f"{self._pair.peer.rstrip('/')}/v1/changes"
         query = {"after": str(after), "wait": f"{wait:g}"}
         timeout = aiohttp.ClientTimeout(total=wait + 5.0, connect=1.0)
-        headers = bearer(self._pair.token_file)
+        headers = bearer_header(self._pair.token_file)
         async with self._session.get(
             url, params=query, headers=headers, timeout=timeout, allow_redirects=False
         ) as response:
-            body = await response.content.read(ANSWER_BYTES_MOST) if response.status != 200 else await _whole(response)
+            body = (
+                await response.content.read(MAX_RESPONSE_BYTES)
+                if response.status != 200
+                else await _read_body(response)
+            )
             if response.status != 200:
                 raise ValueError(f"HTTP {response.status} {body[:100].decode(errors='replace')}")
             return msgspec.msgpack.decode(body, type=Changes)
@@ -101,10 +109,10 @@ class Follower:
         await self._session.close()
 
 
-async def _whole(answer: aiohttp.ClientResponse) -> bytes:
+async def _read_body(response: aiohttp.ClientResponse) -> bytes:
     body = bytearray()
-    async for chunk in answer.content.iter_any():
+    async for chunk in response.content.iter_any():
         body += chunk
-        if len(body) > ANSWER_BYTES_MOST:
+        if len(body) > MAX_RESPONSE_BYTES:
             raise ValueError("the other alarm engine's answer is too large")
     return bytes(body)

@@ -17,8 +17,8 @@ from pathlib import Path
 import aiohttp
 import msgspec
 
-from cfa.feeds.feed import bearer
-from fivenines_core.io.secret_file import token_in
+from cfa.feeds.collector_client import bearer_header
+from fivenines_core.io.secret_file import read_token
 
 logger = logging.getLogger("cfa.pair.lease")
 
@@ -55,7 +55,7 @@ class Lease:
         self._until = float("-inf")
         self._session = aiohttp.ClientSession(connector=aiohttp.TCPConnector(ssl=tls or True))
         self.epoch = 0
-        self.other = ""
+        self.other_holder = ""
         """The name of the other engine, if it holds the lease."""
 
     @property
@@ -67,7 +67,7 @@ class Lease:
         """Return the seconds for which the lease is still held, or 0 if it is not held."""
         return max(0.0, self._until - self._monotonic())
 
-    async def ask(self) -> bool:
+    async def acquire(self) -> bool:
         """Acquire or renew the lease at every collector, and return whether it was granted.
 
         Collectors are always contacted in the same order, so that of two competing engines one is first everywhere.
@@ -79,14 +79,14 @@ class Lease:
             if grant is None:
                 continue
             if not grant.granted:
-                self.other = grant.holder
+                self.other_holder = grant.holder
                 await self.release()
                 return False
             granted.append(grant)
         if granted:
             self.epoch = max(grant.epoch for grant in granted)
             self._until = began + MARGIN * self._seconds
-            self.other = ""
+            self.other_holder = ""
         return bool(granted)
 
     async def release(self) -> None:
@@ -99,11 +99,11 @@ class Lease:
         body = {"name": self._name, "holder": self._holder, "seconds": seconds, "epoch": epoch}
         timeout = aiohttp.ClientTimeout(total=max(0.3, self._seconds / 6))
         try:
-            headers = bearer(self._token_file)
+            headers = bearer_header(self._token_file)
             if self._pair_token_file is not None:  # stops other clients of the collector from taking the lease
                 with contextlib.suppress(OSError, ValueError):  # an unreadable file must not stop the pages
                     headers["Lease-Key"] = hmac.digest(
-                        token_in(self._pair_token_file).encode(), b"lease", "sha256"
+                        read_token(self._pair_token_file).encode(), b"lease", "sha256"
                     ).hex()
             async with self._session.post(
                 f"{url.rstrip('/')}/v1/lease", json=body, headers=headers, timeout=timeout

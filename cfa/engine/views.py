@@ -10,16 +10,26 @@ from typing import Any
 from cfa.config.policy import KINDS, WINDOWS
 from cfa.detectors.store.server_view import ServersView
 from cfa.statistics.cube import SIDES, scope_of
-from cfa.statistics.intake import Intake
-from cfa.statistics.objective import availability, budget_remaining, burn_rate, jeffreys, verdict
-from cfa.statistics.outage import DAY, seen_after, shown
+from cfa.statistics.intake import CanaryStatistics
+from cfa.statistics.objective import availability, budget_remaining, burn_rate, jeffreys_interval, verdict
+from cfa.statistics.outage import WINDOWS_UP_TO_DAY, seconds_to_detect, to_json_seconds
 from cfa.statistics.windows import BAD, EXCLUDED, GOOD, Counts
 
-SHOWN = ("region", "service", "zone", "zone_service", "endpoint", "zone_endpoint", "operation", "table", "partition")
+SHOWN_FAMILIES = (
+    "region",
+    "service",
+    "zone",
+    "zone_service",
+    "endpoint",
+    "zone_endpoint",
+    "operation",
+    "table",
+    "partition",
+)
 """Families in the availability view. Routers, nodes and observers are tracked only as evidence."""
 
 
-def availability_view(intake: Intake, at: float, most: int | None = None) -> list[dict[str, object]]:
+def availability_view(intake: CanaryStatistics, at: float, limit: int | None = None) -> list[dict[str, object]]:
     """Return a row for every shown node and side ever observed, with its windows and the UTC month so far.
 
     ``limit`` caps the nodes of each family. A month with ``whole`` false reaches back further than the counts kept
@@ -28,28 +38,32 @@ def availability_view(intake: Intake, at: float, most: int | None = None) -> lis
     rows: list[dict[str, object]] = []
     sums = intake.windows.sums
     # One failure is enough to see an outage, because canaries probe again at once after a failure.
-    attempts = sums[:DAY, ..., [GOOD, BAD]].sum(axis=-1)
-    detection_seconds = seen_after(attempts.reshape(DAY, -1), 1).reshape(-1, len(SIDES))
+    attempts = sums[:WINDOWS_UP_TO_DAY, ..., [GOOD, BAD]].sum(axis=-1)
+    detection_seconds = seconds_to_detect(attempts.reshape(WINDOWS_UP_TO_DAY, -1), 1).reshape(-1, len(SIDES))
     order = sorted(
-        (SHOWN.index(family), values, i) for i, (family, values) in enumerate(intake.cube.nodes) if family in SHOWN
+        (SHOWN_FAMILIES.index(family), values, i)
+        for i, (family, values) in enumerate(intake.cube.nodes)
+        if family in SHOWN_FAMILIES
     )
     is_seen = sums[-1].any(axis=(1, 2))
     families = groupby((item for item in order if is_seen[item[2]]), key=lambda item: item[0])
-    order = [item for _, members in families for item in islice(members, most)]
-    months, is_complete = intake.windows.month(at, [node for _, _, node in order])
+    order = [item for _, members in families for item in islice(members, limit)]
+    months, is_complete = intake.windows.month_to_date(at, [node for _, _, node in order])
     for (family, _, node), month in zip(order, months, strict=True):
         for side, name in enumerate(SIDES):
             if sums[-1, node, side].any():
                 windows = {w: counts_view(intake, sums[i, node, side], node) for i, (w, _) in enumerate(WINDOWS)}
                 this_month = counts_view(intake, month[side], node) | {"whole": is_complete}
                 scope = scope_of(intake.cube.nodes[node])
-                after = shown(max(detection_seconds[node, side], KINDS[SHOWN[family]].sustained_seconds))
+                after = to_json_seconds(
+                    max(detection_seconds[node, side], KINDS[SHOWN_FAMILIES[family]].sustained_seconds)
+                )
                 row = {"scope": scope, "side": name, "windows": windows, "month": this_month}
                 rows.append(row | {"outage_seen_after_seconds": after})
     return rows
 
 
-def of_kind(rows: list[dict[str, Any]], kind: str) -> list[dict[str, Any]]:
+def filter_by_kind(rows: list[dict[str, Any]], kind: str) -> list[dict[str, Any]]:
     """Return the availability rows with one kind of scope, such as ``zone`` or ``zone_endpoint``."""
     wanted = set(kind.replace("×", "_").split("_"))
     return [row for row in (*rows, *as_tables(rows)) if set(row["scope"]) == wanted]
@@ -60,12 +74,12 @@ def as_tables(rows: list[dict[str, Any]]) -> list[dict[str, Any]]:
     return [row | {"scope": {"table": row["scope"]["service"]}} for row in rows if set(row["scope"]) == {"service"}]
 
 
-def counts_view(intake: Intake, counts: Counts, node: int) -> dict[str, object]:
+def counts_view(intake: CanaryStatistics, counts: Counts, node: int) -> dict[str, object]:
     """Return a node's counts with the statistics derived from them. A value that cannot be known is None."""
     # Snapshots of earlier versions may hold negative counts, where a canary's results were retracted twice.
     good, bad = (max(0, int(counts[kind])) for kind in (GOOD, BAD))
     allowed = intake.allowed(node)
-    low, high = jeffreys(bad, good + bad) if good + bad else (None, None)
+    low, high = jeffreys_interval(bad, good + bad) if good + bad else (None, None)
     return {
         "good": good,
         "bad": bad,

@@ -2,7 +2,7 @@
 
 Entries are ordered by ``received_at``. An idle feed is waited for, but only for :data:`HOLD_SECONDS`, and a feed that
 is down is not, so evaluation continues. The order therefore depends on arrival times. To make it reproducible it is
-journaled as :class:`Run` records, in the same transaction as its effects, and a restart first replays the runs since
+journaled as :class:`FeedRun` records, in the same transaction as its effects, and a restart first replays the runs since
 the snapshot. See ``docs/internals/decisions/0016-lanes-and-the-spool.md``.
 """
 
@@ -16,12 +16,12 @@ from fivenines_core.wire.series import FeedEntry
 HOLD_SECONDS = 0.2
 """The time for which an entry is held back in case an idle feed delivers an earlier one."""
 
-FOLLOW_SECONDS = 10.0
+REPLAY_TIMEOUT_SECONDS = 10.0
 """The time that a replay waits for a feed before it gives up and merges the available entries in a new order."""
 
 
 @dataclass(frozen=True, slots=True)
-class Run:
+class FeedRun:
     """Consecutive entries from one feed; the last has ``index`` in the merged order and ``cursor`` in its own feed."""
 
     index: int
@@ -30,7 +30,7 @@ class Run:
 
 
 @dataclass(slots=True)
-class _Source:
+class _FeedBuffer:
     """One feed's buffered entries. ``position`` and ``received_at`` belong to the last entry that was merged."""
 
     name: str
@@ -40,46 +40,46 @@ class _Source:
     waiting: deque[tuple[FeedEntry, float]] = field(default_factory=deque)
 
     @property
-    def asked(self) -> int:
+    def read_cursor(self) -> int:
         """The cursor after which to continue reading."""
         return self.waiting[-1][0].cursor if self.waiting else self.position
 
 
-class Merge:
+class FeedMerger:
     """Produces the merged order, starting after entry ``index``. ``journaled_runs`` are all stored runs."""
 
     def __init__(
-        self, feeds: Sequence[str], known: Iterable[Run], *, index: int, received_at: float, at: float
+        self, feeds: Sequence[str], journaled_runs: Iterable[FeedRun], *, index: int, received_at: float, at: float
     ) -> None:
-        known = sorted(known, key=lambda run: run.index)
+        journaled_runs = sorted(journaled_runs, key=lambda run: run.index)
         self.index = index
         self._received_at = received_at
-        self._sources = {name: _Source(name) for name in feeds}
-        self._script = deque(run for run in known if run.index > index)
-        self._follow_until = at + FOLLOW_SECONDS
-        self._runs: list[Run] = []
+        self._sources = {name: _FeedBuffer(name) for name in feeds}
+        self._runs_to_replay = deque(run for run in journaled_runs if run.index > index)
+        self._replay_deadline = at + REPLAY_TIMEOUT_SECONDS
+        self._runs: list[FeedRun] = []
         self._abandoned: int | None = None
-        for run in known:
+        for run in journaled_runs:
             if run.index <= index and run.feed in self._sources:
                 self._sources[run.feed].position = run.cursor
-        if not known and index:
+        if not journaled_runs and index:
             self._sources[feeds[0]].position = index  # until now there was only one feed
 
-    def asked(self, feed: str) -> int:
+    def read_cursor(self, feed: str) -> int:
         """Return the cursor after which to read ``feed`` next."""
-        return self._sources[feed].asked
+        return self._sources[feed].read_cursor
 
-    def waiting(self, feed: str) -> int:
+    def buffered_count(self, feed: str) -> int:
         """Return the number of entries from ``feed`` that are waiting to be merged."""
         return len(self._sources[feed].waiting)
 
-    def arrived(self, feed: str, entries: Iterable[FeedEntry], at: float) -> None:
+    def add_entries(self, feed: str, entries: Iterable[FeedEntry], at: float) -> None:
         """Buffer the entries that ``feed`` returned at time ``at``, and mark it as up."""
         source = self._sources[feed]
         source.up = True
         source.waiting.extend((entry, at) for entry in entries)
 
-    def down(self, feed: str) -> None:
+    def mark_down(self, feed: str) -> None:
         """Mark ``feed`` as not responding."""
         self._sources[feed].up = False
 
@@ -88,39 +88,39 @@ class Merge:
         """True if no feed is responding."""
         return not any(source.up for source in self._sources.values())
 
-    def jumped(self, feed: str, oldest: int) -> None:
+    def skip_to(self, feed: str, oldest: int) -> None:
         """Continue ``feed`` at ``oldest``, as the requested entries are gone; in a new ledger that may be earlier."""
         source = self._sources[feed]
         source.position = oldest - 1
         source.waiting.clear()
-        if any(run.feed == feed for run in self._script):
-            self._abandon()
+        if any(run.feed == feed for run in self._runs_to_replay):
+            self._abandon_replay()
 
-    def take(self, limit: int, at: float) -> list[FeedEntry]:
+    def next_entries(self, limit: int, at: float) -> list[FeedEntry]:
         """Return up to ``limit`` entries, renumbered in merged order.
 
         Their times go backwards only if a collector's clock was set back.
         """
         merged: list[FeedEntry] = []
-        while len(merged) < limit and (source := self._next(at)) is not None:
+        while len(merged) < limit and (source := self._next_source(at)) is not None:
             entry, _ = source.waiting.popleft()
             self.index += 1
             source.position = entry.cursor
             was_set_back = feed_time(source.received_at, entry.received_at) < source.received_at
             source.received_at = entry.received_at
             self._received_at = entry.received_at if was_set_back else max(self._received_at, entry.received_at)
-            self._note(source.name, entry.cursor)
+            self._extend_run(source.name, entry.cursor)
             merged.append(replace(entry, cursor=self.index, received_at=self._received_at))
         return merged
 
     def ready_at(self) -> float | None:
         """Return when to try merging again even if nothing more arrives, or None if that would be pointless."""
-        if self._script:
-            return self._follow_until
+        if self._runs_to_replay:
+            return self._replay_deadline
         arrivals = [source.waiting[0][1] for source in self._sources.values() if source.waiting]
         return min(arrivals) + HOLD_SECONDS if arrivals else None
 
-    def journal(self) -> tuple[int | None, tuple[Run, ...]]:
+    def drain_journal(self) -> tuple[int | None, tuple[FeedRun, ...]]:
         """Return and clear the journal changes since the last call.
 
         These are the index after which the stored runs are invalid (None if all are valid), and the new runs.
@@ -130,16 +130,16 @@ class Merge:
         self._runs.clear()
         return changes
 
-    def _note(self, feed: str, cursor: int) -> None:
+    def _extend_run(self, feed: str, cursor: int) -> None:
         if self._runs and self._runs[-1].feed == feed:
-            self._runs[-1] = Run(self.index, feed, cursor)
+            self._runs[-1] = FeedRun(self.index, feed, cursor)
         else:
-            self._runs.append(Run(self.index, feed, cursor))
+            self._runs.append(FeedRun(self.index, feed, cursor))
 
-    def _next(self, at: float) -> _Source | None:
-        if self._script:
-            source = self._followed(at)
-            if self._script:
+    def _next_source(self, at: float) -> _FeedBuffer | None:
+        if self._runs_to_replay:
+            source = self._next_replay_source(at)
+            if self._runs_to_replay:
                 return source
         heads = [source for source in self._sources.values() if source.waiting]
         if not heads:
@@ -148,20 +148,20 @@ class Merge:
         silent = any(source.up and not source.waiting for source in self._sources.values())
         return None if silent and at < first.waiting[0][1] + HOLD_SECONDS else first
 
-    def _followed(self, at: float) -> _Source | None:
+    def _next_replay_source(self, at: float) -> _FeedBuffer | None:
         """Return the feed that came next before the restart; end the replay if it is complete or cannot continue."""
-        while self._script and self.index >= self._script[0].index:
-            self._script.popleft()
-        if not self._script:
+        while self._runs_to_replay and self.index >= self._runs_to_replay[0].index:
+            self._runs_to_replay.popleft()
+        if not self._runs_to_replay:
             return None
-        run = self._script[0]
+        run = self._runs_to_replay[0]
         source = self._sources.get(run.feed)
         if source is not None and source.waiting and source.waiting[0][0].cursor <= run.cursor:
             return source
-        if source is None or source.waiting or at >= self._follow_until:
-            self._abandon()
+        if source is None or source.waiting or at >= self._replay_deadline:
+            self._abandon_replay()
         return None
 
-    def _abandon(self) -> None:
-        self._script.clear()
+    def _abandon_replay(self) -> None:
+        self._runs_to_replay.clear()
         self._abandoned = self.index

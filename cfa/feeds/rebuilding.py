@@ -22,25 +22,25 @@ _STRIDE = 61
 _Counts = dict[Outcome, int]
 
 
-def _said(at: float, host: str, zone: str, vantage: Vantage, **what: Any) -> FeedEntry:
-    return FeedEntry(cursor=0, received_at=at, host=host, zone=zone, vantage=vantage, **what)
+def _make_entry(at: float, host: str, zone: str, vantage: Vantage, **fields: Any) -> FeedEntry:
+    return FeedEntry(cursor=0, received_at=at, host=host, zone=zone, vantage=vantage, **fields)
 
 
-def rebuilt(
+def rebuild_interval(
     start: int, rows: Sequence[IntervalRow], failures: Sequence[FailureRow], spans: Iterable[HealthSpan]
 ) -> list[FeedEntry]:
-    """Return the entries of the interval at ``start`` in time order, with cursor 0; see :class:`Numbered`."""
+    """Return the entries of the interval at ``start`` in time order, with cursor 0; see :class:`EntrySequencer`."""
     counts: dict[Series, _Counts] = defaultdict(dict)
     for row in rows:
         for outcome, count in row.counts.items():
             counts[row.series][outcome] = counts[row.series].get(outcome, 0) + count
-    entries = [_failed(failure, counts) for failure in failures]
-    entries += [_health(span) for span in spans if start <= span.since < start + INTERVAL_SECONDS]
-    entries += _spread(start, counts)
+    entries = [_failure_entry(failure, counts) for failure in failures]
+    entries += [_health_entry(span) for span in spans if start <= span.since < start + INTERVAL_SECONDS]
+    entries += _spread_counts(start, counts)
     return sorted(entries, key=lambda entry: entry.received_at)
 
 
-def _failed(row: FailureRow, counts: dict[Series, _Counts]) -> FeedEntry:
+def _failure_entry(row: FailureRow, counts: dict[Series, _Counts]) -> FeedEntry:
     """Return the entry for a detailed failure, and subtract that failure from its series' ``counts``."""
     observation = row.observation
     series = _series_of(row, counts)
@@ -48,7 +48,7 @@ def _failed(row: FailureRow, counts: dict[Series, _Counts]) -> FeedEntry:
     if remaining.get(observation.outcome, 0) > 0:
         remaining[observation.outcome] -= 1
     reading = Reading(series=series, at=int(observation.at), counts={observation.outcome: 1}, failures=(observation,))
-    return _said(max(row.received_at, observation.at), row.host, row.zone, row.vantage, readings=(reading,))
+    return _make_entry(max(row.received_at, observation.at), row.host, row.zone, row.vantage, readings=(reading,))
 
 
 def _series_of(row: FailureRow, counts: dict[Series, _Counts]) -> Series:
@@ -77,12 +77,12 @@ def _series_of(row: FailureRow, counts: dict[Series, _Counts]) -> Series:
     )  # fmt: skip
 
 
-def _health(span: HealthSpan) -> FeedEntry:
+def _health_entry(span: HealthSpan) -> FeedEntry:
     health = Health(host=span.host, zone=span.zone, at=span.since, recused=span.recused, reasons=span.reasons)
-    return _said(span.since, span.host, span.zone, Vantage.CANARY, health=(health,))
+    return _make_entry(span.since, span.host, span.zone, Vantage.CANARY, health=(health,))
 
 
-def _spread(start: int, counts: dict[Series, _Counts]) -> list[FeedEntry]:
+def _spread_counts(start: int, counts: dict[Series, _Counts]) -> list[FeedEntry]:
     """Spread the counts evenly over the interval, as one entry per step and host."""
     entries = []
     hosts: dict[tuple[str, str, Vantage], list[tuple[Series, _Counts, int]]] = defaultdict(list)
@@ -95,19 +95,19 @@ def _spread(start: int, counts: dict[Series, _Counts]) -> list[FeedEntry]:
             readings = tuple(
                 Reading(series=series, at=at, counts=step_counts)
                 for series, remaining, phase in host_series
-                if (step_counts := _share(remaining, step, phase))
+                if (step_counts := _counts_for_step(remaining, step, phase))
             )
             if readings:
-                entries.append(_said(at + 1.0, host, zone, vantage, readings=readings))
+                entries.append(_make_entry(at + 1.0, host, zone, vantage, readings=readings))
     return entries
 
 
-def _share(counts: _Counts, step: int, phase: int) -> _Counts:
+def _counts_for_step(counts: _Counts, step: int, phase: int) -> _Counts:
     portions = {o: (n * (step + 1) + phase) // _STEPS - (n * step + phase) // _STEPS for o, n in counts.items()}
     return {outcome: n for outcome, n in portions.items() if n}
 
 
-class Numbered:
+class EntrySequencer:
     """Assigns increasing cursors and non-decreasing times to entries from any source, as a feed guarantees."""
 
     def __init__(self) -> None:

@@ -36,26 +36,26 @@ Finding = Literal[
 ``unknown`` means that the servers have not reported yet.
 """
 
-LOG_YEARS_MOST = 27.6
+MAX_LOG_YEARS = 27.6
 """The natural logarithm of the largest "once in … years" that is reported (10^12)."""
 
-OWN_SCOPES = frozenset({"destination", "task", "fire_drill"})
+INTERNAL_SCOPE_KEYS = frozenset({"destination", "task", "fire_drill"})
 """Scope keys used only by incidents about the alarm engine itself."""
 
-TESTS = "t-"
+FIRE_DRILL_PREFIX = "t-"
 """The id prefix of fire drills, which are left out of all lists, statistics and reports (``NOT LIKE 't-%'`` in SQL)."""
 
 SEVERITY_ORDER: tuple[Severity, ...] = ("watch", "ticket", "page")
 """Severities in ascending order; an incident keeps the highest that it has reached."""
 
 
-def both_spellings(scope: Mapping[str, str]) -> dict[str, str]:
+def with_table_alias(scope: Mapping[str, str]) -> dict[str, str]:
     """Return the scope with its ``service`` also under ``table``, so silences, routes and alerts match either key."""
     return {**({"table": scope["service"]} if "service" in scope else {}), **scope}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Evidence:
+class IncidentEvidence:
     """The observed failures, and how improbable they would be if the objective were met.
 
     ``share`` is the failure ratio, and ``share_low`` to ``share_high`` its 95 % Jeffreys interval. ``budget_burned`` is
@@ -76,7 +76,7 @@ class Evidence:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Witnesses:
+class IncidentObservers:
     """The canary hosts that saw failures in scope (``bad``), saw only successes (``good``) or are untrusted."""
 
     bad: tuple[str, ...] = ()
@@ -85,7 +85,7 @@ class Witnesses:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Servers:
+class ServerAssessment:
     """The status of the servers in scope by their own metrics: ``ok``, ``bad``, ``silent`` or ``unknown``."""
 
     verdict: Literal["ok", "bad", "silent", "unknown"] = "unknown"
@@ -93,7 +93,7 @@ class Servers:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Example:
+class FailureExample:
     """One failed attempt, with enough detail to find it in a log.
 
     For a check, ``asked`` is the request, and ``status`` and ``detail`` describe the response.
@@ -123,7 +123,7 @@ class BlastRadius:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Recovery:
+class RecoveryEvidence:
     """The evidence that an incident is over: the successful attempts in its scope since the last failure.
 
     ``share_at_most`` is the one-sided 95 % upper bound on the failure ratio after that many successes (``1 - 0.05 ** (1
@@ -191,35 +191,35 @@ class Incident:
     closed_reason: str | None = None
     reason: str
     summary: str
-    evidence: Evidence = Evidence()
-    witnesses: Witnesses = Witnesses()
-    servers: Servers = Servers()
+    evidence: IncidentEvidence = IncidentEvidence()
+    witnesses: IncidentObservers = IncidentObservers()
+    servers: ServerAssessment = ServerAssessment()
     reasons: dict[str, int] = field(default_factory=dict)
-    examples: tuple[Example, ...] = ()
+    examples: tuple[FailureExample, ...] = ()
     blast_radius: BlastRadius = BlastRadius()
     acknowledged_at: float | None = None
     acknowledged_by: str | None = None
     muted_by: tuple[str, ...] = ()
     children: tuple[str, ...] = ()
     folded_into: str | None = None
-    recovery: Recovery | None = None
+    recovery: RecoveryEvidence | None = None
     earlier: tuple[Episode, ...] = ()
     timeline: tuple[TimelineEntry, ...] = ()
 
     @property
-    def is_of_services(self) -> bool:
+    def is_about_services(self) -> bool:
         """True if only the user's own services fail, in which case the summary starts with the service headline."""
         return "service" in self.scope or self.blast_radius.operations == ("check",)
 
     @property
-    def is_of_delivery(self) -> bool:
+    def is_about_delivery(self) -> bool:
         """True if it is about a destination that accepts no pages (:mod:`cfa.detectors.rules.failing_destinations`)."""
         return self.category == "monitoring" and "destination" in self.scope
 
     @property
-    def is_our_own(self) -> bool:
+    def is_internal(self) -> bool:
         """True if it is about the alarm engine itself rather than something monitored (:mod:`cfa.delivery.commit`)."""
-        return self.is_test or (self.category == "monitoring" and not OWN_SCOPES.isdisjoint(self.scope))
+        return self.is_test or (self.category == "monitoring" and not INTERNAL_SCOPE_KEYS.isdisjoint(self.scope))
 
     @property
     def is_test(self) -> bool:
@@ -253,5 +253,5 @@ class IncidentEvent:
 
 
 def once_in_years(log_years: float) -> float:
-    """Return ``would_happen_once_in_years`` from its logarithm, which is capped at :data:`LOG_YEARS_MOST`."""
-    return exp(min(LOG_YEARS_MOST, log_years))
+    """Return ``would_happen_once_in_years`` from its logarithm, which is capped at :data:`MAX_LOG_YEARS`."""
+    return exp(min(MAX_LOG_YEARS, log_years))

@@ -20,22 +20,22 @@ from cfa.incidents.incident import (
     Category,
     Episode,
     EventName,
-    Evidence,
-    Example,
+    FailureExample,
     Finding,
     Incident,
     IncidentEvent,
+    IncidentEvidence,
+    IncidentObservers,
     Notify,
-    Recovery,
-    Servers,
+    RecoveryEvidence,
+    ServerAssessment,
     Severity,
     Side,
     TimelineEntry,
-    Witnesses,
 )
 
 
-class State(StrEnum):
+class AlarmState(StrEnum):
     """The state of an alarm. INSUFFICIENT_DATA is an open alarm without data; it neither closes by itself nor pages."""
 
     OK = "OK"
@@ -43,7 +43,7 @@ class State(StrEnum):
     INSUFFICIENT_DATA = "INSUFFICIENT_DATA"
 
 
-class Signal(StrEnum):
+class AlarmSignal(StrEnum):
     """A detector's input to the state machine.
 
     PAGE and TICKET report a problem of that severity, and the _AGAIN forms report its return soon after closing. FOLD
@@ -66,7 +66,7 @@ class Signal(StrEnum):
 class Transition:
     """The next state and the events to emit, in order. ``resolve`` and ``update`` are sent only after a page."""
 
-    state: State
+    state: AlarmState
     events: tuple[tuple[EventName, Notify | None], ...] = ()
 
 
@@ -77,33 +77,38 @@ _CLOSE: tuple[EventName, Notify] = ("closed", "resolve")
 _FOLD: tuple[EventName, Notify] = ("folded", "resolve")
 _UPDATE: tuple[EventName, Notify] = ("updated", "update")
 
-TABLE: MappingProxyType[tuple[State, Signal], Transition] = MappingProxyType(
+TRANSITIONS: MappingProxyType[tuple[AlarmState, AlarmSignal], Transition] = MappingProxyType(
     {
-        (State.OK, Signal.PAGE): Transition(State.ALARM, (_OPEN, _PAGE)),
-        (State.OK, Signal.TICKET): Transition(State.ALARM, (_OPEN,)),
-        (State.OK, Signal.PAGE_AGAIN): Transition(State.ALARM, (_REOPEN, _PAGE)),
-        (State.OK, Signal.TICKET_AGAIN): Transition(State.ALARM, (_REOPEN,)),
-        (State.ALARM, Signal.PAGE): Transition(State.ALARM, (_PAGE,)),
-        (State.ALARM, Signal.NEWS): Transition(State.ALARM, (_UPDATE,)),
-        (State.ALARM, Signal.CLEAR): Transition(State.OK, (_CLOSE,)),
-        (State.ALARM, Signal.FOLD): Transition(State.OK, (_FOLD,)),
-        (State.ALARM, Signal.BLIND): Transition(State.INSUFFICIENT_DATA, (_UPDATE,)),
-        (State.INSUFFICIENT_DATA, Signal.SIGHTED): Transition(State.ALARM, (_UPDATE,)),
-        (State.INSUFFICIENT_DATA, Signal.CLEAR): Transition(State.OK, (_CLOSE,)),
+        (AlarmState.OK, AlarmSignal.PAGE): Transition(AlarmState.ALARM, (_OPEN, _PAGE)),
+        (AlarmState.OK, AlarmSignal.TICKET): Transition(AlarmState.ALARM, (_OPEN,)),
+        (AlarmState.OK, AlarmSignal.PAGE_AGAIN): Transition(AlarmState.ALARM, (_REOPEN, _PAGE)),
+        (AlarmState.OK, AlarmSignal.TICKET_AGAIN): Transition(AlarmState.ALARM, (_REOPEN,)),
+        (AlarmState.ALARM, AlarmSignal.PAGE): Transition(AlarmState.ALARM, (_PAGE,)),
+        (AlarmState.ALARM, AlarmSignal.NEWS): Transition(AlarmState.ALARM, (_UPDATE,)),
+        (AlarmState.ALARM, AlarmSignal.CLEAR): Transition(AlarmState.OK, (_CLOSE,)),
+        (AlarmState.ALARM, AlarmSignal.FOLD): Transition(AlarmState.OK, (_FOLD,)),
+        (AlarmState.ALARM, AlarmSignal.BLIND): Transition(AlarmState.INSUFFICIENT_DATA, (_UPDATE,)),
+        (AlarmState.INSUFFICIENT_DATA, AlarmSignal.SIGHTED): Transition(AlarmState.ALARM, (_UPDATE,)),
+        (AlarmState.INSUFFICIENT_DATA, AlarmSignal.CLEAR): Transition(AlarmState.OK, (_CLOSE,)),
     }
 )
 """The transition table; pairs that are not listed change nothing and emit no event."""
 
-SEVERITIES: MappingProxyType[Signal, Severity] = MappingProxyType(
-    {Signal.PAGE: "page", Signal.PAGE_AGAIN: "page", Signal.TICKET: "ticket", Signal.TICKET_AGAIN: "ticket"}
+SEVERITIES: MappingProxyType[AlarmSignal, Severity] = MappingProxyType(
+    {
+        AlarmSignal.PAGE: "page",
+        AlarmSignal.PAGE_AGAIN: "page",
+        AlarmSignal.TICKET: "ticket",
+        AlarmSignal.TICKET_AGAIN: "ticket",
+    }
 )
 """The severity that each signal raises an incident to; severity never decreases."""
 
 
-def transition(state: State, signal: Signal, *, paged: bool) -> Transition:
+def transition(state: AlarmState, signal: AlarmSignal, *, paged: bool) -> Transition:
     """Look up a transition. An incident that has already ``paged`` does not page again; others send no updates."""
-    result = TABLE.get((state, signal), Transition(state))
-    if paged and signal is Signal.PAGE and state is State.ALARM:
+    result = TRANSITIONS.get((state, signal), Transition(state))
+    if paged and signal is AlarmSignal.PAGE and state is AlarmState.ALARM:
         return Transition(state)
     if paged:
         return result
@@ -111,7 +116,7 @@ def transition(state: State, signal: Signal, *, paged: bool) -> Transition:
     return Transition(result.state, silent)
 
 
-class Details(TypedDict):
+class IncidentDetails(TypedDict):
     """The descriptive fields of an :class:`Incident`, as supplied by its detector."""
 
     scope: dict[str, str]
@@ -123,17 +128,17 @@ class Details(TypedDict):
     finding: NotRequired[Finding]
     fates: NotRequired[dict[str, int]]
     connection: NotRequired[str | None]
-    evidence: NotRequired[Evidence]
-    witnesses: NotRequired[Witnesses]
-    servers: NotRequired[Servers]
+    evidence: NotRequired[IncidentEvidence]
+    witnesses: NotRequired[IncidentObservers]
+    servers: NotRequired[ServerAssessment]
     reasons: NotRequired[dict[str, int]]
-    examples: NotRequired[tuple[Example, ...]]
+    examples: NotRequired[tuple[FailureExample, ...]]
     blast_radius: NotRequired[BlastRadius]
-    recovery: NotRequired[Recovery]
+    recovery: NotRequired[RecoveryEvidence]
     children: NotRequired[tuple[str, ...]]
 
 
-SCOPE_MOST = 160
+MAX_SCOPE_CHARACTERS = 160
 """The length limit for the scope in an id; PagerDuty accepts 255 characters, and a table name alone can be as long."""
 
 
@@ -146,8 +151,8 @@ def incident_id(opened_at: float, scope: Mapping[str, str], key: str = "") -> st
     stamp = dt.datetime.fromtimestamp(opened_at, tz=dt.UTC).strftime("%Y%m%d-%H%M%S")
     parts = [*(part for item in scope.items() for part in item), *([key] if key else [])]
     slug = re.sub(r"[^A-Za-z0-9_-]+", "-", "-".join(parts))
-    if len(slug) > SCOPE_MOST or not all(re.fullmatch(r"[A-Za-z0-9_]+", part) for part in parts):
-        slug = f"{slug[:SCOPE_MOST]}-{hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]}"
+    if len(slug) > MAX_SCOPE_CHARACTERS or not all(re.fullmatch(r"[A-Za-z0-9_]+", part) for part in parts):
+        slug = f"{slug[:MAX_SCOPE_CHARACTERS]}-{hashlib.sha256(json.dumps(parts).encode()).hexdigest()[:12]}"
     return f"i-{stamp}-{slug}"
 
 
@@ -159,27 +164,27 @@ class Detection:
     the same time.
     """
 
-    signal: Signal
+    signal: AlarmSignal
     reason: str
     at: float
-    details: Details | None = None
+    details: IncidentDetails | None = None
     key: str = ""
 
 
-def described(old: Incident, details: Details, severity: Severity = "watch") -> Incident:
+def with_details(old: Incident, details: IncidentDetails, severity: Severity = "watch") -> Incident:
     """Return the incident with updated details, raised to ``severity`` if that is higher than its own."""
     return replace(old, severity=max(old.severity, severity, key=SEVERITY_ORDER.index), **details)
 
 
-def _new(found: Detection, details: Details) -> Incident:
-    name = incident_id(found.at, details["scope"], found.key)
+def _new_incident(detection: Detection, details: IncidentDetails) -> Incident:
+    name = incident_id(detection.at, details["scope"], detection.key)
     if details.get("category") == "fire_drill":
         name = f"t{name[1:]}"
-    severity = SEVERITIES.get(found.signal, "watch")
-    return Incident(id=name, severity=severity, opened_at=found.at, reason=found.reason, **details)
+    severity = SEVERITIES.get(detection.signal, "watch")
+    return Incident(id=name, severity=severity, opened_at=detection.at, reason=detection.reason, **details)
 
 
-def noted(
+def append_event(
     incident: Incident,
     event: EventName,
     at: float,
@@ -202,45 +207,49 @@ def noted(
     return IncidentEvent(incident=changed, event=event, at=at, reason=reason, notify=notify)
 
 
-def advanced(
-    old: Incident | None, state: State, found: Detection, *, by: str | None = None
-) -> tuple[State, list[IncidentEvent]]:
+def apply_detection(
+    old: Incident | None, state: AlarmState, detection: Detection, *, by: str | None = None
+) -> tuple[AlarmState, list[IncidentEvent]]:
     """Return the next state and the events for a detection; the last event holds the resulting incident."""
-    after = transition(state, found.signal, paged=old is not None and old.paged_at is not None)
+    after = transition(state, detection.signal, paged=old is not None and old.paged_at is not None)
     if not after.events:
         return after.state, []
     if old is None:
-        assert found.details is not None
-        incident = _new(found, found.details)
+        assert detection.details is not None
+        incident = _new_incident(detection, detection.details)
     else:
-        incident = described(old, found.details, SEVERITIES.get(found.signal, "watch")) if found.details else old
+        incident = (
+            with_details(old, detection.details, SEVERITIES.get(detection.signal, "watch"))
+            if detection.details
+            else old
+        )
         if _PAGE in after.events:
-            incident = replace(incident, reason=found.reason)
+            incident = replace(incident, reason=detection.reason)
     events: list[IncidentEvent] = []
     for event, notify in after.events:
-        events.append(noted(incident, event, found.at, found.reason, notify, by=by))
+        events.append(append_event(incident, event, detection.at, detection.reason, notify, by=by))
         incident = events[-1].incident
     return after.state, events
 
 
-def begun(found: Detection, *, by: str | None = None) -> list[IncidentEvent]:
+def open_incident(detection: Detection, *, by: str | None = None) -> list[IncidentEvent]:
     """Open a new incident and return its events."""
-    return advanced(None, State.OK, found, by=by)[1]
+    return apply_detection(None, AlarmState.OK, detection, by=by)[1]
 
 
-def machinery(scope: dict[str, str], since: float, summary: str) -> Details:
+def internal_problem_details(scope: dict[str, str], since: float, summary: str) -> IncidentDetails:
     """Return the details for an incident about a problem in the alarm engine itself."""
-    return Details(
+    return IncidentDetails(
         scope=scope, category="monitoring", operations=(), side="server", first_failure_at=since, summary=summary
     )
 
 
-def ended(incident: Incident, at: float, reason: str) -> IncidentEvent:
+def close_incident(incident: Incident, at: float, reason: str) -> IncidentEvent:
     """Close an incident and return the event, which notifies anyone who was paged."""
-    return advanced(incident, State.ALARM, Detection(Signal.CLEAR, reason, at))[1][0]
+    return apply_detection(incident, AlarmState.ALARM, Detection(AlarmSignal.CLEAR, reason, at))[1][0]
 
 
-def opened_again(old: Incident, at: float, first_failure_at: float) -> Incident:
+def reopen_incident(old: Incident, at: float, first_failure_at: float) -> Incident:
     """Return a closed incident reset for a new episode, keeping its id and history; the caller emits the events."""
     episode = Episode(
         opened_at=old.opened_at,

@@ -5,7 +5,7 @@ from typing import Literal
 
 from cfa.incidents.incident import Incident
 
-Kind = Literal["trigger", "update", "resolve", "ticket"]
+NotificationKind = Literal["trigger", "update", "resolve", "ticket"]
 
 LOG = "log"
 """The name of the log destination, which always exists."""
@@ -26,7 +26,7 @@ class Notification:
     """
 
     incident: Incident
-    notify: Kind
+    notify: NotificationKind
     n: int
     destination: str
     at: float
@@ -47,7 +47,7 @@ class Notification:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Pending:
+class PendingNotification:
     """A notification that its destination has not accepted yet."""
 
     number: int
@@ -58,7 +58,7 @@ class Pending:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Standing:
+class DeliveryBacklog:
     """The state of a destination that rejected a page and has not accepted it since.
 
     ``waits_since`` is when the oldest such page entered the outbox, and ``error`` is its latest error.
@@ -69,7 +69,7 @@ class Standing:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Told:
+class DrillDelivery:
     """The result of a test page at one destination: its delivery time (None if undelivered) and the latest error."""
 
     destination: str

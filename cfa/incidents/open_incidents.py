@@ -5,9 +5,9 @@ from typing import Any
 import msgspec
 
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.lifecycle import Detection, State, advanced
+from cfa.incidents.lifecycle import AlarmState, Detection, apply_detection
 
-CLOSED_KEPT = 40
+MAX_CLOSED_KEPT = 40
 
 
 class OpenIncidents:
@@ -17,14 +17,14 @@ class OpenIncidents:
         self.open: dict[str, Incident] = {}
         self.closed: list[Incident] = []
 
-    def take(self, found: Detection) -> list[IncidentEvent]:
+    def apply(self, detection: Detection) -> list[IncidentEvent]:
         """Apply a detection and return the resulting events; there are none if it changes nothing."""
-        old = self.open.get(found.key)
-        _, events = advanced(old, State.OK if old is None else State.ALARM, found)
+        old = self.open.get(detection.key)
+        _, events = apply_detection(old, AlarmState.OK if old is None else AlarmState.ALARM, detection)
         for event in events:
-            self.open[found.key] = event.incident
+            self.open[detection.key] = event.incident
         if events and events[-1].incident.state == "closed":
-            self.closed = [*self.closed[1 - CLOSED_KEPT :], self.open.pop(found.key)]
+            self.closed = [*self.closed[1 - MAX_CLOSED_KEPT :], self.open.pop(detection.key)]
         return events
 
     def state(self) -> dict[str, Any]:

@@ -18,18 +18,18 @@ DAYS_APART: dict[Repeat, int] = {"daily": 1, "weekdays": 1, "weekly": 7}
 def start_after(first: float, repeat: Repeat, zone: str, at: float) -> float:
     """Return the start of the first window that begins after ``at``."""
     days = count(max(0, int((at - first) // 86_400) - 1))
-    return next(start for day in days if (start := _start(first, repeat, zone, day)) is not None and start > at)
+    return next(start for day in days if (start := _start_on_day(first, repeat, zone, day)) is not None and start > at)
 
 
 @lru_cache(maxsize=16_384)
-def _start(first: float, repeat: Repeat, zone: str, days: int) -> float | None:
+def _start_on_day(first: float, repeat: Repeat, zone: str, days: int) -> float | None:
     local = datetime.fromtimestamp(first, ZoneInfo(zone)) + timedelta(days=days)
     if days % DAYS_APART[repeat] or (repeat == "weekdays" and local.isoweekday() > 5):
         return None
     return local.timestamp() if days else first
 
 
-def zone_named(name: str) -> str:
+def canonical_time_zone(name: str) -> str:
     """Return a time zone's canonical spelling; raise ``ValueError`` with the closest name if it is unknown."""
     known, typed = _zones(), name.strip().replace(" ", "_").casefold()
     if typed not in known:

@@ -5,11 +5,11 @@ from collections.abc import Mapping
 from cfa.incidents.incident import Incident
 
 NO_LONGER_WATCHED = "no_longer_watched"
-UNDER_WAY_SECONDS = 3.0
+IN_FLIGHT_SECONDS = 3.0
 """The time for in-flight results to arrive after a removal. A later failure shows that it is still being probed."""
 
 
-def is_removed(incident: Incident, place: Mapping[str, str], removed: Mapping[str, float], at: float) -> bool:
+def is_removed(incident: Incident, full_scope: Mapping[str, str], removed: Mapping[str, float], at: float) -> bool:
     """Return whether the incident's subject has been removed; ``removed`` maps ``key=name`` to the removal time.
 
     ``full_scope`` is the incident's scope plus the scopes that contain it. A zone or region incident counts as removed
@@ -17,9 +17,9 @@ def is_removed(incident: Incident, place: Mapping[str, str], removed: Mapping[st
     """
 
     def was_removed(name: str) -> bool:
-        return name in removed and incident.first_failure_at < removed[name] + UNDER_WAY_SECONDS <= at
+        return name in removed and incident.first_failure_at < removed[name] + IN_FLIGHT_SECONDS <= at
 
-    if names := [f"{key}={place[key]}" for key in ("service", "endpoint") if key in place]:
+    if names := [f"{key}={full_scope[key]}" for key in ("service", "endpoint") if key in full_scope]:
         return any(map(was_removed, names))
     endpoints = incident.blast_radius.endpoints if incident.blast_radius else ()
     return bool(endpoints) and all(was_removed(f"endpoint={name}") for name in endpoints)

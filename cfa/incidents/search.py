@@ -5,9 +5,9 @@ import unicodedata
 from cfa.incidents.incident import Incident
 
 
-def mentions(incident: Incident, text: str) -> bool:
+def matches_search(incident: Incident, text: str) -> bool:
     """Return whether every word of ``text`` occurs in the id, summary, scope, failures or notes, ignoring case."""
-    words = _plain(text).split()
+    words = _normalize(text).split()
     if not words:
         return True
     fields = [
@@ -20,9 +20,9 @@ def mentions(incident: Incident, text: str) -> bool:
         ),
         *(part for entry in incident.timeline for part in (entry.by, entry.note)),
     ]
-    haystack = _plain(" ".join(str(part) for part in fields if part))
+    haystack = _normalize(" ".join(str(part) for part in fields if part))
     return all(word in haystack for word in words)
 
 
-def _plain(text: str) -> str:
+def _normalize(text: str) -> str:
     return unicodedata.normalize("NFKC", text).casefold()

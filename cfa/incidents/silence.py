@@ -12,7 +12,7 @@ from math import inf
 from types import MappingProxyType
 from typing import Literal, Self
 
-from cfa.incidents.incident import SEVERITY_ORDER, Incident, Severity, both_spellings
+from cfa.incidents.incident import SEVERITY_ORDER, Incident, Severity, with_table_alias
 from cfa.incidents.recurrence import DAYS_APART, Repeat, start_after
 from fivenines_core.wire.series import service_of
 
@@ -42,8 +42,8 @@ REDUNDANT_KEYS: tuple[str, ...] = ("zone", "router", "node")
 MAINTAINED_KEYS: tuple[str, ...] = ("service", *REDUNDANT_KEYS)
 """The scope keys of things that can be taken out of service for maintenance."""
 
-LONGEST_SECONDS = 30 * 86_400.0
-AHEAD_SECONDS = 90 * 86_400.0
+MAX_DURATION_SECONDS = 30 * 86_400.0
+MAX_AHEAD_SECONDS = 90 * 86_400.0
 KEPT_AFTER_SECONDS = 86_400.0
 """The time for which an ended mute is still listed; the action journal keeps it permanently."""
 
@@ -90,29 +90,29 @@ class Mute:
         """Return whether it has a future window, which must not move when the clock is corrected."""
         return self.starts_at > at or self.over_at == inf
 
-    def in_force(self, at: float) -> bool:
+    def is_active(self, at: float) -> bool:
         """Return whether the mute is active at ``at``."""
         return self.window(at).starts_at <= at < self.over_at
 
     @property
-    def spends_redundancy(self) -> bool:
+    def reduces_redundancy(self) -> bool:
         """True for maintenance of a zone, router or node. Services do not count: none is a fallback for another."""
         return self.kind == "maintenance" and not set(self.scope).isdisjoint(REDUNDANT_KEYS)
 
-    def covers(self, place: Mapping[str, str]) -> bool:
-        """Return whether a scope, expanded by :func:`widened`, lies inside this mute's scope."""
-        return all(key in place and fnmatchcase(place[key], pattern) for key, pattern in self.scope.items())
+    def covers(self, full_scope: Mapping[str, str]) -> bool:
+        """Return whether a scope, expanded by :func:`expand_scope`, lies inside this mute's scope."""
+        return all(key in full_scope and fnmatchcase(full_scope[key], pattern) for key, pattern in self.scope.items())
 
-    def explains(self, incident: Incident, place: Mapping[str, str]) -> bool:
+    def applies_to(self, incident: Incident, full_scope: Mapping[str, str]) -> bool:
         """Return whether this mute covers the incident's severity, operations and entire scope."""
         if SEVERITY_ORDER.index(incident.severity) > SEVERITY_ORDER.index(self.severity):
             return False
         if self.operations and not set(incident.operations) <= set(self.operations):
             return False
-        return self.covers(place)
+        return self.covers(full_scope)
 
 
-def widened(
+def expand_scope(
     scope: Mapping[str, str], region: str, zones: Mapping[str, str], services: Mapping[str, str] = MappingProxyType({})
 ) -> dict[str, str]:
     """Return a scope with its enclosing scopes added, such as a router's zone or a check's service.
@@ -122,7 +122,7 @@ def widened(
     """
     owner = services.get(scope.get("endpoint", "")) or services.get(scope.get("router", ""))
     service = owner or service_of(scope.get("table", ""), "")
-    full_scope = both_spellings({"region": region, **({"service": service} if service else {}), **scope})
+    full_scope = with_table_alias({"region": region, **({"service": service} if service else {}), **scope})
     for key in ("router", "node", "observer"):
         if key in scope and scope[key] in zones:
             full_scope.setdefault("zone", zones[scope[key]])
@@ -131,7 +131,7 @@ def widened(
     return full_scope
 
 
-def problem_of(mute: Mute, at: float) -> str | None:
+def validate_mute(mute: Mute, at: float) -> str | None:
     """Return an error message if a new mute is invalid, or None."""
     if unknown := sorted(set(mute.scope) - set(SCOPE_KEYS)):
         return f"{', '.join(unknown)}: no scope has this key; there are {', '.join(SCOPE_KEYS)}"
@@ -141,26 +141,26 @@ def problem_of(mute: Mute, at: float) -> str | None:
         return f"maintenance is of a {', '.join(MAINTAINED_KEYS[:-1])} or {MAINTAINED_KEYS[-1]}; for the rest use a silence"
     if unknown := sorted(set(mute.operations) - {"read", "write"}):
         return f"{', '.join(unknown)}: operations are read and write"
-    return _problem_of_repeating(mute, at) or _problem_of_span(mute, at)
+    return _validate_repeat(mute, at) or _validate_span(mute, at)
 
 
-def _problem_of_repeating(mute: Mute, at: float) -> str | None:
+def _validate_repeat(mute: Mute, at: float) -> str | None:
     if mute.repeat is None:
         return None
     if mute.kind != "maintenance":
         return "only maintenance repeats; a silence has an end"
     if mute.ends_at - mute.starts_at >= DAYS_APART[mute.repeat] * 86_400:
         return "a window must end before the next begins: give the end of the first window, not of the last"
-    if mute.starts_at < at - AHEAD_SECONDS:
-        return f"the first window may lie at most {AHEAD_SECONDS / 86_400:.0f} days back"
+    if mute.starts_at < at - MAX_AHEAD_SECONDS:
+        return f"the first window may lie at most {MAX_AHEAD_SECONDS / 86_400:.0f} days back"
     return None
 
 
-def _problem_of_span(mute: Mute, at: float) -> str | None:
+def _validate_span(mute: Mute, at: float) -> str | None:
     if mute.ends_at <= mute.starts_at or mute.over_at <= at:
         return "it would be over already: the end must lie ahead, and after the start"
-    if mute.ends_at - mute.starts_at > LONGEST_SECONDS:
-        return f"at most {LONGEST_SECONDS / 86_400:.0f} days; what is muted for longer is forgotten"
-    if mute.starts_at > at + AHEAD_SECONDS:
-        return f"it may start at most {AHEAD_SECONDS / 86_400:.0f} days ahead"
+    if mute.ends_at - mute.starts_at > MAX_DURATION_SECONDS:
+        return f"at most {MAX_DURATION_SECONDS / 86_400:.0f} days; what is muted for longer is forgotten"
+    if mute.starts_at > at + MAX_AHEAD_SECONDS:
+        return f"it may start at most {MAX_AHEAD_SECONDS / 86_400:.0f} days ahead"
     return None

@@ -12,17 +12,17 @@ from typing import Any
 import msgspec
 
 from cfa.config.policy import KEEP_CLOSED_SECONDS
-from cfa.incidents.actions import Action
+from cfa.incidents.actions import OperatorAction
 from cfa.incidents.incident import EventName, Incident, IncidentEvent, Notify, TimelineEntry
 from cfa.incidents.silence import KEPT_AFTER_SECONDS, Mute
 
-Place = Callable[[Mapping[str, str]], Mapping[str, str]]
-"""A function that adds the enclosing scopes to a scope (:func:`cfa.incidents.silence.widened`)."""
-Explained = Callable[[Incident, float], Iterable[str]]
+ScopeExpander = Callable[[Mapping[str, str]], Mapping[str, str]]
+"""A function that adds the enclosing scopes to a scope (:func:`cfa.incidents.silence.expand_scope`)."""
+ExplainingIncidents = Callable[[Incident, float], Iterable[str]]
 
 
 @dataclass(slots=True, kw_only=True)
-class Signature:
+class ManualClose:
     """The time, operator and note of a manual close."""
 
     at: float
@@ -31,7 +31,7 @@ class Signature:
 
 
 @dataclass(slots=True, kw_only=True)
-class Triaged:
+class TriagedIncident:
     """The triage state of one incident; ``incident`` is the detector's latest version, without operator additions.
 
     ``wants`` means that it deserves a page, and ``told`` that people were paged and it is not resolved yet. ``hushed``
@@ -48,11 +48,11 @@ class Triaged:
     muted_by: tuple[str, ...] = ()
     hushed: list[float] = field(default_factory=list)
     entries: list[TimelineEntry] = field(default_factory=list)
-    signatures: list[Signature] = field(default_factory=list)
+    signatures: list[ManualClose] = field(default_factory=list)
 
     def view(self, incident: Incident) -> Incident:
         """Return the incident with the acknowledgement, mutes and timeline entries from triage merged in."""
-        timeline = [self._line(entry) for entry in incident.timeline]
+        timeline = [self._annotate_entry(entry) for entry in incident.timeline]
         return replace(
             incident,
             paged_at=self.told_at if incident.paged_at is not None else None,
@@ -62,16 +62,18 @@ class Triaged:
             timeline=tuple(sorted([*timeline, *self.entries], key=lambda entry: entry.at)),
         )
 
-    def _line(self, entry: TimelineEntry) -> TimelineEntry:
+    def _annotate_entry(self, entry: TimelineEntry) -> TimelineEntry:
         if entry.event == "paged" and entry.at in self.hushed:
             return replace(entry, event="muted", note="a page was held back")
         manual_close = next((s for s in self.signatures if s.at == entry.at and entry.event == "closed"), None)
         return entry if manual_close is None else replace(entry, by=manual_close.by, note=manual_close.note)
 
-    def note(self, event: EventName, at: float, reason: str, by: str | None = None, note: str | None = None) -> None:
+    def add_entry(
+        self, event: EventName, at: float, reason: str, by: str | None = None, add_entry: str | None = None
+    ) -> None:
         """Add a timeline entry."""
         severity = self.incident.severity
-        self.entries.append(TimelineEntry(at=at, event=event, severity=severity, reason=reason, by=by, note=note))
+        self.entries.append(TimelineEntry(at=at, event=event, severity=severity, reason=reason, by=by, note=add_entry))
 
 
 class Triage:
@@ -81,63 +83,67 @@ class Triage:
     paged and that account for a given incident at a given time; these mute it too.
     """
 
-    def __init__(self, place: Place, explained: Explained = lambda _, __: ()) -> None:
-        self._place, self._explained = place, explained
+    def __init__(self, expand_scope: ScopeExpander, explained: ExplainingIncidents = lambda _, __: ()) -> None:
+        self._expand_scope, self._explained = expand_scope, explained
         self.applied = 0
         """The sequence number of the last action applied."""
         self.mutes: dict[str, Mute] = {}
-        self.incidents: dict[str, Triaged] = {}
+        self.incidents: dict[str, TriagedIncident] = {}
 
     # --- Events from the detectors ---
 
-    def tell(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:
+    def process_events(self, events: Iterable[IncidentEvent], at: float) -> list[IncidentEvent]:
         """Return the events with mutes applied, followed by those for mutes that began, ended or no longer cover."""
-        processed = [self._pass(event) for event in events]
-        return [*processed, *self.look(at)]
+        processed = [self._process_event(event) for event in events]
+        return [*processed, *self.recheck_mutes(at)]
 
-    def _pass(self, event: IncidentEvent) -> IncidentEvent:
+    def _process_event(self, event: IncidentEvent) -> IncidentEvent:
         incident = event.incident
         triaged = self.incidents.get(incident.id)
         if triaged is None:
-            triaged = self.incidents[incident.id] = Triaged(incident=incident)
-            triaged.muted_by = self._muting(triaged, event.at)
+            triaged = self.incidents[incident.id] = TriagedIncident(incident=incident)
+            triaged.muted_by = self._find_muting_ids(triaged, event.at)
             if triaged.muted_by:
-                triaged.note("muted", event.at, self._kinds(triaged.muted_by), note=", ".join(triaged.muted_by))
+                triaged.add_entry(
+                    "muted", event.at, self._mute_reason(triaged.muted_by), add_entry=", ".join(triaged.muted_by)
+                )
         triaged.incident = incident
         if event.event == "reopened":
             triaged.told_at = None
         if event.notify == "trigger":
             # If this event widens the incident beyond its mute, it must page.
-            triaged.muted_by = self._muting(triaged, event.at)
-        name, notify = self._decide(triaged, event)
+            triaged.muted_by = self._find_muting_ids(triaged, event.at)
+        name, notify = self._choose_notification(triaged, event)
         return replace(event, incident=triaged.view(incident), event=name, notify=notify)
 
-    def _decide(self, one: Triaged, event: IncidentEvent) -> tuple[EventName, Notify | None]:
+    def _choose_notification(self, triaged: TriagedIncident, event: IncidentEvent) -> tuple[EventName, Notify | None]:
         """Return the event name and notification: page unless muted, update if paged and unmuted, resolve if paged."""
-        muted = bool(one.muted_by)
+        muted = bool(triaged.muted_by)
         if event.notify == "trigger":
-            one.wants = True
+            triaged.wants = True
             if muted:
-                one.hushed.append(event.at)
+                triaged.hushed.append(event.at)
                 return "muted", None
-            self._page(one, event.at)
+            self._mark_paged(triaged, event.at)
             return event.event, "trigger"
         if event.event in ("closed", "folded"):
-            was_paged, one.told, one.wants = one.told, False, False
+            was_paged, triaged.told, triaged.wants = triaged.told, False, False
             return event.event, "resolve" if was_paged else None
-        return event.event, event.notify if one.told and not muted else None
+        return event.event, event.notify if triaged.told and not muted else None
 
-    def _page(self, one: Triaged, at: float) -> None:
-        one.told, one.told_at = True, at
-        one.acknowledged_at = one.acknowledged_by = None  # an acknowledgement covers only what was known at the time
+    def _mark_paged(self, triaged: TriagedIncident, at: float) -> None:
+        triaged.told, triaged.told_at = True, at
+        triaged.acknowledged_at = triaged.acknowledged_by = (
+            None  # an acknowledgement covers only what was known at the time
+        )
 
     # --- Mutes ---
 
-    def in_force(self, at: float) -> list[Mute]:
+    def active_mutes(self, at: float) -> list[Mute]:
         """Return the active mutes, each with the times of its current window."""
-        return [mute.window(at) for mute in self.mutes.values() if mute.in_force(at)]
+        return [mute.window(at) for mute in self.mutes.values() if mute.is_active(at)]
 
-    def look(self, at: float) -> list[IncidentEvent]:
+    def recheck_mutes(self, at: float) -> list[IncidentEvent]:
         """Return events for open incidents that became muted or unmuted; a page that was held back is sent at once."""
         if not (self.mutes or self.incidents):
             return []
@@ -145,56 +151,56 @@ class Triage:
         for triaged in self.incidents.values():
             if triaged.incident.state != "open":
                 continue
-            muting = self._muting(triaged, at)
+            muting = self._find_muting_ids(triaged, at)
             if muting != triaged.muted_by:
-                events += self._turn(triaged, muting, at)
-        self._forget(at)
+                events += self._change_muting(triaged, muting, at)
+        self._prune(at)
         return events
 
-    def _turn(self, one: Triaged, muting: tuple[str, ...], at: float) -> list[IncidentEvent]:
-        before, one.muted_by = one.muted_by, muting
+    def _change_muting(self, triaged: TriagedIncident, muting: tuple[str, ...], at: float) -> list[IncidentEvent]:
+        before, triaged.muted_by = triaged.muted_by, muting
         if muting and before:
             return []
         name: EventName = "muted" if muting else "unmuted"
-        reason = self._kinds(muting) if muting else self._why_ended(before, at)
-        if muting or not one.wants:
-            one.note(name, at, reason, note=", ".join(muting or before))
-            return [self._event(one, name, at, reason)]
-        self._page(one, at)
-        one.note("paged", at, reason, note=f"was muted by {', '.join(before)}")
-        return [self._event(one, "paged", at, reason, "trigger")]
+        reason = self._mute_reason(muting) if muting else self._unmute_reason(before, at)
+        if muting or not triaged.wants:
+            triaged.add_entry(name, at, reason, add_entry=", ".join(muting or before))
+            return [self._build_event(triaged, name, at, reason)]
+        self._mark_paged(triaged, at)
+        triaged.add_entry("paged", at, reason, add_entry=f"was muted by {', '.join(before)}")
+        return [self._build_event(triaged, "paged", at, reason, "trigger")]
 
-    def _kinds(self, names: tuple[str, ...]) -> str:
+    def _mute_reason(self, names: tuple[str, ...]) -> str:
         mutes = [self.mutes[name] for name in names if name in self.mutes]
         if not mutes:
             return "explained"
         return "maintenance" if all(mute.kind == "maintenance" for mute in mutes) else "silenced"
 
-    def _why_ended(self, names: tuple[str, ...], at: float) -> str:
+    def _unmute_reason(self, names: tuple[str, ...], at: float) -> str:
         mutes = [self.mutes[name] for name in names if name in self.mutes]
         if not mutes:
             return "not_explained"
-        if any(mute.in_force(at) for mute in mutes):
+        if any(mute.is_active(at) for mute in mutes):
             return "broader_than_silence"
         return "maintenance_ended" if all(m.kind == "maintenance" for m in mutes) else "silence_ended"
 
-    def _muting(self, one: Triaged, at: float) -> tuple[str, ...]:
+    def _find_muting_ids(self, triaged: TriagedIncident, at: float) -> tuple[str, ...]:
         """Return the ids of the active mutes that cover an incident and, unless it has paged, of incidents that do."""
-        incident = one.incident
-        others = () if one.told else self._explained(incident, at)
-        mutes = self.in_force(at)
-        full_scope = self._place(incident.scope) if mutes else {}
-        return tuple(sorted([*others, *(mute.id for mute in mutes if mute.explains(incident, full_scope))]))
+        incident = triaged.incident
+        others = () if triaged.told else self._explained(incident, at)
+        mutes = self.active_mutes(at)
+        full_scope = self._expand_scope(incident.scope) if mutes else {}
+        return tuple(sorted([*others, *(mute.id for mute in mutes if mute.applies_to(incident, full_scope))]))
 
-    def redundancy_spent(self, scope: Mapping[str, str], at: float) -> bool:
+    def is_redundancy_reduced(self, scope: Mapping[str, str], at: float) -> bool:
         """Return whether something outside ``scope`` is under maintenance, leaving less to fall back on."""
-        windows = [m for m in self.mutes.values() if m.spends_redundancy and m.in_force(at)]
+        windows = [m for m in self.mutes.values() if m.reduces_redundancy and m.is_active(at)]
         if not windows:
             return False
-        full_scope = self._place(scope)
+        full_scope = self._expand_scope(scope)
         return not any(window.covers(full_scope) for window in windows)
 
-    def _forget(self, at: float) -> None:
+    def _prune(self, at: float) -> None:
         ended = [name for name, mute in self.mutes.items() if at - mute.over_at > KEPT_AFTER_SECONDS]
         for name in ended:
             del self.mutes[name]
@@ -208,7 +214,7 @@ class Triage:
 
     # --- Operator actions ---
 
-    def take(self, action: Action, at: float) -> list[IncidentEvent]:
+    def apply_action(self, action: OperatorAction, at: float) -> list[IncidentEvent]:
         """Apply an operator action and return its events. The evaluator itself closes incidents for ``resolve``."""
         if action.kind == "mute" and action.mute is not None:
             self.mutes[action.subject] = action.mute
@@ -216,31 +222,31 @@ class Triage:
             mute = self.mutes[action.subject]
             self.mutes[action.subject] = replace(mute, expired_at=at, expired_by=action.by)
         elif action.subject in self.incidents:
-            return self._write(self.incidents[action.subject], action, at)
+            return self._apply_to_incident(self.incidents[action.subject], action, at)
         return []
 
-    def _write(self, one: Triaged, action: Action, at: float) -> list[IncidentEvent]:
+    def _apply_to_incident(self, triaged: TriagedIncident, action: OperatorAction, at: float) -> list[IncidentEvent]:
         note = action.text or None
         if action.kind == "note":
-            one.note("noted", at, "note", action.by, note)
-            return [self._event(one, "noted", at, "note")]
-        if action.kind != "acknowledge" or one.incident.state != "open":
+            triaged.add_entry("noted", at, "note", action.by, note)
+            return [self._build_event(triaged, "noted", at, "note")]
+        if action.kind != "acknowledge" or triaged.incident.state != "open":
             return []
-        one.acknowledged_at, one.acknowledged_by = at, action.by
-        one.note("acknowledged", at, "acknowledged", action.by, note)
-        should_notify = one.told and not one.muted_by
-        return [self._event(one, "acknowledged", at, "acknowledged", "update" if should_notify else None)]
+        triaged.acknowledged_at, triaged.acknowledged_by = at, action.by
+        triaged.add_entry("acknowledged", at, "acknowledged", action.by, note)
+        should_notify = triaged.told and not triaged.muted_by
+        return [self._build_event(triaged, "acknowledged", at, "acknowledged", "update" if should_notify else None)]
 
-    def sign(self, action: Action, at: float) -> None:
+    def record_manual_close(self, action: OperatorAction, at: float) -> None:
         """Record who resolved an incident by hand, to show in the timeline's closing entry."""
         if action.subject in self.incidents:
-            signature = Signature(at=at, by=action.by, note=action.text or None)
+            signature = ManualClose(at=at, by=action.by, note=action.text or None)
             self.incidents[action.subject].signatures.append(signature)
 
-    def _event(
-        self, one: Triaged, event: EventName, at: float, reason: str, notify: Notify | None = None
+    def _build_event(
+        self, triaged: TriagedIncident, event: EventName, at: float, reason: str, notify: Notify | None = None
     ) -> IncidentEvent:
-        incident = one.view(one.incident)
+        incident = triaged.view(triaged.incident)
         return IncidentEvent(incident=incident, event=event, at=at, reason=reason, notify=notify)
 
     # --- Views and snapshots ---
@@ -262,5 +268,5 @@ class Triage:
         """Restore the state returned by :meth:`state`."""
         self.applied = state["applied"]
         self.mutes = {mute.id: mute for mute in msgspec.convert(state["mutes"], list[Mute])}
-        incidents = msgspec.convert(state["dossiers"], list[Triaged])
+        incidents = msgspec.convert(state["dossiers"], list[TriagedIncident])
         self.incidents = {triaged.incident.id: triaged for triaged in incidents}

@@ -1,12 +1,12 @@
 """The explanatory notes at the end of the report, which state how availability is counted (pure)."""
 
-_SLA = (
+_SLA_NOTE = (
     "SLA view: for each five-minute interval (UTC), 1 − errors/requests, where errors are answers with 500 or 503 and "
     "requests are all that the service answered, throttles and customers' mistakes included; an interval without requests "
     "is 100 %; the figure is the mean over all intervals of the period. By the letter of the SLA a name that does not "
     "resolve is 100 % available; in the customer view it is not."
 )
-_ALWAYS: tuple[str, ...] = (
+_GENERAL_NOTES: tuple[str, ...] = (
     (
         "Customer view: good/(good + bad) of attempts by count; timeouts, refused connections, DNS and TLS failures are bad. "
         "Only what was seen is judged: time in which nobody looked is neither good nor bad, and coverage says how much that was."
@@ -31,6 +31,6 @@ _ALWAYS: tuple[str, ...] = (
 )
 
 
-def accounting(sla: str | None) -> tuple[str, ...]:
+def accounting_notes(sla: str | None) -> tuple[str, ...]:
     """Return the report's closing notes, with the note on the SLA view if ``sla`` names an agreement."""
-    return (_SLA, *_ALWAYS) if sla else _ALWAYS
+    return (_SLA_NOTE, *_GENERAL_NOTES) if sla else _GENERAL_NOTES

@@ -11,11 +11,11 @@ from fractions import Fraction
 import numpy as np
 
 from cfa.config.slow import SlowObjective
-from cfa.reports.accounting import accounting
-from cfa.reports.figures import CoverageLine, Figure, Interruption, Provenance, Report, View
-from cfa.reports.fold import Counts, Fold, ScopeKey
-from cfa.reports.latency import latencies
-from cfa.reports.over_time import days, timeline, worst
+from cfa.reports.accounting import accounting_notes
+from cfa.reports.model import CoverageLine, AvailabilityFigure, ReportedIncident, Provenance, Report, View
+from cfa.reports.aggregate import IntervalCounts, IntervalAggregator, ScopeKey
+from cfa.reports.latency import latency_lines
+from cfa.reports.over_time import daily_lines, interval_lines, worst_intervals
 from cfa.reports.period import Period
 from cfa.reports.sla import (
     OBJECTIVES,
@@ -23,24 +23,24 @@ from cfa.reports.sla import (
     credit_percent,
     request_availability,
     requests_needed,
-    uptime,
+    compute_uptime,
     verdict,
 )
-from cfa.reports.summary import Sums, summaries, totals
+from cfa.reports.summary import ReportBins, build_summaries, total_lines
 from fivenines_core.wire.interval import INTERVAL_SECONDS
-from fivenines_core.wire.totals import of_rows
+from fivenines_core.wire.totals import sum_rows
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 
 CUSTOMERS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
 """Reasons for missing customer counts. No canary was meant to probe there, so they add no unobserved minutes."""
-NAMES_MOST = 200
+MAX_DETAILED_NAMES = 200
 """The number of services, and of tables, that get per-interval statistics. Those with the most failures are chosen."""
 SERVICE_KINDS = {"service": "service", "check": "endpoint", "part": "table"}
 """Internal scope kinds of services, mapped to the ``scope_kind`` that the report's JSON and tables use."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Terms:
+class ReportTerms:
     """The objectives that the report measures against.
 
     ``tables`` holds the availability objectives of individual tables and services, and ``slow`` their latency
@@ -62,35 +62,35 @@ class Terms:
         return self.tables.get(scope, self.tables.get(scope.partition("/")[0], self.objective))
 
 
-def build(
-    terms: Terms,
+def build_report(
+    terms: ReportTerms,
     week: str | Period,
     intervals: Iterable[IntervalRow],
     unobserved: Iterable[UnobservedRow] = (),
-    incidents: Sequence[Interruption] | None = (),
+    incidents: Sequence[ReportedIncident] | None = (),
     *,
     now: float,
     excluded: frozenset[int] = frozenset(),
 ) -> Report:
     """Build the report of a week or month from ledger rows. Raise ``ValueError`` if ``week`` cannot be parsed."""
     period = week if isinstance(week, Period) else Period.parse(week)
-    fold = Fold(period.starts_until(now), excluded)
+    fold = IntervalAggregator(period.starts_until(now), excluded)
     rows = tuple(intervals)
-    sums = Sums(period, fold.starts.stop)
-    cells, tables, latency = (of_rows(kind, rows) for kind in ("cells", "tables", "latency"))
+    sums = ReportBins(period, fold.starts.stop)
+    cells, tables, latency = (sum_rows(kind, rows) for kind in ("cells", "tables", "latency"))
     fold.add_totals(cells, tables)
     fold.add_latency(latency.take(np.isin(latency.start, fold.starts)))
     fold.add_unobserved(unobserved)
     sums.add(cells, tables, latency)
-    return report_of(terms, fold, sums, incidents, now=now)
+    return assemble_report(terms, fold, sums, incidents, now=now)
 
 
-def report_of(terms: Terms, fold: Fold, sums: Sums, incidents: Sequence[Interruption] | None, *, now: float) -> Report:
+def assemble_report(terms: ReportTerms, fold: IntervalAggregator, sums: ReportBins, incidents: Sequence[ReportedIncident] | None, *, now: float) -> Report:
     """Assemble the report from counts that have already been aggregated."""
-    fold.take_named(NAMES_MOST)
+    fold.select_worst_names(MAX_DETAILED_NAMES)
     period = sums.period
     until = period.start + len(fold.starts) * INTERVAL_SECONDS
-    lines = tuple(timeline(fold))
+    lines = tuple(interval_lines(fold))
     return Report(
         region=terms.region,
         period=period.name,
@@ -102,35 +102,35 @@ def report_of(terms: Terms, fold: Fold, sums: Sums, incidents: Sequence[Interrup
         objective=terms.objective,
         intervals=len(fold.starts),
         excluded_intervals=len(fold.excluded_starts().intersection(fold.starts)),
-        figures=tuple(_figures(terms, fold)),
+        figures=tuple(_availability_figures(terms, fold)),
         timeline=lines,
-        worst=worst(lines),
-        coverage=tuple(_coverage(fold)),
-        unwatched_minutes=_unwatched(fold) * INTERVAL_SECONDS // 60,
+        worst=worst_intervals(lines),
+        coverage=tuple(_coverage_lines(fold)),
+        unwatched_minutes=_count_unwatched_intervals(fold) * INTERVAL_SECONDS // 60,
         incidents=tuple(sorted(incidents or (), key=lambda incident: incident.began_at)),
         incidents_known=incidents is not None,
-        provenance=_provenance(fold),
-        accounting=accounting(terms.sla),
+        provenance=_build_provenance(fold),
+        accounting=accounting_notes(terms.sla),
         sla=terms.sla,
-        days=tuple(days(fold, period)),
-        latency=tuple(latencies(fold.latency, terms.slow)),
+        days=tuple(daily_lines(fold, period)),
+        latency=tuple(latency_lines(fold.latency, terms.slow)),
         left_out={kind: count for kind, count in fold.left_out.items() if count},
         time_zone=period.zone,
-        summaries=tuple(summaries(fold, sums, terms.objective_of)),
-        totals=totals(sums, terms.objective_of, terms.services),
+        summaries=tuple(build_summaries(fold, sums, terms.objective_of)),
+        totals=total_lines(sums, terms.objective_of, terms.services),
     )
 
 
-def _figures(terms: Terms, fold: Fold) -> Iterable[Figure]:
+def _availability_figures(terms: ReportTerms, fold: IntervalAggregator) -> Iterable[AvailabilityFigure]:
     """Yield each scope's availability in every view.
 
     The main view comes first: the SLA view if an agreement is configured, otherwise the customer view.
     """
     for key in sorted(fold.scopes, key=_figure_order):
         objective = terms.objective_of(key[1], key[2])
-        figures = [_sla_figure(key, fold, objective, terms.sla), _counted_figure(key, fold, objective, "requests")]
+        figures = [_sla_figure(key, fold, objective, terms.sla), _count_based_figure(key, fold, objective, "requests")]
         if key[0] != "server":
-            figures.append(_counted_figure(key, fold, objective, "customer"))
+            figures.append(_count_based_figure(key, fold, objective, "customer"))
         yield from figures if terms.sla and key[1] not in SERVICE_KINDS else reversed(figures)
 
 
@@ -139,13 +139,13 @@ def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
     return kinds.index(key[1]), key[2], key[0], key[3]
 
 
-def _sla_figure(key: ScopeKey, fold: Fold, objective: float, sla: str | None) -> Figure:
+def _sla_figure(key: ScopeKey, fold: IntervalAggregator, objective: float, sla: str | None) -> AvailabilityFigure:
     by_start = fold.scopes[key]
-    measured = uptime({start: counts.tally for start, counts in by_start.items()}, fold.starts, fold.excluded_of(key))
+    measured = compute_uptime({start: counts.sla_counts for start, counts in by_start.items()}, fold.starts, fold.excluded_starts_of(key))
     target = Fraction(str(objective))
     agreement = next((name for name, bound in OBJECTIVES.items() if sla and bound == target), None)
     sla_verdict: Verdict = "unobserved" if not measured.requests else "ok" if measured.ratio >= target else "breach"
-    return Figure(
+    return AvailabilityFigure(
         vantage=key[0],
         level=key[3],
         scope_kind=SERVICE_KINDS.get(key[1], key[1]),
@@ -162,24 +162,24 @@ def _sla_figure(key: ScopeKey, fold: Fold, objective: float, sla: str | None) ->
         failing_intervals=measured.failing,
         lost_seconds=measured.lost_seconds,
         credit_percent=credit_percent(measured.ratio, agreement) if agreement and key[1] == "region" else None,
-        note=_letter_note(measured.empty, asked=bool(sla) and key[1] not in SERVICE_KINDS),
-        coverage=_share(measured.intervals - measured.empty, measured.intervals),
+        note=_sla_note(measured.empty, sla_requested=bool(sla) and key[1] not in SERVICE_KINDS),
+        coverage=_fraction(measured.intervals - measured.empty, measured.intervals),
         of_service=key[1] in SERVICE_KINDS,
     )
 
 
-def _letter_note(empty: int, *, asked: bool) -> str:
-    notes = [] if asked else ["by the letter of DynamoDB's SLA, which was not asked for"]
+def _sla_note(empty: int, *, sla_requested: bool) -> str:
+    notes = [] if sla_requested else ["by the letter of DynamoDB's SLA, which was not asked for"]
     return "; ".join([*notes, f"{empty} intervals without requests count as 100 %"] if empty else notes)
 
 
-def _counted_figure(key: ScopeKey, fold: Fold, objective: float, view: View) -> Figure:
+def _count_based_figure(key: ScopeKey, fold: IntervalAggregator, objective: float, view: View) -> AvailabilityFigure:
     rows = [counts for start, counts in fold.scopes[key].items() if start not in fold.excluded]
     bad = sum(counts.bad - (counts.unanswered if view == "requests" else 0) for counts in rows)
     measured = request_availability(sum(counts.good for counts in rows), bad)
     scope_verdict = verdict(measured, objective)
-    intervals = len(fold.starts) - len(fold.excluded_of(key).intersection(fold.starts))
-    return Figure(
+    intervals = len(fold.starts) - len(fold.excluded_starts_of(key).intersection(fold.starts))
+    return AvailabilityFigure(
         vantage=key[0],
         level=key[3],
         scope_kind=SERVICE_KINDS.get(key[1], key[1]),
@@ -196,19 +196,19 @@ def _counted_figure(key: ScopeKey, fold: Fold, objective: float, view: View) -> 
         intervals=intervals,
         empty_intervals=intervals - len(rows),
         failing_intervals=sum(_is_failing(counts, view) for counts in rows),
-        note=_resolvable_note(measured.good + measured.bad, objective)
+        note=_insufficient_evidence_note(measured.good + measured.bad, objective)
         if scope_verdict == "not_enough_evidence"
         else "",
-        coverage=_share(len(rows), intervals),
+        coverage=_fraction(len(rows), intervals),
         of_service=key[1] in SERVICE_KINDS,
     )
 
 
-def _is_failing(counts: Counts, view: View) -> bool:
+def _is_failing(counts: IntervalCounts, view: View) -> bool:
     return counts.bad > (counts.unanswered if view == "requests" else 0)
 
 
-def _resolvable_note(n: int, objective: float) -> str:
+def _insufficient_evidence_note(n: int, objective: float) -> str:
     if objective == 1:
         return "no number of requests proves 100 %"
     needed = requests_needed(objective)
@@ -217,11 +217,11 @@ def _resolvable_note(n: int, objective: float) -> str:
     return "the interval holds the objective: it may or may not have been met"
 
 
-def _share(part: int, whole: int) -> float:
-    return part / whole if whole else 0.0
+def _fraction(count: int, total: int) -> float:
+    return count / total if total else 0.0
 
 
-def _coverage(fold: Fold) -> Iterable[CoverageLine]:
+def _coverage_lines(fold: IntervalAggregator) -> Iterable[CoverageLine]:
     for cell in sorted(set(fold.cells) | set(fold.unobserved)):
         probed = fold.cells.get(cell, {})
         observed = sum(operations >= fold.operations[cell[1]] for operations in probed.values())
@@ -239,13 +239,13 @@ def _coverage(fold: Fold) -> Iterable[CoverageLine]:
         )
 
 
-def _unwatched(fold: Fold) -> int:
+def _count_unwatched_intervals(fold: IntervalAggregator) -> int:
     """Count the intervals in which no canary sent any probe."""
     watched_starts = {start for by_start in fold.cells.values() for start in by_start}
     return len(fold.starts) - len(watched_starts)
 
 
-def _provenance(fold: Fold) -> Provenance:
+def _build_provenance(fold: IntervalAggregator) -> Provenance:
     return Provenance(
         rows=fold.rows,
         rows_by_version={str(version): count for version, count in sorted(fold.rows_by_version.items())},

@@ -7,15 +7,15 @@ from itertools import pairwise
 from typing import Protocol
 
 from cfa.config import CfaConfig
-from cfa.reports.build import Terms, report_of
-from cfa.reports.figures import Interruption, Report
-from cfa.reports.fold import Fold
+from cfa.reports.build import ReportTerms, assemble_report
+from cfa.reports.model import ReportedIncident, Report
+from cfa.reports.aggregate import IntervalAggregator
 from cfa.reports.period import Period
-from cfa.reports.summary import Sums
-from fivenines_core.wire.totals import Totals, merged
+from cfa.reports.summary import ReportBins
+from fivenines_core.wire.totals import Totals, merge_totals
 from fivenines_core.wire.codec import UnobservedRow
 
-PIECE_SECONDS = 86400
+CHUNK_SECONDS = 86400
 
 
 class ReportSource(Protocol):
@@ -33,7 +33,7 @@ class ReportSource(Protocol):
         ...
 
 
-class Several:
+class CombinedLedgers:
     """Several ledgers read as one. Their sums are added, in any order; if one does not respond, there is no report."""
 
     def __init__(self, sources: Sequence[ReportSource]) -> None:
@@ -42,7 +42,7 @@ class Several:
     async def totals(self, kind: str, start: float, end: float) -> Totals:
         """Return the sums of all ledgers, added together."""
         per_ledger = await asyncio.gather(*(source.totals(kind, start, end) for source in self._sources))
-        return await asyncio.to_thread(merged, per_ledger)
+        return await asyncio.to_thread(merge_totals, per_ledger)
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
         """Return the unobserved probes of all ledgers."""
@@ -50,11 +50,11 @@ class Several:
         return [row for rows in per_ledger for row in rows]
 
 
-async def week_report(
+async def compute_report(
     config: CfaConfig,
     period: Period,
     ledger: ReportSource,
-    incidents: Sequence[Interruption] | None,
+    incidents: Sequence[ReportedIncident] | None,
     now: float,
     *,
     counters: Totals | None = None,
@@ -64,9 +64,9 @@ async def week_report(
     This blocks the event loop, so never call it in the process that evaluates alarms. ``incidents`` is None if they are
     unknown. ``counters`` holds the sums of the tables that report columnar counters.
     """
-    fold, objectives = Fold(period.starts_until(now)), config.objectives
-    sums = Sums(period, fold.starts.stop)
-    for start, end in _pieces(period.start, fold.starts.stop):
+    fold, objectives = IntervalAggregator(period.starts_until(now)), config.objectives
+    sums = ReportBins(period, fold.starts.stop)
+    for start, end in _split_at_midnight(period.start, fold.starts.stop):
         cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
         fold.add_totals(cells, tables)
         fold.add_unobserved(await ledger.unobserved(start, end))
@@ -75,12 +75,12 @@ async def week_report(
             latency = await ledger.totals("latency", start, end)
             fold.add_latency(latency)
             sums.add(latency)
-    for start, end in _pieces(sums.since, period.start) if fold.rows else ():
+    for start, end in _split_at_midnight(sums.since, period.start) if fold.rows else ():
         for kind in ("cells", "tables") if sums.has_services else ("cells",):
             sums.add(await ledger.totals(kind, start, end))
     if counters is not None:
-        sums.whole.add(counters)
-    terms = Terms(
+        sums.period_totals.add(counters)
+    terms = ReportTerms(
         region=config.region,
         objective=objectives.default,
         tables=objectives.tables,
@@ -88,11 +88,11 @@ async def week_report(
         slow=objectives.slow,
         services=config.report.services if config.report else (),
     )
-    report = report_of(terms, fold, sums, incidents, now=now)
+    report = assemble_report(terms, fold, sums, incidents, now=now)
     return report if counters is None or counters.version.all() else replace(report, provisional=True)
 
 
-def _pieces(start: int, end: int) -> list[tuple[int, int]]:
+def _split_at_midnight(start: int, end: int) -> list[tuple[int, int]]:
     """Split ``[start, end)`` at midnight UTC, where the history files are split too."""
-    midnights = range(start - start % PIECE_SECONDS + PIECE_SECONDS, end, PIECE_SECONDS)
+    midnights = range(start - start % CHUNK_SECONDS + CHUNK_SECONDS, end, CHUNK_SECONDS)
     return list(pairwise((start, *midnights, end))) if start < end else []

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import msgspec
 
-DESCRIPTION, MAIL_TEXT, MAIL_HTML = "edition.json", "mail.txt", "mail.html"
+DESCRIPTION_FILE, MAIL_TEXT, MAIL_HTML = "edition.json", "mail.txt", "mail.html"
 
 
 class Edition(msgspec.Struct, frozen=True, kw_only=True):
@@ -20,18 +20,18 @@ class Edition(msgspec.Struct, frozen=True, kw_only=True):
     files: list[str]
 
 
-def edition_in(folder: Path) -> Edition | None:
+def read_edition(folder: Path) -> Edition | None:
     """Return the edition in ``folder``, or None if it is incomplete. The description file is written last."""
     try:
-        edition = msgspec.json.decode((folder / DESCRIPTION).read_bytes(), type=Edition)
+        edition = msgspec.json.decode((folder / DESCRIPTION_FILE).read_bytes(), type=Edition)
     except (OSError, msgspec.DecodeError):
         return None
     return edition if all((folder / name).is_file() for name in (*edition.files, MAIL_TEXT, MAIL_HTML)) else None
 
 
-def editions(root: Path) -> list[Edition]:
+def list_editions(root: Path) -> list[Edition]:
     """Return all complete editions under ``root``, newest first."""
-    return [edition for folder in sorted(root.glob("*"), reverse=True) if (edition := edition_in(folder))]
+    return [edition for folder in sorted(root.glob("*"), reverse=True) if (edition := read_edition(folder))]
 
 
 def media_type(name: str) -> str:

@@ -10,12 +10,12 @@ import aiohttp
 import msgspec
 
 from cfa.config.report import FORMATS
-from cfa.reports.figures import Report
+from cfa.reports.model import Report
 from cfa.reports.page import render
 from cfa.reports.period import Period
 from cfa.reports.sheets import write_csv, write_parquet, write_xlsx
 
-REPORT_SECONDS = 900.0
+REPORT_TIMEOUT_SECONDS = 900.0
 PDF_ROWS = 40
 
 
@@ -26,7 +26,7 @@ class ReportUnavailable(OSError):
 async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None = None) -> Report:
     """Fetch ``GET /v1/report``. Raises ``ValueError`` for an invalid week, or :class:`ReportUnavailable`."""
     period = Period.parse(week)
-    timeout = aiohttp.ClientTimeout(total=REPORT_SECONDS, connect=3.0)
+    timeout = aiohttp.ClientTimeout(total=REPORT_TIMEOUT_SECONDS, connect=3.0)
     try:
         async with (
             aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
@@ -39,7 +39,7 @@ async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None =
             " cfa.host and cfa.port, or read the ledger's files with --history"
         ) from error
     if response.status != 200:
-        raise ReportUnavailable(f"the alarm engine at {cfa_url} answered HTTP {response.status}: {_reason(body)}")
+        raise ReportUnavailable(f"the alarm engine at {cfa_url} answered HTTP {response.status}: {_error_message(body)}")
     try:
         return msgspec.json.decode(body, type=Report)
     except msgspec.DecodeError as error:
@@ -48,7 +48,7 @@ async def fetch_report(cfa_url: str, week: str, headers: dict[str, str] | None =
         ) from error
 
 
-def _reason(body: bytes) -> str:
+def _error_message(body: bytes) -> str:
     """Extract the error message from a response body, JSON or not."""
     try:
         return str(msgspec.json.decode(body, type=dict[str, Any])["error"])
@@ -62,7 +62,7 @@ def write_report(report: Report, formats: Sequence[str], out_dir: Path) -> list[
     out_dir.mkdir(parents=True, exist_ok=True)
     stem = out_dir / f"fivenines-{report.period}"
     table_writers = {"csv": write_csv, "xlsx": write_xlsx, "parquet": write_parquet}
-    encoders = {"html": lambda content: render(content).encode(), "json": _json, "pdf": _pdf}
+    encoders = {"html": lambda content: render(content).encode(), "json": _encode_json, "pdf": _encode_pdf}
     paths: list[Path] = []
     for name in (known for known in FORMATS if known in formats):
         if name in table_writers:
@@ -72,7 +72,7 @@ def write_report(report: Report, formats: Sequence[str], out_dir: Path) -> list[
             paths[-1].write_bytes(encoders[name](report))
         if name == "csv":
             paths.append(Path(f"{stem}-provenance.json"))
-            paths[-1].write_bytes(_json(report.provenance))
+            paths[-1].write_bytes(_encode_json(report.provenance))
     return paths
 
 
@@ -95,11 +95,11 @@ def has_pdf() -> bool:
     return True
 
 
-def _json(value: object) -> bytes:
+def _encode_json(value: object) -> bytes:
     return msgspec.json.format(msgspec.json.encode(value)) + b"\n"
 
 
-def _pdf(report: Report) -> bytes:
+def _encode_pdf(report: Report) -> bytes:
     import weasyprint  # noqa: PLC0415 -- an optional dependency
 
     return bytes(weasyprint.HTML(string=render(report, PDF_ROWS)).write_pdf())

@@ -11,21 +11,21 @@ import sys
 from asyncio.subprocess import PIPE
 from typing import Literal
 
-JOB_SECONDS = 1800.0
+JOB_TIMEOUT_SECONDS = 1800.0
 
 
 class ReportFailed(OSError):
     """A report could not be generated or delivered. The message gives the cause."""
 
 
-async def in_child(job: Literal["as_json", "publish", "copy"], *arguments: object) -> bytes:
+async def run_in_child(job: Literal["as_json", "publish", "copy"], *arguments: object) -> bytes:
     """Run a job and return its standard output, or raise :class:`ReportFailed`. Cancelling kills the process."""
     command = (sys.executable, "-P", "-m", "cfa.reports.jobs", job)
     child = await asyncio.create_subprocess_exec(*command, stdin=PIPE, stdout=PIPE, stderr=PIPE)
     try:
-        output, errors = await asyncio.wait_for(child.communicate(pickle.dumps(arguments)), JOB_SECONDS)
+        output, errors = await asyncio.wait_for(child.communicate(pickle.dumps(arguments)), JOB_TIMEOUT_SECONDS)
     except TimeoutError:
-        raise ReportFailed(f"the report's process did not finish within {JOB_SECONDS:.0f} s") from None
+        raise ReportFailed(f"the report's process did not finish within {JOB_TIMEOUT_SECONDS:.0f} s") from None
     finally:
         with contextlib.suppress(ProcessLookupError):
             child.kill()

@@ -17,16 +17,16 @@ import msgspec
 
 from cfa.config import CfaConfig
 from cfa.config.report import Receiver
-from cfa.feeds.feed import CollectorClient
+from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from cfa.incidents.incident import Incident
-from cfa.reports.compute import Several, week_report
-from cfa.reports.figures import Interruption, Report
-from cfa.reports.files import REPORT_SECONDS, has_pdf, write_report
-from cfa.reports.layout import outcome
-from cfa.reports.page import mail_body
+from cfa.reports.compute import CombinedLedgers, compute_report
+from cfa.reports.model import ReportedIncident, Report
+from cfa.reports.files import REPORT_TIMEOUT_SECONDS, has_pdf, write_report
+from cfa.reports.layout import one_line_summary
+from cfa.reports.page import render_mail_body
 from cfa.reports.period import Period
-from cfa.reports.edition import DESCRIPTION, MAIL_HTML, MAIL_TEXT, Edition, media_type
+from cfa.reports.edition import DESCRIPTION_FILE, MAIL_HTML, MAIL_TEXT, Edition, media_type
 from fivenines_core.io.client_tls import client_tls
 from fivenines_core.io.durable_files import make_folder, replace_durably
 from fivenines_core.wire.totals import Totals
@@ -34,7 +34,7 @@ from fivenines_core.wire.totals import Totals
 NICENESS = 5
 
 
-async def _computed(config: CfaConfig, period: Period, incidents: list[Incident], now: float) -> Report:
+async def _load_and_compute(config: CfaConfig, period: Period, incidents: list[Incident], now: float) -> Report:
     async with AsyncExitStack() as stack:
 
         def client(url: str) -> CollectorClient:
@@ -51,28 +51,28 @@ async def _computed(config: CfaConfig, period: Period, incidents: list[Incident]
         counters = None
         if config.counters_feed and (starts := period.starts_until(now)):
             span = {"start": str(starts.start), "end": str(starts.stop)}
-            counters = await client(config.counters_feed).ask(
-                "/v1/counters/totals", span, REPORT_SECONDS, Totals.decode
+            counters = await client(config.counters_feed).fetch(
+                "/v1/counters/totals", span, REPORT_TIMEOUT_SECONDS, Totals.decode
             )
-        reported_incidents = [Interruption.of(incident) for incident in incidents if incident.category != "monitoring"]
-        ledgers = Several([client(url) for url in config.ledger_urls])
-        return await week_report(config, period, ledgers, reported_incidents, now, counters=counters)
+        reported_incidents = [ReportedIncident.of(incident) for incident in incidents if incident.category != "monitoring"]
+        ledgers = CombinedLedgers([client(url) for url in config.ledger_urls])
+        return await compute_report(config, period, ledgers, reported_incidents, now, counters=counters)
 
 
-def as_json(config: CfaConfig, period: Period, incidents: list[Incident], now: float, more: dict[str, object]) -> None:
+def as_json(config: CfaConfig, period: Period, incidents: list[Incident], now: float, extra_fields: dict[str, object]) -> None:
     """Print the report as JSON, with ``extra_fields`` added."""
-    report = asyncio.run(_computed(config, period, incidents, now))
-    sys.stdout.buffer.write(msgspec.json.encode(msgspec.to_builtins(report) | more))
+    report = asyncio.run(_load_and_compute(config, period, incidents, now))
+    sys.stdout.buffer.write(msgspec.json.encode(msgspec.to_builtins(report) | extra_fields))
 
 
 def publish(config: CfaConfig, period: Period, incidents: list[Incident], now: float, folder: Path) -> None:
     """Compute the report and save it in ``folder``."""
     tempfile.tempdir = str(folder)  # in a container only the data folder may be writable
     link = f"{config.console_url.rstrip('/')}/reports/{period.name}/fivenines-{period.name}.html"
-    keep(config, asyncio.run(_computed(config, period, incidents, now)), folder, link)
+    save_edition(config, asyncio.run(_load_and_compute(config, period, incidents, now)), folder, link)
 
 
-def keep(config: CfaConfig, report: Report, folder: Path, link: str = "") -> Edition:
+def save_edition(config: CfaConfig, report: Report, folder: Path, link: str = "") -> Edition:
     """Write the report's files, its mail bodies and finally its description to ``folder``."""
     configured_formats = config.report.formats if config.report else ()
     formats = ["html", *(configured_formats or ["xlsx", "csv", "json", *["pdf"] * has_pdf()])]
@@ -80,10 +80,10 @@ def keep(config: CfaConfig, report: Report, folder: Path, link: str = "") -> Edi
     with tempfile.TemporaryDirectory() as drafts:
         files = [path.name for path in write_report(report, formats, Path(drafts))]
         copy(Path(drafts), files, Receiver(folder=folder))
-    for name, body in zip((MAIL_TEXT, MAIL_HTML), mail_body(report, link), strict=True):
+    for name, body in zip((MAIL_TEXT, MAIL_HTML), render_mail_body(report, link), strict=True):
         replace_durably(folder / name, [body.encode()])
-    edition = Edition(period=report.period, made_at=report.computed_at, headline=outcome(report), files=files)
-    replace_durably(folder / DESCRIPTION, [msgspec.json.encode(edition)])
+    edition = Edition(period=report.period, made_at=report.computed_at, headline=one_line_summary(report), files=files)
+    replace_durably(folder / DESCRIPTION_FILE, [msgspec.json.encode(edition)])
     return edition
 
 

@@ -8,14 +8,14 @@ from collections.abc import Iterable, Mapping
 import numpy as np
 
 from cfa.config.slow import SlowObjective
-from cfa.reports.figures import LatencyLine
-from cfa.reports.fold import Ints
+from cfa.reports.model import LatencyLine
+from cfa.reports.aggregate import Ints
 from cfa.reports.sla import request_availability, verdict
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, service_of
 from fivenines_core.wire.totals import TotalKey
 
 
-def latencies(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowObjective]) -> Iterable[LatencyLine]:
+def latency_lines(sums: Mapping[TotalKey, Ints], objectives: Mapping[str, SlowObjective]) -> Iterable[LatencyLine]:
     """Yield a line per source for each service or table with a latency limit. ``sums`` holds latency histograms."""
     for scope, slow_objective in sorted(objectives.items()):
         by_source: dict[tuple[str, str], Ints] = {}

@@ -9,26 +9,26 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 
 from cfa.reports import wording
-from cfa.reports.figures import (
-    WITNESSES,
+from cfa.reports.model import (
+    SOURCE_PRIORITY,
     DayLine,
-    Figure,
-    Interruption,
+    AvailabilityFigure,
+    ReportedIncident,
     LatencyLine,
     Report,
-    Summary,
+    ScopeSummary,
     TotalLine,
-    rank_of,
+    source_rank,
 )
 from cfa.reports.period import Period
 from cfa.reports.summary import worst_first
 
 SOURCES = tuple(wording.SOURCES)
-"""The values of :attr:`cfa.reports.figures.Figure.source`, in display order."""
-WATCHED_ENOUGH = 0.9
+"""The values of :attr:`cfa.reports.model.AvailabilityFigure.source`, in display order."""
+MIN_COVERAGE = 0.9
 """Below this fraction of observed time, even the shortest summary mentions the coverage."""
-OF_SERVICES = ("Checks", "Parts of services")
-TITLES = (*OF_SERVICES, "Tables", "Endpoints", "Asked from", "Zones of the servers", "Reads and writes")
+SERVICE_TITLES = ("Checks", "Parts of services")
+TITLES = (*SERVICE_TITLES, "Tables", "Endpoints", "Asked from", "Zones of the servers", "Reads and writes")
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,12 +36,12 @@ class Headline:
     """The contents of the page for one service or for the region. An older alarm engine sends no ``summary``."""
 
     name: str
-    figure: Figure
+    figure: AvailabilityFigure
     days: tuple[DayLine, ...]
-    others: tuple[Figure, ...]
-    summary: Summary | None
+    others: tuple[AvailabilityFigure, ...]
+    summary: ScopeSummary | None
     latency: LatencyLine | None
-    incidents: tuple[Interruption, ...]
+    incidents: tuple[ReportedIncident, ...]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,7 +53,7 @@ class Section:
     """
 
     title: str
-    rows: dict[tuple[str, str], list[Figure]]
+    rows: dict[tuple[str, str], list[AvailabilityFigure]]
     by_letter: bool
     judged: bool
     left_out: int
@@ -64,7 +64,7 @@ def has_store(report: Report) -> bool:
     return any(figure.scope_kind == "table" and not figure.of_service for figure in report.figures)
 
 
-def subject(report: Report) -> str:
+def title_subject(report: Report) -> str:
     """Return the subject for the report's title: the region, a service's name or the number of services."""
     services = {figure.scope for figure in report.figures if figure.scope_kind == "service"}
     services |= {line.scope for line in report.totals if line.scope_kind == "service"}
@@ -73,17 +73,17 @@ def subject(report: Report) -> str:
     return f"{len(services):,} services" if len(services) > 1 else services.pop()
 
 
-def sources(report: Report) -> list[str]:
+def sources_with_data(report: Report) -> list[str]:
     """Return the sources that have any data, in display order."""
     present = {figure.source for figure in report.figures}
     return [name for name in SOURCES if name in present]
 
 
-def headlines(report: Report) -> list[Headline]:
+def build_headlines(report: Report) -> list[Headline]:
     """Return a headline for each service, worst first, then one for the region if it covers more than the services."""
-    by_scope: dict[tuple[str, str], dict[str, Figure]] = defaultdict(dict)
+    by_scope: dict[tuple[str, str], dict[str, AvailabilityFigure]] = defaultdict(dict)
     for figure in report.figures:
-        if figure.scope_kind in ("service", "region") and _is_plain(figure):
+        if figure.scope_kind in ("service", "region") and _is_default_view(figure):
             by_scope[figure.scope_kind, figure.scope][figure.source] = figure
     days = defaultdict(list)
     for day in report.days:
@@ -95,7 +95,7 @@ def headlines(report: Report) -> list[Headline]:
     notified = [incident for incident in report.incidents if incident.severity != "watch" and not incident.folded_into]
     pages = []
     for (kind, scope), by_source in by_scope.items():
-        first, *others = (by_source[name] for name in WITNESSES if name in by_source)
+        first, *others = (by_source[name] for name in SOURCE_PRIORITY if name in by_source)
         pages.append(
             Headline(
                 name=scope or region_title,
@@ -117,22 +117,22 @@ def headlines(report: Report) -> list[Headline]:
     return services + [page for page in pages if page.figure.scope_kind == "region" and show_region]
 
 
-def listed(report: Report, kind: str) -> list[TotalLine]:
+def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
     """Return one total for each service or table, from its preferred source, worst first."""
-    lines = sorted((line for line in report.totals if line.scope_kind == kind), key=lambda line: -rank_of(line.source))
+    lines = sorted((line for line in report.totals if line.scope_kind == kind), key=lambda line: -source_rank(line.source))
     return sorted({line.scope: line for line in lines}.values(), key=worst_first)
 
 
-def outcome(report: Report) -> str:
+def one_line_summary(report: Report) -> str:
     """Summarise the report in one line, for the mail's subject and the list of reports."""
-    phrases = [wording.outcome(kind, lines) for kind in ("service", "table") if (lines := listed(report, kind))]
-    watched = max((page.figure.coverage for page in headlines(report)), default=1.0)
-    if watched < WATCHED_ENOUGH:
+    phrases = [wording.outcome(kind, lines) for kind in ("service", "table") if (lines := ranked_totals(report, kind))]
+    watched = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
+    if watched < MIN_COVERAGE:
         phrases.append(wording.coverage(watched))
     return "; ".join(phrases) or "No service or table was observed"
 
 
-def story(page: Headline, report: Report) -> str:
+def describe_failures(page: Headline, report: Report) -> str:
     """Return the sentences below the availability figure, on incidents, failed requests and coverage.
 
     A ticket without failures, such as one for an expiring certificate, adds no incident time.
@@ -145,15 +145,15 @@ def story(page: Headline, report: Report) -> str:
         )
         spans += [*earlier, (began, ended and ended - confirmation_seconds)]
     end = min(report.end, report.computed_at)
-    seconds = _union(((max(began, report.start), min(ended or end, end)) for began, ended in spans), end)
+    seconds = _union_seconds(((max(began, report.start), min(ended or end, end)) for began, ended in spans), end)
     incident_sentence = wording.counted(len(page.incidents), "incident") + (
         f", {wording.duration(seconds)} in all. " if seconds else ". "
     )
-    caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < WATCHED_ENOUGH else ""
-    return (incident_sentence if page.incidents else "") + wording.failed(page.figure.bad, page.figure.n) + caveat
+    caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < MIN_COVERAGE else ""
+    return (incident_sentence if page.incidents else "") + wording.describe_failed_requests(page.figure.bad, page.figure.n) + caveat
 
 
-def facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:
+def mail_facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:
     """Yield the page's summary cards as (label, text) lines for the mail."""
     if (summary := page.summary) is None:
         return
@@ -163,31 +163,31 @@ def facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:
         " → ".join(wording.against(ratio, page.figure.objective) for ratio in summary.weeks.values()),
     )
     if summary.slowest_hour is not None:
-        yield "Slowest hour", f"{period.when(summary.slowest_hour)} ({wording.within(summary.slowest_p99_ms)})"
+        yield "Slowest hour", f"{period.format_time(summary.slowest_hour)} ({wording.within(summary.slowest_p99_ms)})"
     yield "Nobody watched", wording.duration(sum(gap.seconds for gap in summary.gaps)) if summary.gaps else "no gap"
 
 
-def by_letter(report: Report) -> list[tuple[str, list[Figure]]]:
+def sla_figures_by_source(report: Report) -> list[tuple[str, list[AvailabilityFigure]]]:
     """Return the region's figures in every view, grouped by source. Empty unless an SLA is configured."""
     region = [figure for figure in report.figures if figure.scope_kind == "region" and report.sla]
-    return [(name, [figure for figure in region if figure.source == name]) for name in sources(report) if region]
+    return [(name, [figure for figure in region if figure.source == name]) for name in sources_with_data(report) if region]
 
 
-def sections(report: Report) -> list[Section]:
+def build_sections(report: Report) -> list[Section]:
     """Return the report's tables, starting with those about services."""
-    rows: dict[str, dict[tuple[str, str], list[Figure]]] = {title: defaultdict(list) for title in TITLES}
+    rows: dict[str, dict[tuple[str, str], list[AvailabilityFigure]]] = {title: defaultdict(list) for title in TITLES}
     for figure in sorted(report.figures, key=lambda figure: (figure.scope, SOURCES.index(figure.source))):
-        title = _title_of(figure)
-        if title and (_is_plain(figure) or (report.sla and not figure.of_service)):
+        title = _section_title(figure)
+        if title and (_is_default_view(figure) or (report.sla and not figure.of_service)):
             rows[title][figure.scope, figure.source].append(figure)
     is_store = has_store(report)
-    for title in ("Tables", *OF_SERVICES):
+    for title in ("Tables", *SERVICE_TITLES):
         rows[title] = dict(sorted(rows[title].items(), key=lambda row: worst_first(row[1][-1])))
     return [
         Section(
             title=title,
             rows=section_rows,
-            by_letter=bool(report.sla) and title not in OF_SERVICES,
+            by_letter=bool(report.sla) and title not in SERVICE_TITLES,
             judged=title == "Parts of services" or (is_store and title != "Checks"),
             left_out=report.left_out.get({"Tables": "table", "Parts of services": "part"}.get(title, ""), 0),
         )
@@ -196,12 +196,12 @@ def sections(report: Report) -> list[Section]:
     ]
 
 
-def _is_plain(figure: Figure) -> bool:
+def _is_default_view(figure: AvailabilityFigure) -> bool:
     """Return True for the customer view, or the request view for servers, which see only requests they answered."""
     return figure.view == ("requests" if figure.vantage == "server" else "customer")
 
 
-def _title_of(figure: Figure) -> str:
+def _section_title(figure: AvailabilityFigure) -> str:
     """Return the title of the figure's table; empty for headlines and for a component that is the entire service."""
     if figure.scope_kind == "zone":
         return "Zones of the servers" if figure.vantage == "server" else "Asked from"
@@ -214,10 +214,10 @@ def _title_of(figure: Figure) -> str:
 def paged_seconds(report: Report) -> float:
     """Return the total time during which at least one paging incident was open. Overlaps count once."""
     pages = (incident for incident in report.incidents if incident.severity == "page")
-    return _union((episode for incident in pages for episode in incident.episodes), report.computed_at)
+    return _union_seconds((episode for incident in pages for episode in incident.episodes), report.computed_at)
 
 
-def _union(episodes: Iterable[tuple[float, float | None]], now: float) -> float:
+def _union_seconds(episodes: Iterable[tuple[float, float | None]], now: float) -> float:
     spans = sorted((began, now if ended is None else ended) for began, ended in episodes)
     seconds, reached = 0.0, float("-inf")
     for began, ended in spans:

@@ -2,21 +2,21 @@
 
 from collections.abc import Iterable
 
-from cfa.reports.figures import DayLine, IntervalLine
-from cfa.reports.fold import Fold
+from cfa.reports.model import DayLine, IntervalLine
+from cfa.reports.aggregate import IntervalAggregator
 from cfa.reports.period import Period
 
 WORST_INTERVALS = 12
 
 
-def days(fold: Fold, period: Period) -> Iterable[DayLine]:
+def daily_lines(fold: IntervalAggregator, period: Period) -> Iterable[DayLine]:
     """Yield the daily availability, in the customer view, of the region and of each service."""
     started_days = [day for day in period.days() if day.start < fold.starts.stop]
     for key, by_start in sorted(fold.scopes.items()):
         vantage, kind, scope, level = key
         if kind not in ("region", "service"):
             continue
-        excluded = fold.excluded_of(key)
+        excluded = fold.excluded_starts_of(key)
         for day in started_days:
             counted = [start for start in day.starts_until(fold.starts.stop) if start not in excluded]
             rows = [by_start[start] for start in counted if start in by_start]
@@ -34,7 +34,7 @@ def days(fold: Fold, period: Period) -> Iterable[DayLine]:
             )
 
 
-def timeline(fold: Fold) -> Iterable[IntervalLine]:
+def interval_lines(fold: IntervalAggregator) -> Iterable[IntervalLine]:
     """Yield the region's counts for each interval and source."""
     for (vantage, kind, _, level), by_start in sorted(fold.scopes.items()):
         if kind != "region":
@@ -54,7 +54,7 @@ def timeline(fold: Fold) -> Iterable[IntervalLine]:
             )
 
 
-def worst(lines: tuple[IntervalLine, ...]) -> tuple[IntervalLine, ...]:
+def worst_intervals(lines: tuple[IntervalLine, ...]) -> tuple[IntervalLine, ...]:
     """Return the intervals with the highest failure ratio."""
     failing = [line for line in lines if line.bad]
     failing.sort(key=lambda line: (-line.bad / (line.good + line.bad), -line.bad, line.start, line.vantage))

@@ -8,40 +8,40 @@ import jinja2
 
 from cfa.reports import layout
 from cfa.reports import wording
-from cfa.reports.figures import Report
-from cfa.reports.strip import SHADES, runs, shade, strip
+from cfa.reports.model import Report
+from cfa.reports.strip import SHADES, merge_runs, shade, strip
 
 PAGE_ROWS = 1000
 MAIL_ROWS = 10
 """The maximum number of rows per list in the mail, because Gmail clips long messages."""
 
 
-def render(report: Report, most: int = PAGE_ROWS) -> str:
+def render(report: Report, max_rows: int = PAGE_ROWS) -> str:
     """Render the HTML page, which loads no external resources.
 
     Each list is cut after ``max_rows`` rows, with a note on where to find the rest.
     """
-    sources = layout.sources(report)
-    return _filled(
+    sources = layout.sources_with_data(report)
+    return _render_template(
         "report.html.j2",
         report,
-        most=most,
+        most=max_rows,
         has_store=layout.has_store(report),
         sources=sources,
-        by_letter=layout.by_letter(report),
-        sections=layout.sections(report),
-        strips=[(name, _strip(report, name)) for name in sources],
+        by_letter=layout.sla_figures_by_source(report),
+        sections=layout.build_sections(report),
+        strips=[(name, _render_source_strip(report, name)) for name in sources],
         incident_seconds=layout.paged_seconds(report),
     )
 
 
-def mail_body(report: Report, link: str) -> tuple[str, str]:
+def render_mail_body(report: Report, link: str) -> tuple[str, str]:
     """Render the mail as text and as HTML. Mail clients drop SVG and style sheets, so it uses inline-styled tables."""
-    text, html = (_filled(f"mail.{kind}.j2", report, most=MAIL_ROWS, link=link) for kind in ("txt", "html"))
+    text, html = (_render_template(f"mail.{kind}.j2", report, most=MAIL_ROWS, link=link) for kind in ("txt", "html"))
     return text, html
 
 
-def _filled(template: str, report: Report, **values: Any) -> str:
+def _render_template(template: str, report: Report, **values: Any) -> str:
     environment = jinja2.Environment(
         loader=jinja2.FileSystemLoader(Path(__file__).with_name("templates")),
         autoescape=jinja2.select_autoescape(["html.j2"]),
@@ -52,25 +52,25 @@ def _filled(template: str, report: Report, **values: Any) -> str:
     names = ("against", "availability", "budget", "coverage", "duration", "felt", "interval", "percent", "within")
     filters: dict[str, Any] = {
         "utc": lambda at: f"{dt.datetime.fromtimestamp(at, tz=dt.UTC):%Y-%m-%d %H:%M:%S}",
-        "local": report.span.when,
+        "local": report.span.format_time,
         "day": lambda text: f"{dt.date.fromisoformat(text):%a}",
         "number": lambda value: f"{value:,}",
         "what": wording.what,
         "in_time": wording.in_time,
-        "facts": lambda page: layout.facts(page, report.span),
-        "story": lambda page: layout.story(page, report),
+        "facts": lambda page: layout.mail_facts(page, report.span),
+        "story": lambda page: layout.describe_failures(page, report),
     }
     environment.filters |= filters | {name: getattr(wording, name) for name in names}
     environment.globals |= {"wording": wording, "strip": strip, "shade": shade, "SHADES": SHADES}
     return environment.get_template(template).render(
         report=report,
-        subject=layout.subject(report),
-        headlines=layout.headlines(report),
-        lists={kind: lines for kind in ("service", "table") if (lines := layout.listed(report, kind))},
+        subject=layout.title_subject(report),
+        headlines=layout.build_headlines(report),
+        lists={kind: lines for kind in ("service", "table") if (lines := layout.ranked_totals(report, kind))},
         **values,
     )
 
 
-def _strip(report: Report, source: str) -> str:
+def _render_source_strip(report: Report, source: str) -> str:
     counts = {line.start: (line.good, line.bad) for line in report.timeline if line.source == source}
-    return strip(runs(counts, report.span.starts_until(report.until)), report.span)
+    return strip(merge_runs(counts, report.span.starts_until(report.until)), report.span)

@@ -61,7 +61,7 @@ class Period:
         """Convert an epoch time to the period's time zone."""
         return dt.datetime.fromtimestamp(at, tz=ZoneInfo(self.zone))
 
-    def when(self, at: float) -> str:
+    def format_time(self, at: float) -> str:
         """Format a time as ``Thu 08:40``, or with the date if the weekday would be ambiguous."""
         is_unambiguous = self.start <= at < self.end < self.start + 8 * 86400
         return self.local(at).strftime("%a %H:%M" if is_unambiguous else "%d %b %H:%M")

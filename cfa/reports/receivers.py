@@ -9,14 +9,14 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import SmtpConfig
 from cfa.config.report import Receiver
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.reports.job_process import in_child
+from cfa.reports.job_process import run_in_child
 from cfa.reports.edition import MAIL_HTML, MAIL_TEXT, Edition, media_type
 
-ATTACHED_BYTES_MOST = 7_000_000
+MAX_ATTACHMENT_BYTES = 7_000_000
 """In base64, attachments of this size stay below Postfix's default ``message_size_limit`` of 10,240,000 bytes."""
 
 
-def receivers(config: CfaConfig) -> Iterator[tuple[Receiver, list[str]]]:
+def list_receivers(config: CfaConfig) -> Iterator[tuple[Receiver, list[str]]]:
     """Yield each receiver with the names under which its deliveries are recorded. Bare addresses share one mail."""
     configured = config.report.to if config.report else ()
     for receiver in configured:
@@ -38,30 +38,30 @@ async def deliver(
     """Make one delivery attempt to ``names``, and return the error for each name that was not reached."""
     try:
         if to.smtp is None:
-            await in_child("copy", folder, edition.files, to)
+            await run_in_child("copy", folder, edition.files, to)
             return {}
-        from cfa.delivery.destinations.mail import transfer  # noqa: PLC0415 -- not loaded at rest
+        from cfa.delivery.destinations.mail import send_mail  # noqa: PLC0415 -- not loaded at rest
 
-        refused = await transfer(to.smtp, await asyncio.to_thread(_mail, edition, folder, to.smtp, now), names)
+        refused = await send_mail(to.smtp, await asyncio.to_thread(_build_mail, edition, folder, to.smtp, now), names)
     except DeliveryFailed as error:
         return dict.fromkeys(names, error)
     except OSError as error:
         return dict.fromkeys(names, DeliveryFailed(str(error)))
     return {
-        name: DeliveryFailed(f"SMTP {code} {reply}", for_good=code >= 500) for name, (code, reply) in refused.items()
+        name: DeliveryFailed(f"SMTP {code} {reply}", permanent=code >= 500) for name, (code, reply) in refused.items()
     }
 
 
-def _mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
+def _build_mail(edition: Edition, folder: Path, smtp: SmtpConfig, now: float) -> EmailMessage:
     """Build the mail. The same report gets the same Message-ID, so a mailbox can drop a repeat sent after a crash."""
-    from cfa.delivery.destinations.mail import headed, message_id, one_line  # noqa: PLC0415 -- not loaded at rest
+    from cfa.delivery.destinations.mail import new_message, message_id, one_line  # noqa: PLC0415 -- not loaded at rest
 
     text, html = ((folder / name).read_text(encoding="utf-8") for name in (MAIL_TEXT, MAIL_HTML))
-    mail = headed(smtp.sender, smtp.recipients, now)
+    mail = new_message(smtp.sender, smtp.recipients, now)
     mail["Subject"] = one_line(f"Availability {edition.period}: {edition.headline}")
     mail["Message-ID"] = message_id(smtp.sender, "\n".join((text, *smtp.recipients)))
     by_suffix = {Path(name).suffix: folder / name for name in edition.files}
-    attached, bytes_left = [], ATTACHED_BYTES_MOST
+    attached, bytes_left = [], MAX_ATTACHMENT_BYTES
     for path in filter(None, (by_suffix.get(".pdf", by_suffix[".html"]), by_suffix.get(".xlsx"))):
         if (size := path.stat().st_size) <= bytes_left:
             attached.append(path)

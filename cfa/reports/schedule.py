@@ -2,7 +2,7 @@
 
 import datetime as dt
 
-from cfa.config.report import Schedule, weekday_and_time
+from cfa.config.report import Schedule, parse_weekday_and_time
 from cfa.reports.period import SEALED_SECONDS, Period
 
 CATCH_UP_WEEKS = 5
@@ -13,7 +13,7 @@ def due_at(schedule: Schedule, week: Period) -> float:
 
     With daylight saving, a skipped time becomes an hour later, and a repeated time is its first occurrence (PEP 495).
     """
-    weekday, time = weekday_and_time(schedule.every)
+    weekday, time = parse_weekday_and_time(schedule.every)
     day = week.local(week.end) + dt.timedelta(days=weekday)
     return max(day.replace(hour=time.hour, minute=time.minute).timestamp(), week.end + SEALED_SECONDS)
 
@@ -24,11 +24,11 @@ def due_weeks(schedule: Schedule, now: float) -> list[Period]:
     return [week for week in weeks if due_at(schedule, week) <= now][-CATCH_UP_WEEKS:]
 
 
-def next_at(schedule: Schedule, now: float) -> float:
+def next_due_at(schedule: Schedule, now: float) -> float:
     """Return the time at which the next report is due."""
     return due_at(schedule, Period.week_of(due_weeks(schedule, now)[-1].end, schedule.time_zone))
 
 
-def number_of(week: Period) -> int:
+def week_number(week: Period) -> int:
     """Return 202647 for 2026-W47. The number does not depend on the schedule or the time zone."""
     return int(week.name.replace("-W", ""))

@@ -9,7 +9,7 @@ from dataclasses import MISSING, dataclass, fields
 from pathlib import Path
 from typing import Any, get_args, get_type_hints
 
-from cfa.reports.figures import Report
+from cfa.reports.model import Report
 
 TABLES = {
     "totals": "totals",
@@ -21,11 +21,11 @@ TABLES = {
     "incidents": "incidents",
 }
 """File name suffixes, mapped to the attribute of the report that holds the rows."""
-TIMES = ("start", "began_at", "paged_at", "closed_at", "episodes")
+TIME_COLUMNS = ("start", "began_at", "paged_at", "closed_at", "episodes")
 """Columns in epoch seconds. Each gets a second column, ending in ``_utc``, with the date and time."""
-LAST = ("failing_seconds", "tables", "failures", "attempts", "category", "folded_into", "notes")
+TRAILING_COLUMNS = ("failing_seconds", "tables", "failures", "attempts", "category", "folded_into", "notes")
 """Incident columns that go after the ``_utc`` columns, because programs may read the earlier ones by position."""
-SHARES = ("ratio", "low", "high", "objective", "coverage")
+RATIO_COLUMNS = ("ratio", "low", "high", "objective", "coverage")
 SHEET_ROWS = 1_048_575
 """The number of rows that fit below a worksheet's header. Further rows continue on another sheet."""
 _MONTH = "jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec"
@@ -34,7 +34,7 @@ NOT_TEXT = re.compile(rf"(?i)\s*[-=+@']|(true|false|(?=.*\d)([-+\d\s.,:/%$€£(
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class SheetColumn:
     """A named column whose values are of type ``kind`` or None."""
 
     name: str
@@ -42,7 +42,7 @@ class Column:
     values: list[Any]
 
 
-def _tables(report: Report) -> Iterator[tuple[str, list[Column]]]:
+def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
     """Yield each table's name and columns, even if it has no rows. Fields with a default come after the others."""
     for table, attribute in TABLES.items():
         columns, times, last = [], [], []
@@ -53,48 +53,48 @@ def _tables(report: Report) -> Iterator[tuple[str, list[Column]]]:
             kind = next(
                 (number_type for number_type in (bool, int, float) if hint in (number_type, number_type | None)), str
             )
-            column = Column(name, kind, [_text(value) for value in values] if kind is str else values)
-            if table == "incidents" and name in LAST:
+            column = SheetColumn(name, kind, [_to_text(value) for value in values] if kind is str else values)
+            if table == "incidents" and name in TRAILING_COLUMNS:
                 last.append(column)
             else:
                 columns.append(column)
-            if name in TIMES:
+            if name in TIME_COLUMNS:
                 times.append(
-                    Column(f"{name}_utc", str if kind is str else dt.datetime, [_utc(value) for value in values])
+                    SheetColumn(f"{name}_utc", str if kind is str else dt.datetime, [_to_utc(value) for value in values])
                 )
         yield table, columns + times + last
 
 
-def _text(value: Any) -> Any:
+def _to_text(value: Any) -> Any:
     if isinstance(value, dict):
         return " ".join(f"{key}={item}" for key, item in value.items())
     return " ".join(str(item) for item in value) if isinstance(value, tuple) else value
 
 
-def _utc(at: Any) -> Any:
+def _to_utc(at: Any) -> Any:
     if isinstance(at, tuple):
-        return " ".join(f"{_iso(_utc(start))}/{_iso(_utc(end))}" for start, end in at)
+        return " ".join(f"{_to_iso(_to_utc(start))}/{_to_iso(_to_utc(end))}" for start, end in at)
     return None if at is None else dt.datetime.fromtimestamp(at, tz=dt.UTC)
 
 
-def _iso(at: dt.datetime | None) -> str:
+def _to_iso(at: dt.datetime | None) -> str:
     return "" if at is None else at.isoformat().replace("+00:00", "Z")
 
 
 def write_csv(report: Report, stem: Path) -> Iterator[Path]:
     """Write ``STEM-TABLE.csv`` for every table, and yield the paths."""
-    for name, columns in _tables(report):
+    for name, columns in _build_tables(report):
         path = Path(f"{stem}-{name}.csv")
         with path.open("w", encoding="utf-8-sig", newline="") as file:
             lines = csv.writer(file, lineterminator="\n")
             lines.writerow(column.name for column in columns)
-            lines.writerows(zip(*map(_for_csv, columns), strict=True))
+            lines.writerows(zip(*map(_csv_values, columns), strict=True))
         yield path
 
 
-def _for_csv(column: Column) -> list[Any]:
+def _csv_values(column: SheetColumn) -> list[Any]:
     if column.kind is dt.datetime:
-        return [_iso(value) for value in column.values]
+        return [_to_iso(value) for value in column.values]
     if column.kind is str and column.name not in ("day", "episodes", "episodes_utc"):
         return [f"'{value}" if value and NOT_TEXT.match(value) else value for value in column.values]
     return column.values
@@ -106,7 +106,7 @@ def write_parquet(report: Report, stem: Path) -> Iterator[Path]:
     import pyarrow.parquet as pq  # noqa: PLC0415
 
     types = {bool: "bool", int: "int64", float: "float64", str: "string", dt.datetime: pa.timestamp("us", "UTC")}
-    for name, columns in _tables(report):
+    for name, columns in _build_tables(report):
         path = Path(f"{stem}-{name}.parquet")
         with path.open("wb") as file:
             pq.write_table(
@@ -122,16 +122,16 @@ def write_xlsx(report: Report, stem: Path) -> Iterator[Path]:
     data, path = io.BytesIO(), Path(f"{stem}.xlsx")
     with xlsxwriter.Workbook(data, {"constant_memory": True, "remove_timezone": True}) as book:
         book.set_properties({"title": f"Availability {report.span}"})
-        for name, columns in _tables(report):
+        for name, columns in _build_tables(report):
             count = len(columns[0].values)
             for first in range(0, count or 1, SHEET_ROWS):
                 title = f"{name} {first // SHEET_ROWS + 1}" if first else name
-                _sheet(book, title, columns, range(first, min(count, first + SHEET_ROWS)))
+                _write_sheet(book, title, columns, range(first, min(count, first + SHEET_ROWS)))
     path.write_bytes(data.getvalue())
     yield path
 
 
-def _sheet(book: Any, title: str, columns: list[Column], rows: range) -> None:
+def _write_sheet(book: Any, title: str, columns: list[SheetColumn], rows: range) -> None:
     sheet = book.add_worksheet(title)
 
     def write_text(row: int, place: int, value: str) -> None:
@@ -143,10 +143,10 @@ def _sheet(book: Any, title: str, columns: list[Column], rows: range) -> None:
     number_formats = {str: "@", int: "#,##0", float: "0.0", dt.datetime: "yyyy-mm-dd hh:mm:ss"}
     for position, column in enumerate(columns):
         cell_format = book.add_format(
-            {"num_format": "0.00000%" if column.name in SHARES else number_formats.get(column.kind, "General")}
+            {"num_format": "0.00000%" if column.name in RATIO_COLUMNS else number_formats.get(column.kind, "General")}
         )
         width = max([len(column.name) + 2, *(len(str(value)) for value in column.values[:100])])
-        sheet.set_column(position, position, 12 if column.name in SHARES else min(width + 4, 60), cell_format)
+        sheet.set_column(position, position, 12 if column.name in RATIO_COLUMNS else min(width + 4, 60), cell_format)
     sheet.write_row(0, 0, [column.name for column in columns], book.add_format({"bold": True, "bg_color": "#e9ecef"}))
     sheet.freeze_panes(1, 0)
     sheet.autofilter(0, 0, len(rows), len(columns) - 1)

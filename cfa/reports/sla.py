@@ -12,8 +12,8 @@ from fractions import Fraction
 from math import ceil, log
 from typing import Literal
 
-from cfa.statistics.beta import share_below
-from cfa.statistics.objective import jeffreys
+from cfa.statistics.beta import beta_cdf
+from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.observation import Outcome
 
@@ -41,7 +41,7 @@ CONFIDENCE_FACTOR = 20.0
 
 
 @dataclass(frozen=True, slots=True)
-class Tally:
+class SlaCounts:
     """Requests processed in one interval, and how many of them were errors."""
 
     requests: int
@@ -79,17 +79,17 @@ class Uptime:
         return float(self.lost * INTERVAL_SECONDS)
 
 
-def tally(counts: Mapping[Outcome, int]) -> Tally:
+def count_for_sla(counts: Mapping[Outcome, int]) -> SlaCounts:
     """Reduce counts by outcome to the SLA's requests and errors."""
-    return Tally(
+    return SlaCounts(
         sum(counts.get(outcome, 0) for outcome in PROCESSED), sum(counts.get(outcome, 0) for outcome in ERRORS)
     )
 
 
-def uptime(tallies: Mapping[int, Tally], starts: range, excluded: frozenset[int] = frozenset()) -> Uptime:
+def compute_uptime(counts_by_start: Mapping[int, SlaCounts], starts: range, excluded: frozenset[int] = frozenset()) -> Uptime:
     """Compute the uptime over the intervals that begin at ``starts``. An interval without counts had no requests."""
     counted = [start for start in starts if start not in excluded]
-    with_requests = [tallies[start] for start in counted if start in tallies and tallies[start].requests]
+    with_requests = [counts_by_start[start] for start in counted if start in counts_by_start and counts_by_start[start].requests]
     return Uptime(
         intervals=len(counted),
         empty=len(counted) - len(with_requests),
@@ -97,14 +97,14 @@ def uptime(tallies: Mapping[int, Tally], starts: range, excluded: frozenset[int]
         excluded=len(starts) - len(counted),
         requests=sum(counts.requests for counts in with_requests),
         errors=sum(counts.errors for counts in with_requests),
-        lost=_sum_of_shares(with_requests),
+        lost=_sum_error_ratios(with_requests),
     )
 
 
-def _sum_of_shares(tallies: Iterable[Tally]) -> Fraction:
+def _sum_error_ratios(intervals: Iterable[SlaCounts]) -> Fraction:
     """Return Σ errors/requests exactly. Summing by denominator, then pairwise, with one final reduction is fast."""
     errors: Counter[int] = Counter()
-    for counts in tallies:
+    for counts in intervals:
         if counts.errors:
             errors[counts.requests] += counts.errors
     terms = [(count, requests) for requests, count in errors.items()]
@@ -135,7 +135,7 @@ def request_availability(good: int, bad: int) -> RequestAvailability:
     """Compute availability and its confidence interval from counts of good and bad requests."""
     if good + bad == 0:
         return RequestAvailability(good=0, bad=0, ratio=None, low=None, high=None)
-    low, high = jeffreys(bad, good + bad)
+    low, high = jeffreys_interval(bad, good + bad)
     return RequestAvailability(good=good, bad=bad, ratio=good / (good + bad), low=1 - high, high=1 - low)
 
 
@@ -144,19 +144,19 @@ def requests_needed(objective: float) -> int:
     return ceil(log(CONFIDENCE_FACTOR) / (1.0 - objective))
 
 
-def verdict(seen: RequestAvailability, objective: float) -> Verdict:
+def verdict(measured: RequestAvailability, objective: float) -> Verdict:
     """Decide if a measured availability met the objective, as far as its number of requests can show."""
-    return verdict_of(seen.good, seen.bad, objective)
+    return verdict_from_counts(measured.good, measured.bad, objective)
 
 
-def verdict_of(good: int, bad: int, objective: float) -> Verdict:
+def verdict_from_counts(good: int, bad: int, objective: float) -> Verdict:
     """Decide on which side of the objective the 95 % Jeffreys interval lies.
 
     This evaluates the distribution at the objective; computing the interval's bounds would cost ten times as much.
     """
     if good + bad == 0:
         return "unobserved"
-    probability_met = share_below(bad + 0.5, good + 0.5, 1 - objective) if objective < 1 else 0.0
+    probability_met = beta_cdf(bad + 0.5, good + 0.5, 1 - objective) if objective < 1 else 0.0
     if bad and probability_met < 0.025:
         return "breach"
     return (

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import groupby
 
-from cfa.reports.figures import Run
+from cfa.reports.model import IntervalRun
 from cfa.reports.period import Period
 
 SHADES = {
@@ -27,35 +27,35 @@ def shade(good: int, bad: int) -> str:
     return next((name for bound, name in steps if bad / (good + bad) <= bound), "dark")
 
 
-def runs(counts: Mapping[int, tuple[int, int]], starts: range, excluded: Collection[int] = ()) -> tuple[Run, ...]:
+def merge_runs(counts: Mapping[int, tuple[int, int]], starts: range, excluded: Collection[int] = ()) -> tuple[IntervalRun, ...]:
     """Merge consecutive intervals of the same shade into runs. ``counts`` maps an interval's start to (good, bad)."""
     merged = []
     for name, group in groupby(starts, lambda at: "excluded" if at in excluded else shade(*counts.get(at, (0, 0)))):
         run_starts = list(group)
         good, bad = map(sum, zip(*(counts.get(at, (0, 0)) for at in run_starts), strict=True))
-        merged.append(Run(run_starts[0], run_starts[-1] + starts.step, name, good + bad, bad))
+        merged.append(IntervalRun(run_starts[0], run_starts[-1] + starts.step, name, good + bad, bad))
     return tuple(merged)
 
 
-def strip(all_runs: Sequence[Run], period: Period, figures: Sequence[str] = ()) -> str:
+def strip(all_runs: Sequence[IntervalRun], period: Period, figures: Sequence[str] = ()) -> str:
     """Return the period's SVG, with one text from ``figures`` at the end of each day's row. The future stays blank."""
     days, width = period.days(), _LEFT + 24 * _HOUR + _RIGHT
-    elements = [_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
+    elements = [_svg_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
     for number, day in enumerate(days):
         y = _TOP + number * _ROW
-        elements += [_text(0, y + 12, f"{day.local(day.start):%a %d %b}"), *_bars(all_runs, day, y)]
-        elements += [_text(width, y + 12, figure, "end") for figure in figures[number : number + 1]]
+        elements += [_svg_text(0, y + 12, f"{day.local(day.start):%a %d %b}"), *_svg_bars(all_runs, day, y)]
+        elements += [_svg_text(width, y + 12, figure, "end") for figure in figures[number : number + 1]]
     return (
         f'<svg class="strip" viewBox="0 0 {width} {_TOP + len(days) * _ROW}" role="img" font-family="sans-serif"'
         f' aria-label="Availability by five-minute interval">{"".join(elements)}</svg>'
     )
 
 
-def _text(x: int, y: int, text: str, anchor: str = "start") -> str:
+def _svg_text(x: int, y: int, text: str, anchor: str = "start") -> str:
     return f'<text x="{x}" y="{y}" font-size="12" fill="#5c646d" text-anchor="{anchor}">{text}</text>'
 
 
-def _bars(all_runs: Sequence[Run], day: Period, y: int) -> Iterator[str]:
+def _svg_bars(all_runs: Sequence[IntervalRun], day: Period, y: int) -> Iterator[str]:
     """Yield the rectangles of one day's row. A day of 23 or 25 hours fills the same width."""
     scale = 24 * _HOUR / (day.end - day.start)
     for run in all_runs:

@@ -1,6 +1,6 @@
 """Compute the report's longer-range statistics: totals per name, recent weeks, error budget, slowest hour (pure).
 
-These need coarser sums over a longer time than the five-minute counts of :mod:`cfa.reports.fold`.
+These need coarser sums over a longer time than the five-minute counts of :mod:`cfa.reports.aggregate`.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -8,11 +8,11 @@ from collections.abc import Callable, Iterable, Iterator
 import numpy as np
 
 from cfa.statistics.objective import budget_remaining
-from cfa.reports.figures import Figure, Summary, TotalLine, rank_of, source_of
-from cfa.reports.fold import Fold, Ints, ScopeKey
+from cfa.reports.model import AvailabilityFigure, ScopeSummary, TotalLine, source_rank, source_name
+from cfa.reports.aggregate import IntervalAggregator, Ints, ScopeKey
 from cfa.reports.period import Period
-from cfa.reports.sla import PROCESSED, verdict_of
-from cfa.reports.strip import runs
+from cfa.reports.sla import PROCESSED, verdict_from_counts
+from cfa.reports.strip import merge_runs
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import BAD, Level, Outcome
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, service_of
@@ -25,7 +25,7 @@ _BOUNDS_MS = np.array([*LATENCY_BOUNDS_MS, 2 * LATENCY_BOUNDS_MS[-1]])
 ObjectiveOf = Callable[[str, str], float]
 
 
-class Bins:
+class TimeBins:
     """Counts for some kinds of scope, summed into time bins between the given ``edges``."""
 
     def __init__(self, edges: Iterable[int], *kinds: str) -> None:
@@ -33,7 +33,7 @@ class Bins:
         self.sums: dict[ScopeKey, Ints] = {}
 
     def add(self, totals: Totals) -> None:
-        """Add a chunk of the ledger, skipping the same rows as :class:`Fold`."""
+        """Add a chunk of the ledger, skipping the same rows as :class:`IntervalAggregator`."""
         bin_indexes = np.searchsorted(self.edges, totals.start, side="right") - 1
         keyed_scopes = list(self._scopes(totals))
         numbers = np.unique([number for number, _ in keyed_scopes])
@@ -69,41 +69,41 @@ class Bins:
         )
 
 
-class Sums:
+class ReportBins:
     """All time bins of one report. It needs the ledger from ``since`` onwards."""
 
     def __init__(self, period: Period, until: int) -> None:
         self.period, self.until = period, until
         self.weeks = Period.week_of(max(period.start, until - 1), period.zone).weeks(WEEKS)
         self.since = until - BUDGET_SECONDS
-        self.whole = Bins((period.start, until), "service", "part", "table")
-        self.trend = Bins((self.since, *(week.start for week in self.weeks), until), "service", "region")
-        self.hours = Bins((*range(period.start, until, 3600), until), "service")
+        self.period_totals = TimeBins((period.start, until), "service", "part", "table")
+        self.trend = TimeBins((self.since, *(week.start for week in self.weeks), until), "service", "region")
+        self.hours = TimeBins((*range(period.start, until, 3600), until), "service")
 
     def add(self, *chunks: Totals) -> None:
         """Add ledger sums of any kind to the bins that use them."""
         for chunk in chunks:
-            for bins in (self.hours,) if chunk.kind == "latency" else (self.whole, self.trend):
+            for bins in (self.hours,) if chunk.kind == "latency" else (self.period_totals, self.trend):
                 bins.add(chunk)
 
     @property
     def has_services(self) -> bool:
         """True if counts of any service have been added."""
-        return any(key[1] == "service" for key in self.whole.sums)
+        return any(key[1] == "service" for key in self.period_totals.sums)
 
 
-def worst_first(line: Figure | TotalLine) -> tuple[int, float, str]:
+def worst_first(line: AvailabilityFigure | TotalLine) -> tuple[int, float, str]:
     """Return a sort key: missed objectives first, then unobserved ones, each by the fraction of error budget spent."""
     rank = ("breach", "unobserved", "not_enough_evidence", "ok").index(line.verdict)
     return rank, -line.bad / max(line.n, 1) / max(1 - line.objective, 1e-12), line.scope
 
 
-def totals(sums: Sums, objective_of: ObjectiveOf, services: Iterable[str]) -> tuple[TotalLine, ...]:
+def total_lines(sums: ReportBins, objective_of: ObjectiveOf, services: Iterable[str]) -> tuple[TotalLine, ...]:
     """Return a line for each name and source, worst first. Each of ``services`` gets one even without requests."""
-    unseen = set(services) - {key[2] for key in sums.whole.sums if key[1] == "service"}
+    unseen = set(services) - {key[2] for key in sums.period_totals.sums if key[1] == "service"}
     lines = []
-    for key in (*sorted(sums.whole.sums), *(("canary", "service", name, "attempt") for name in unseen)):
-        good, bad = sums.whole.good_and_bad(key, sums.period.start, sums.until)
+    for key in (*sorted(sums.period_totals.sums), *(("canary", "service", name, "attempt") for name in unseen)):
+        good, bad = sums.period_totals.good_and_bad(key, sums.period.start, sums.until)
         objective = objective_of(key[1], key[2])
         lines.append(
             TotalLine(
@@ -115,30 +115,30 @@ def totals(sums: Sums, objective_of: ObjectiveOf, services: Iterable[str]) -> tu
                 bad=bad,
                 ratio=good / (good + bad) if good + bad else None,
                 objective=objective,
-                verdict=verdict_of(good, bad, objective),
+                verdict=verdict_from_counts(good, bad, objective),
             )
         )
     return tuple(sorted(lines, key=worst_first))
 
 
-def summaries(fold: Fold, sums: Sums, objective_of: ObjectiveOf) -> Iterator[Summary]:
+def build_summaries(fold: IntervalAggregator, sums: ReportBins, objective_of: ObjectiveOf) -> Iterator[ScopeSummary]:
     """Yield the summary of the region and of each service that has a page, using the source of its headline."""
     keys = [key for key in fold.scopes if key[1] in ("service", "region")]
-    keys.sort(key=lambda key: -rank_of(source_of(key[0], key[3])))
+    keys.sort(key=lambda key: -source_rank(source_name(key[0], key[3])))
     for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
         weeks = {week.name: sums.trend.good_and_bad(key, week.start, min(week.end, sums.until)) for week in sums.weeks}
         month, allowed = sums.trend.good_and_bad(key, sums.since, sums.until), 1 - objective_of(kind, scope)
         hours = sums.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
         counts = {start: (interval.good, interval.bad) for start, interval in fold.scopes[key].items()}
-        yield Summary(
+        yield ScopeSummary(
             vantage=key[0],
             level=key[3],
             scope_kind=kind,
             scope=scope,
             budget_left=budget_remaining(*month, allowed) if allowed else None,
             weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
-            runs=runs(counts, fold.starts, fold.excluded_of(key)),
+            runs=merge_runs(counts, fold.starts, fold.excluded_starts_of(key)),
             slowest_hour=sums.hours.edges[slowest] if hours.any() else None,
             slowest_p99_ms=_p99_ms(hours[slowest]),
             p99_ms=_p99_ms(hours.sum(axis=0)),

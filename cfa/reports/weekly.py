@@ -12,18 +12,18 @@ from cfa.config import CfaConfig
 from cfa.config.report import Receiver, Schedule
 from cfa.reports.period import Period
 from cfa.engine.state.database import ALL, StateStore
-from cfa.reports.job_process import ReportFailed, in_child
-from cfa.reports.edition import Edition, edition_in
-from cfa.reports.receivers import deliver, receivers
-from cfa.reports.schedule import due_weeks, next_at, number_of
+from cfa.reports.job_process import ReportFailed, run_in_child
+from cfa.reports.edition import Edition, read_edition
+from cfa.reports.receivers import deliver, list_receivers
+from cfa.reports.schedule import due_weeks, next_due_at, week_number
 
 logger = logging.getLogger("cfa.weekly")
 
 BEFORE_FIRST = "before_first"
 """A pseudo-receiver that records the last week that was due before the schedule existed."""
-START_SECONDS = 10.0
+START_DELAY_SECONDS = 10.0
 """The delay before the first report, because the collector may be starting at the same time."""
-LOOK_SECONDS = 60.0
+RECHECK_SECONDS = 60.0
 """The longest single sleep, because a sleep does not notice a suspended machine or a changed clock."""
 FINISH_SECONDS = 2.0
 
@@ -41,38 +41,38 @@ class WeeklyReports:
         """Send reports until cancelled. Return at once if no schedule is configured."""
         schedule, store = self._config.report, self._store
         if schedule is None:
-            await store.run(store.expect_reports, [], 0)
+            await store.run(store.set_report_receivers, [], 0)
             return
-        names = [BEFORE_FIRST, *(name for _, receiver_names in receivers(self._config) for name in receiver_names)]
-        await store.run(store.expect_reports, names, number_of(due_weeks(schedule, self._clock())[-1]))
-        await sleep(START_SECONDS)
+        names = [BEFORE_FIRST, *(name for _, receiver_names in list_receivers(self._config) for name in receiver_names)]
+        await store.run(store.set_report_receivers, names, week_number(due_weeks(schedule, self._clock())[-1]))
+        await sleep(START_DELAY_SECONDS)
         while True:
-            due = next_at(schedule, self._clock())
+            due = next_due_at(schedule, self._clock())
             await self._catch_up(schedule)
             while (remaining := due - self._clock()) > 0:
-                await sleep(min(LOOK_SECONDS, remaining))
+                await sleep(min(RECHECK_SECONDS, remaining))
 
     async def _catch_up(self, schedule: Schedule) -> None:
         """Send every report that is due. If a receiver fails, its later weeks are held back; the others continue."""
         store, problems = self._store, dict[str, str]()
         before_first = (await store.run(store.reports_sent))[BEFORE_FIRST]
         for week in due_weeks(schedule, self._clock()):
-            if number_of(week) <= before_first:
+            if week_number(week) <= before_first:
                 continue
-            edition = await self._edition(week)
-            for receiver, names in receivers(self._config):
+            edition = await self._load_or_publish(week)
+            for receiver, names in list_receivers(self._config):
                 sent = await store.run(store.reports_sent)
-                if waiting := [name for name in names if sent[name] < number_of(week) and name not in problems]:
-                    problems |= await _to_its_end(self._send(week, edition, receiver, waiting))
+                if waiting := [name for name in names if sent[name] < week_number(week) and name not in problems]:
+                    problems |= await _finish_before_cancel(self._send(week, edition, receiver, waiting))
         if problems:
             raise ReportFailed("; ".join(problems.values()))
 
-    async def _edition(self, week: Period) -> Edition:
+    async def _load_or_publish(self, week: Period) -> Edition:
         folder = self._config.reports_dir / week.name
-        if (edition := await asyncio.to_thread(edition_in, folder)) is None:
+        if (edition := await asyncio.to_thread(read_edition, folder)) is None:
             incidents = await self._store.run(self._store.incidents, week.start, week.end, ALL)
-            await in_child("publish", self._config, week, incidents, self._clock(), folder)
-            if (edition := await asyncio.to_thread(edition_in, folder)) is None:
+            await run_in_child("publish", self._config, week, incidents, self._clock(), folder)
+            if (edition := await asyncio.to_thread(read_edition, folder)) is None:
                 raise ReportFailed(f"the report in {folder} cannot be read")
         return edition
 
@@ -80,14 +80,14 @@ class WeeklyReports:
         if self._permit() <= 0:
             raise ReportFailed("this alarm engine is not the active one")
         failed = await deliver(edition, self._config.reports_dir / week.name, to, names, self._clock())
-        done = [name for name in names if name not in failed or failed[name].for_good]
-        await self._store.run(self._store.note_report, done, number_of(week))
+        done = [name for name in names if name not in failed or failed[name].permanent]
+        await self._store.run(self._store.mark_reported, done, week_number(week))
         if reached := [name for name in names if name not in failed]:
             logger.info("sent the report of %s to %s", week.name, ", ".join(reached))
         return {name: f"{name} did not get the report of {week.name}: {error}" for name, error in failed.items()}
 
 
-async def _to_its_end(sending: Awaitable[dict[str, str]]) -> dict[str, str]:
+async def _finish_before_cancel(sending: Awaitable[dict[str, str]]) -> dict[str, str]:
     """Await a delivery, giving it a moment to finish if cancelled.
 
     Otherwise a reload between the mail server's response and our record of it would send the mail twice.

@@ -5,7 +5,7 @@ from collections import Counter
 from collections.abc import Sequence
 from math import ceil, floor, log10
 
-from cfa.reports.figures import Figure, Interruption, LatencyLine, TotalLine
+from cfa.reports.model import AvailabilityFigure, ReportedIncident, LatencyLine, TotalLine
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 SOURCES = {
@@ -15,7 +15,7 @@ SOURCES = {
     "customer": "Customers' SDKs, attempts",
     "customer_call": "Customers' SDKs, calls with retries",
 }
-"""Display names for the values of :attr:`cfa.reports.figures.Figure.source`."""
+"""Display names for the values of :attr:`cfa.reports.model.AvailabilityFigure.source`."""
 VIEWS = {"sla": "SLA view", "requests": "Request availability", "customer": "Customer view"}
 VERDICTS = {"ok": "met", "breach": "missed", "not_enough_evidence": "not enough evidence", "unobserved": "unobserved"}
 
@@ -33,14 +33,14 @@ def availability(ratio: float | None, decimals: int = 5) -> str:
     return f"{floor(round(ratio * 100 * steps, 4)) / steps:.{decimals}f} %"
 
 
-def coverage(share: float) -> str:
+def coverage(fraction: float) -> str:
     """Describe the fraction of the time that was observed."""
-    if share == 1.0:
+    if fraction == 1.0:
         return "watched all the time"
-    return f"watched {availability(share, 0) if share >= 0.01 else 'less than 1 %'} of the time"
+    return f"watched {availability(fraction, 0) if fraction >= 0.01 else 'less than 1 %'} of the time"
 
 
-def interval(figure: Figure) -> str:
+def interval(figure: AvailabilityFigure) -> str:
     """Format the confidence interval as ``[99.98112 %, 99.99987 %]``. Empty for the SLA view, which has none."""
     if figure.low is None or figure.high is None:
         return ""
@@ -74,7 +74,7 @@ def counted(count: int, noun: str) -> str:
     return f"{count:,} {noun}{'s' * (count != 1)}"
 
 
-def failed(bad: int, n: int) -> str:
+def describe_failed_requests(bad: int, n: int) -> str:
     """Return a sentence that states how many of ``n`` requests failed."""
     if not bad:
         return f"None of {counted(n, 'request')} failed."
@@ -102,12 +102,12 @@ def in_time(line: LatencyLine) -> str:
     return f"{against(line.ratio, line.objective)} of the answers came within {line.limit_ms:,} ms (promised {percent(line.objective)})."
 
 
-def what(incident: Interruption) -> str:
+def what(incident: ReportedIncident) -> str:
     """Return an incident's summary without the evidence and the UTC time. The report's annex shows it in full."""
     return re.split(r", [\d.]+ % since \d\d:", incident.summary)[0]
 
 
-def felt(incident: Interruption) -> str:
+def felt(incident: ReportedIncident) -> str:
     """Describe an incident's impact, such as ``33 % of requests, zone az1``.
 
     Its counts include confirmation probes, which no availability figure includes.

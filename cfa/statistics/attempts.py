@@ -36,7 +36,7 @@ Rows = NDArray[np.void]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Failure:
+class FailedAttempt:
     """The details of one failed attempt, for use in incidents; ``sequence`` identifies its row."""
 
     sequence: int
@@ -55,14 +55,14 @@ class Failure:
     asked: str | None = None
 
 
-class Attempts:
+class RecentAttempts:
     """A buffer of attempt rows, oldest first, plus the details of the failures that were reported individually."""
 
     def __init__(self) -> None:
         self._rows: Rows = np.zeros(4096, ROW)
         self._start = self._end = 0
         self.sequence = self.failed_sequence = 0
-        self.failures: list[Failure] = []
+        self.failures: list[FailedAttempt] = []
 
     def add(
         self,
@@ -78,7 +78,7 @@ class Attempts:
     ) -> int:
         """Append a row and return its sequence number."""
         if self._end == len(self._rows):
-            self._make_room()
+            self._reallocate()
         self.sequence += 1
         self._rows[self._end] = (self.sequence, at, received, place, good, bad, excluded, wrong, confirm)
         self._end += 1
@@ -86,14 +86,14 @@ class Attempts:
             self.failed_sequence = self.sequence
         return self.sequence
 
-    def _make_room(self) -> None:
+    def _reallocate(self) -> None:
         live_rows = self._rows[self._start : self._end]
         size = max(4096, 2 * len(live_rows))
         rows = np.zeros(size, ROW)
         rows[: len(live_rows)] = live_rows
         self._rows, self._start, self._end = rows, 0, len(live_rows)
 
-    def forget(self, at: float) -> None:
+    def prune(self, at: float) -> None:
         """Drop rows and failures received more than ``RETENTION_SECONDS`` before ``at``."""
         received = self._rows["received"][self._start : self._end]
         self._start += bisect_left(received, at - RETENTION_SECONDS)  # np.searchsorted would copy the column
@@ -120,4 +120,4 @@ class Attempts:
         for name, column in columns.items():
             self._rows[name][: self._end] = column
         self.sequence, self.failed_sequence = state["sequence"]
-        self.failures = msgspec.convert(state["failures"], list[Failure])
+        self.failures = msgspec.convert(state["failures"], list[FailedAttempt])

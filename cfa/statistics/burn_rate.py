@@ -11,20 +11,24 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.burn_rates import Rule
-from cfa.statistics.windows import BAD, GOOD, Windows
+from cfa.statistics.windows import BAD, GOOD, RollingWindows
 
 
-def severities(windows: Windows, allowed: NDArray[np.float64], rules: Sequence[Rule]) -> NDArray[np.int8]:
+def burn_rate_severities(
+    windows: RollingWindows, allowed: NDArray[np.float64], rules: Sequence[Rule]
+) -> NDArray[np.int8]:
     """Return a ``[node, side]`` array: 2 where a page rule is met, 1 where only a ticket rule is, and 0 elsewhere."""
     levels = np.zeros((len(allowed), 2), np.int8)
     for rule in rules:
-        met = _burns(windows, allowed, rule.long_seconds, rule.burn_rate)
-        met &= _burns(windows, allowed, rule.short_seconds, rule.burn_rate)
+        met = _exceeds_burn_rate(windows, allowed, rule.long_seconds, rule.burn_rate)
+        met &= _exceeds_burn_rate(windows, allowed, rule.short_seconds, rule.burn_rate)
         levels[met] = np.maximum(levels[met], 2 if rule.severity == "page" else 1)
     return levels
 
 
-def _burns(windows: Windows, allowed: NDArray[np.float64], seconds: int, factor: float) -> NDArray[np.bool_]:
-    counts = windows.over(seconds)[: len(allowed)]
+def _exceeds_burn_rate(
+    windows: RollingWindows, allowed: NDArray[np.float64], seconds: int, factor: float
+) -> NDArray[np.bool_]:
+    counts = windows.counts_over(seconds)[: len(allowed)]
     bad, valid = counts[:, :, BAD], counts[:, :, GOOD] + counts[:, :, BAD]
     return np.asarray((valid > 0) & (bad >= factor * allowed[:, None] * valid) & (bad > 0))

@@ -18,26 +18,26 @@ from numpy.typing import NDArray
 from cfa.config.policy import MAX_NODES
 from fivenines_core.wire.observation import Connection, Observation, OperationClass
 from fivenines_core.wire.series import Series, service_of
-from fivenines_core.wire.versions import GATE_ONLY
+from fivenines_core.wire.versions import HEADER_VERSION_PREFIX
 
 SIDES = ("read", "write")
 """The names of index 0 and 1 on every array's side axis."""
 
-WIDTH = 18
+MAX_NODES_PER_PATH = 18
 """The most nodes that a path belongs to: one per family, plus a second zone, zone × endpoint and zone × service."""
 
-VIA_WIDTH = 3
+EXTRA_NODES_FOR_VIA = 3
 """The extra nodes of a path whose endpoint is reached via another: that endpoint and two zone × endpoint nodes."""
 
-SPANNING = frozenset({OperationClass.BATCH, OperationClass.TRANSACTION})
+MULTI_PARTITION_OPERATIONS = frozenset({OperationClass.BATCH, OperationClass.TRANSACTION})
 """Operations that touch several partitions at once, and so fail if any of them does."""
 
-NOWHERE = -1
+NO_NODE = -1
 
 Node = tuple[str, tuple[str, ...]]
 
 
-class Path(NamedTuple):
+class AttemptPath(NamedTuple):
     """All dimensions of an attempt, with None for those that the canary could not determine."""
 
     host: str
@@ -59,12 +59,12 @@ class Path(NamedTuple):
         return SIDES.index(OperationClass(self.operation).side)
 
 
-def path_of(series: Series, failure: Observation | None = None) -> Path:
+def path_of(series: Series, failure: Observation | None = None) -> AttemptPath:
     """Return the path of a series, or of one of its individually reported failures, which may have more detail."""
     s, f = series, failure
     source = f if f is not None else s
     version = source.software_version or s.software_version
-    return Path(
+    return AttemptPath(
         s.host,
         s.zone,
         source.endpoint,
@@ -76,11 +76,11 @@ def path_of(series: Series, failure: Observation | None = None) -> Path:
         source.router_zone or s.router_zone,
         source.node or s.node,
         source.node_zone or s.node_zone,
-        None if version and version.startswith(GATE_ONLY) else version,
+        None if version and version.startswith(HEADER_VERSION_PREFIX) else version,
     )
 
 
-def nodes_of(path: Path, region: str, via: Mapping[str, str]) -> list[Node]:
+def nodes_of(path: AttemptPath, region: str, via: Mapping[str, str]) -> list[Node]:
     """Return the nodes that an attempt on ``path`` belongs to."""
     zones = sorted({z for z in (path.router_zone, path.node_zone) if z})
     nodes: list[Node] = [("region", (region,)), ("operation", (path.operation,))]
@@ -128,60 +128,62 @@ class Cube:
 
     def __init__(self, region: str, via: Mapping[str, str] | None = None) -> None:
         self.region, self._via = region, via or {}
-        self._width = WIDTH + VIA_WIDTH * bool(via)
+        self._width = MAX_NODES_PER_PATH + EXTRA_NODES_FOR_VIA * bool(via)
         self.nodes: list[Node] = []
-        self.paths: list[Path] = []
+        self.paths: list[AttemptPath] = []
         self._node_index: dict[Node, int] = {}
-        self._place_index: dict[Path, int] = {}
-        self.membership: NDArray[np.int32] = np.full((256, self._width), NOWHERE, np.int32)
-        self.witnesses: dict[tuple[str, str], int] = {}
+        self._place_index: dict[AttemptPath, int] = {}
+        self.membership: NDArray[np.int32] = np.full((256, self._width), NO_NODE, np.int32)
+        self.observer_indices: dict[tuple[str, str], int] = {}
         """The index of each canary host, keyed by its name and zone."""
-        self.witness: NDArray[np.int32] = np.zeros(256, np.int32)
+        self.observer: NDArray[np.int32] = np.zeros(256, np.int32)
         self.side: NDArray[np.int8] = np.zeros(256, np.int8)
         self.fresh: NDArray[np.bool_] = np.zeros(256, np.bool_)
-        self.spans: NDArray[np.bool_] = np.zeros(256, np.bool_)
+        self.multi_partition: NDArray[np.bool_] = np.zeros(256, np.bool_)
         """True for paths whose requests touch several partitions, with no single one known to be at fault."""
 
-    def place(self, path: Path) -> int:
+    def path_index(self, path: AttemptPath) -> int:
         """Return the index (place) of a path, registering it if it is new."""
         index = self._place_index.get(path)
-        return self._enter(path) if index is None else index
+        return self._register_path(path) if index is None else index
 
-    def node(self, node: Node) -> int:
-        """Return the index of a node, or :data:`NOWHERE` if it is unknown."""
-        return self._node_index.get(node, NOWHERE)
+    def node_index(self, node_index: Node) -> int:
+        """Return the index of a node, or :data:`NO_NODE` if it is unknown."""
+        return self._node_index.get(node_index, NO_NODE)
 
-    def _node(self, node: Node) -> int:
+    def _register_node(self, node: Node) -> int:
         index = self._node_index.get(node)
         if index is None:
             if len(self.nodes) >= MAX_NODES:
-                return NOWHERE
+                return NO_NODE
             index = self._node_index[node] = len(self.nodes)
             self.nodes.append(node)
         return index
 
-    def _enter(self, path: Path) -> int:
+    def _register_path(self, path: AttemptPath) -> int:
         index = self._place_index[path] = len(self.paths)
         self.paths.append(path)
         if index >= len(self.side):
             self._grow()
-        indices = [self._node(node) for node in nodes_of(path, self.region, self._via)]
+        indices = [self._register_node(node) for node in nodes_of(path, self.region, self._via)]
         self.membership[index, : len(indices)] = indices
-        self.witness[index] = self.witnesses.setdefault((path.host, path.observer_zone), len(self.witnesses))
+        self.observer[index] = self.observer_indices.setdefault(
+            (path.host, path.observer_zone), len(self.observer_indices)
+        )
         self.side[index] = path.side
         self.fresh[index] = path.connection == Connection.FRESH
-        self.spans[index] = path.operation in SPANNING and path.partition is None
+        self.multi_partition[index] = path.operation in MULTI_PARTITION_OPERATIONS and path.partition is None
         return index
 
     def _grow(self) -> None:
         extra = len(self.side)
-        self.membership = np.concatenate([self.membership, np.full((extra, self._width), NOWHERE, np.int32)])
-        self.witness = np.concatenate([self.witness, np.zeros(extra, np.int32)])
+        self.membership = np.concatenate([self.membership, np.full((extra, self._width), NO_NODE, np.int32)])
+        self.observer = np.concatenate([self.observer, np.zeros(extra, np.int32)])
         self.side = np.concatenate([self.side, np.zeros(extra, np.int8)])
         self.fresh = np.concatenate([self.fresh, np.zeros(extra, np.bool_)])
-        self.spans = np.concatenate([self.spans, np.zeros(extra, np.bool_)])
+        self.multi_partition = np.concatenate([self.multi_partition, np.zeros(extra, np.bool_)])
 
-    def covered(self, node: int, places: NDArray[np.int32]) -> NDArray[np.bool_]:
+    def node_mask(self, node: int, places: NDArray[np.int32]) -> NDArray[np.bool_]:
         """Return a boolean mask of the ``places`` that belong to ``node``."""
         repeated = len(places) > len(self.paths)  # then it is cheaper to check each known path once
         members = self.membership[: len(self.paths)] if repeated else self.membership.take(places, axis=0)
@@ -199,6 +201,6 @@ class Cube:
     def load(self, nodes: list[tuple[str, list[str]]], paths: list[list[str | None]]) -> None:
         """Register the nodes and paths returned by :meth:`state`, keeping those already known."""
         for family, values in nodes:
-            self._node((family, tuple(values)))
+            self._register_node((family, tuple(values)))
         for path in paths:
-            self.place(Path(*path))  # type: ignore[arg-type]  # as written by state()
+            self.path_index(AttemptPath(*path))  # type: ignore[arg-type]  # as written by state()

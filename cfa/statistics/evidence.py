@@ -11,7 +11,7 @@ may have any probability up to c, and multiplies the state by at most max(p_k, c
 independently unless ``shared`` is set.
 
 A CUSUM path for each alternative estimates when the change began and counts the attempts since. When many nodes fail
-together, :func:`lent` lowers the threshold for each.
+together, :func:`shared_threshold` lowers the threshold for each.
 """
 
 from collections.abc import Sequence
@@ -25,13 +25,13 @@ from cfa.config.policy import CLUSTERING, GRID, SECONDS_PER_YEAR
 from cfa.statistics.packing import pack, unpack
 
 Floats = NDArray[np.float64]
-Cell = tuple[str, ...]
+SeriesKey = tuple[str, ...]
 """A canary host and its probe (endpoint, connection, operation, table); bursts are tracked per series."""
 
 CEILING = 1e280
 """The cap on detector states (ln = 645). Capping is safe: lowering a state never makes an alarm more likely."""
 
-LATE_MOST = 3
+MAX_LATE_SUCCESSES = 3
 """The most successes from the second in which a change began, reported after its failures, assumed to precede it."""
 
 RATE_SECONDS = 600.0
@@ -43,7 +43,7 @@ def alternatives(allowed: float) -> list[float]:
     return [min(0.999, max(value * allowed if relative else value, 2 * allowed)) for value, relative in GRID]
 
 
-def lent(log_evidence: Floats, log_threshold: float) -> float:
+def shared_threshold(log_evidence: Floats, log_threshold: float) -> float:
     """Return the lowered log threshold for nodes that fail together.
 
     The result is ``ln A − ln k`` for the largest k whose k-th largest M is at least A / k. This is the e-d-BH rule
@@ -57,13 +57,13 @@ def lent(log_evidence: Floats, log_threshold: float) -> float:
     return log_threshold - (log(int(passed[-1]) + 1) if len(passed) else 0.0)
 
 
-class Evidence:
+class SequentialTest:
     """The detector states of all nodes and sides, with one array row per cube node."""
 
     def __init__(self, clustering: float = CLUSTERING, *, shared: bool = False) -> None:
         """Start empty. ``clustering`` is c; with ``shared``, a failure after *any* host's is part of a burst."""
         self.c, self.shared = clustering, shared
-        self.failing: dict[Cell, float] = {}
+        self.failing: dict[SeriesKey, float] = {}
         width = len(GRID)
         self.size = 0
         self.hosts: list[str] = []
@@ -75,7 +75,7 @@ class Evidence:
         self._failed: NDArray[np.bool_] = np.zeros((0, 2, 0), np.bool_)
         self._updates_per_second = 0.0
         self._rated_at: float | None = None
-        self._derive()
+        self._compute_likelihood_ratios()
 
     def reserve(self, allowed: Sequence[float]) -> None:
         """Add rows for new nodes; ``allowed`` holds the p0 of all nodes, old and new."""
@@ -90,9 +90,9 @@ class Evidence:
         self._since = np.concatenate([self._since, np.zeros((added, 2, width, 3))])
         self._failed = np.concatenate([self._failed, np.zeros((added, 2, len(self.hosts)), np.bool_)])
         self.size += added
-        self._derive()
+        self._compute_likelihood_ratios()
 
-    def revise(self, allowed: Sequence[float]) -> None:
+    def update_allowed(self, allowed: Sequence[float]) -> None:
         """Update the p0 of known nodes and reset those that changed: evidence against the old p0 no longer applies."""
         current = np.array(allowed[: self.size])
         changed = current != self._p0
@@ -100,34 +100,34 @@ class Evidence:
             self._p0 = current
             self._pk[changed] = [alternatives(p0) for p0 in current[changed]]
             self.reset(~changed)
-            self._derive()
+            self._compute_likelihood_ratios()
 
-    def _derive(self) -> None:
+    def _compute_likelihood_ratios(self) -> None:
         p0 = self._p0[:, None]
         self._first = self._pk / p0 if self.size else self._pk
         self._again = np.maximum(self._pk, self.c) / self.c
         self._good = (1 - self._pk) / (1 - p0)
         self._good_after = np.where(self._pk >= self.c, (1 - self._pk) / (1 - self.c), self._good)
 
-    def host(self, name: str) -> int:
+    def host_index(self, name: str) -> int:
         """Return the index of a host, registering it if it is new."""
         if name not in self.hosts:
             self.hosts.append(name)
             self._failed = np.concatenate([self._failed, np.zeros((self.size, 2, 1), np.bool_)], axis=2)
         return self.hosts.index(name)
 
-    def follows(self, series: Cell, at: float) -> bool:
+    def mark_failing(self, series: SeriesKey, at: float) -> bool:
         """Record that a series failed at ``at``, and return whether its previous attempt had failed too."""
         again = series in self.failing
         self.failing[series] = max(at, self.failing.get(series, at))
         return again
 
-    def answered(self, series: Cell, at: float) -> None:
+    def mark_succeeded(self, series: SeriesKey, at: float) -> None:
         """Record that a series succeeded in the second ``at``, so that its next failure is not part of a burst."""
         if self.failing and self.failing.get(series, at) < at:
             del self.failing[series]
 
-    def failures(
+    def add_failures(
         self, nodes: NDArray[np.int32], side: int, host: int, count: int, at: Any, *, again: bool = False
     ) -> None:
         """Update each of ``nodes`` with ``count`` consecutive failures from one host.
@@ -141,13 +141,15 @@ class Evidence:
         r = np.minimum((1 + _by_row(self._r).take(rows, axis=0)) * factor, CEILING)
         rise = np.log(factor)
         if count > 1:
-            r = np.minimum(_run(r, burst_factor, min(count - 1, 100)), CEILING)
+            r = np.minimum(_repeat_update(r, burst_factor, min(count - 1, 100)), CEILING)
             rise += (count - 1) * np.log(burst_factor)
         _by_row(self._r)[rows] = r
         failed[rows, host] = True
-        self._move(rows, rise, bad=count, good=0, at=at)
+        self._update_cusum(rows, rise, bad=count, good=0, at=at)
 
-    def successes(self, counts: NDArray[np.int64], host: int, at: Any, *, asked: float | None = None) -> None:
+    def add_successes(
+        self, counts: NDArray[np.int64], host: int, at: Any, *, requested_at: float | None = None
+    ) -> None:
         """Update all nodes with ``counts[node, side]`` successes from one host, in closed form.
 
         ``at`` is a single time or ``at[node, side]``. ``requested_at`` is the second in which the requests were sent.
@@ -166,25 +168,25 @@ class Evidence:
                 np.where(after_failure, (1 + before) * self._good_after.take(nodes, axis=0), before),
                 n - after_failure,
             )
-            states[rows], failed[rows] = np.where(left > 0, _run(r, good, left), r), False
+            states[rows], failed[rows] = np.where(left > 0, _repeat_update(r, good, left), r), False
         else:
-            states[rows] = _run(before, good, n)
+            states[rows] = _repeat_update(before, good, n)
         path = _by_row(self._path).take(rows, axis=0)
         if not path.any():  # steady state: no CUSUM path can fall and no success is late
             return
-        if asked is not None and (late := self._late(rows, path, n, asked)).any():
+        if requested_at is not None and (late := self._late_mask(rows, path, n, requested_at)).any():
             # Late successes scale only the part of R that predates the change. That part is estimated as q/(1 − q),
             # which is a fraction q of R.
             states[rows] = np.where(late, before * (1 - good + good ** (n + 1)), states[rows])
             n = np.where(late, 0, n)
-        self._move(rows, n * np.log(good), bad=0, good=n, at=at if np.ndim(at) == 0 else at.ravel().take(rows))
+        self._update_cusum(rows, n * np.log(good), bad=0, good=n, at=at if np.ndim(at) == 0 else at.ravel().take(rows))
 
-    def _late(self, rows: Any, path: Floats, n: Floats, asked: float) -> NDArray[np.bool_]:
+    def _late_mask(self, rows: Any, path: Floats, n: Floats, requested_at: float) -> NDArray[np.bool_]:
         """Mark the alternatives with p_k ≥ c whose change began in or after these ``n`` successes' second."""
-        began = np.floor(_by_row(self._since).take(rows, axis=0)[:, :, 0]) >= asked
-        return np.asarray(began & (path > 0) & (self._pk.take(rows // 2, axis=0) >= self.c) & (n <= LATE_MOST))
+        began = np.floor(_by_row(self._since).take(rows, axis=0)[:, :, 0]) >= requested_at
+        return np.asarray(began & (path > 0) & (self._pk.take(rows // 2, axis=0) >= self.c) & (n <= MAX_LATE_SUCCESSES))
 
-    def _move(self, rows: Any, rise: Floats, *, bad: int, good: Any, at: Any) -> None:
+    def _update_cusum(self, rows: Any, rise: Floats, *, bad: int, good: Any, at: Any) -> None:
         """Advance the CUSUM paths. A path that falls to 0 restarts, because any change must be later than ``at``."""
         paths, dates = _by_row(self._path), _by_row(self._since)
         path, since = paths.take(rows, axis=0), dates.take(rows, axis=0)
@@ -199,7 +201,7 @@ class Evidence:
         """Return ln M as a ``[node, side]`` array."""
         return np.log(np.maximum(self._r.mean(axis=2), 1e-300)) if self.size else np.zeros((0, 2))
 
-    def change(self, node: int, side: int) -> tuple[float, int, int]:
+    def change_point(self, node: int, side: int) -> tuple[float, int, int]:
         """Return the estimated start of the change, and the failures and successes since, by the best CUSUM path."""
         k = int(np.argmax(self._path[node, side]))
         at, bad, good = self._since[node, side, k]
@@ -214,7 +216,7 @@ class Evidence:
         self._path[~keep] = 0
         self._since[~keep] = 0
 
-    def rate(self, updates: int, at: float) -> None:
+    def record_updates(self, updates: int, at: float) -> None:
         """Add to the moving average of updates per second over all nodes, which determines the threshold."""
         if self._rated_at is None:
             self._rated_at = at
@@ -251,7 +253,7 @@ class Evidence:
         self._pk = np.array([alternatives(p0) for p0 in self._p0]).reshape(-1, len(GRID))
         self._updates_per_second, self._rated_at = state["rate"]
         self.failing = {tuple(series): at for series, at in state.get("failing", [])}
-        self._derive()
+        self._compute_likelihood_ratios()
 
 
 def _by_row(array: NDArray[Any]) -> NDArray[Any]:
@@ -259,7 +261,7 @@ def _by_row(array: NDArray[Any]) -> NDArray[Any]:
     return array.reshape(-1, *array.shape[2:], copy=False)
 
 
-def _run(r: Floats, factor: Floats, n: Any) -> Floats:
+def _repeat_update(r: Floats, factor: Floats, n: Any) -> Floats:
     """Apply ``r ← (1 + r) · q`` ``n`` times in closed form, where q is ``factor``.
 
     The result is ``qⁿ r + q (1 − qⁿ) / (1 − q)``, or ``r + n`` where q is 1.

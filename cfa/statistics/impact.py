@@ -14,18 +14,18 @@ from numpy.typing import NDArray
 
 from cfa.config.policy import (
     BUDGET_PERIOD_SECONDS,
-    CALM,
     KINDS,
+    MIN_ATTEMPTS_FOR_RATIO,
+    NORMAL_THRESHOLDS,
     RUN_BREAKS_AFTER,
     SETTLED_SECONDS,
-    SHARE_ENOUGH_ATTEMPTS,
     WRONG_ANSWERS_PAGE,
-    Gates,
+    PageThresholds,
 )
 from cfa.incidents.incident import SEVERITY_ORDER, Severity
-from cfa.statistics.objective import jeffreys
+from cfa.statistics.objective import jeffreys_interval
 
-ANSWERED_SECONDS = 3.5
+RESULTS_COMPLETE_SECONDS = 3.5
 """An attempt's deadline plus one batch plus a margin: older seconds are unlikely to get another failure."""
 
 FAIL_OVER_SECONDS = 5.0
@@ -33,7 +33,7 @@ FAIL_OVER_SECONDS = 5.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Run:
+class FailureRun:
     """A stretch of failures with no recovery in between.
 
     ``failures`` and ``attempts`` cover only its settled seconds, those old enough for the successes to have arrived
@@ -51,13 +51,13 @@ class Run:
         """Seconds from the first to the last failure."""
         return self.last_at - self.first_at
 
-    def fails_at_least(self, share: float) -> bool:
+    def fails_at_least(self, ratio: float) -> bool:
         """Return whether at least ``ratio`` of the attempts fail; with few attempts, use the lower confidence bound."""
         if not self.attempts:
             return False
-        if self.attempts >= SHARE_ENOUGH_ATTEMPTS:
-            return self.failures / self.attempts >= share
-        return jeffreys(self.failures, self.attempts)[0] >= share
+        if self.attempts >= MIN_ATTEMPTS_FOR_RATIO:
+            return self.failures / self.attempts >= ratio
+        return jeffreys_interval(self.failures, self.attempts)[0] >= ratio
 
 
 def time_failing(at: NDArray[np.float64]) -> float:
@@ -69,7 +69,9 @@ def time_failing(at: NDArray[np.float64]) -> float:
     return float(np.minimum(np.diff(np.sort(at)), FAIL_OVER_SECONDS).sum())
 
 
-def failing_run(at: NDArray[np.float64], good: NDArray[np.int32], bad: NDArray[np.int32], now: float) -> Run | None:
+def latest_failure_run(
+    at: NDArray[np.float64], good: NDArray[np.int32], bad: NDArray[np.int32], now: float
+) -> FailureRun | None:
     """Return the latest run of failures among the attempts made at the times ``at``, or None if none failed."""
     failing = bad > 0
     if not failing.any():
@@ -79,15 +81,15 @@ def failing_run(at: NDArray[np.float64], good: NDArray[np.int32], bad: NDArray[n
     bads = np.bincount(second, bad).astype(int).tolist()
     goods = np.bincount(second, good).astype(int).tolist()
     last = max(i for i, count in enumerate(bads) if count)
-    first = _first_second(goods, bads, last)
+    first = _find_run_start(goods, bads, last)
     in_run = at[failing & (second >= first)]
     until = min(last, int(now - SETTLED_SECONDS) - base)
     # The first second may include successes from before the failure, so it counts only while it is the only one.
     start = first + 1 if until > first and goods[first] else first
-    until = _full_until(goods, bads, until, last) if until >= start else until
-    successes_after = goods[last + 1 : max(last + 1, int(now - ANSWERED_SECONDS) - base)]
+    until = _extend_settled(goods, bads, until, last) if until >= start else until
+    successes_after = goods[last + 1 : max(last + 1, int(now - RESULTS_COMPLETE_SECONDS) - base)]
     failures = sum(bads[start : until + 1])
-    return Run(
+    return FailureRun(
         first_at=float(in_run.min()),
         last_at=float(in_run.max()),
         failures=failures,
@@ -96,7 +98,7 @@ def failing_run(at: NDArray[np.float64], good: NDArray[np.int32], bad: NDArray[n
     )
 
 
-def _full_until(goods: list[int], bads: list[int], until: int, last: int) -> int:
+def _extend_settled(goods: list[int], bads: list[int], until: int, last: int) -> int:
     """Extend ``until`` over later seconds that already have as many failures as the last settled one had attempts."""
     full = goods[until] + bads[until]
     while full and until < last and bads[until + 1] >= full:
@@ -104,7 +106,7 @@ def _full_until(goods: list[int], bads: list[int], until: int, last: int) -> int
     return until
 
 
-def _first_second(goods: list[int], bads: list[int], last: int) -> int:
+def _find_run_start(goods: list[int], bads: list[int], last: int) -> int:
     first, quiet = last, 0
     for i in range(last - 1, -1, -1):
         if bads[i]:
@@ -123,7 +125,7 @@ def budget_burned(failures: int, attempts: int, allowed: float, region_rate: flo
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Decision:
+class SeverityDecision:
     """The severity chosen for a failing scope and the reason for it; a ``severity`` of None means no action."""
 
     severity: Severity | None
@@ -131,19 +133,19 @@ class Decision:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Weight:
+class SeverityInputs:
     """The measurements of a failing scope from which its severity is decided.
 
     ``gates`` holds the materiality thresholds, ``span`` the seconds from the first to the last failure, and ``wrong``
     the number of wrong answers. ``burned`` comes from :func:`budget_burned` and ``foreseen`` from
-    :func:`budget_foreseen`.
+    :func:`projected_budget_burn`.
     """
 
     kind: str
-    gates: Gates = CALM
+    gates: PageThresholds = NORMAL_THRESHOLDS
     log_evidence: float
     log_threshold: float
-    run: Run | None
+    run: FailureRun | None
     span: float
     burned: float
     foreseen: float = 0.0
@@ -156,24 +158,24 @@ class Weight:
     """True if a router attributed every failure to a storage node, in which case a fail-over may fix it."""
 
 
-def decide(inputs: Weight) -> Decision:
+def decide_severity(inputs: SeverityInputs) -> SeverityDecision:
     """Return the severity from evidence and materiality, or from a burn-rate rule if that is higher."""
-    decision = _by_evidence(inputs)
+    decision = _decide_by_gates(inputs)
     rule = inputs.burn_rule if KINDS[inputs.kind].pages else None
     order = SEVERITY_ORDER.index
     if rule is not None and (decision.severity is None or order(rule) > order(decision.severity)):
-        return Decision(severity=rule, reason="burn_rate")
+        return SeverityDecision(severity=rule, reason="burn_rate")
     return decision
 
 
-def _by_evidence(inputs: Weight) -> Decision:
+def _decide_by_gates(inputs: SeverityInputs) -> SeverityDecision:
     """Return page for evidence and materiality, ticket for evidence alone, and watch for materiality alone.
 
     Wrong answers are decided by their count alone.
     """
     kind = KINDS[inputs.kind]
     if inputs.wrong >= WRONG_ANSWERS_PAGE or inputs.wrong_hosts > 1:
-        return Decision(severity="page" if kind.pages else "ticket", reason="wrong_answers")
+        return SeverityDecision(severity="page" if kind.pages else "ticket", reason="wrong_answers")
     run = inputs.run
     # Two crashed nodes in one zone look like a zone failure, but their groups still elect new leaders.
     gates, duration_kind = inputs.gates, KINDS["node"] if inputs.kind == "zone" and inputs.by_nodes else kind
@@ -182,14 +184,16 @@ def _by_evidence(inputs: Weight) -> Decision:
     burned = inputs.burned >= gates.budget_share and inputs.span >= sustained
     if inputs.log_evidence < inputs.log_threshold:
         material = kind.pages and (sustained_failure or burned)
-        return Decision(severity="watch" if material else None, reason="not_enough_evidence")
+        return SeverityDecision(severity="watch" if material else None, reason="not_enough_evidence")
     if kind.pages and sustained_failure:
-        return Decision(severity="page", reason="evidence_and_sustained_failure")
+        return SeverityDecision(severity="page", reason="evidence_and_sustained_failure")
     if kind.pages and burned:
-        return Decision(severity="page", reason="evidence_and_budget_burned")
+        return SeverityDecision(severity="page", reason="evidence_and_budget_burned")
     if kind.pages and inputs.foreseen >= gates.budget_share:
-        return Decision(severity="page", reason="evidence_and_budget_at_risk")
-    return Decision(severity="ticket", reason="evidence_without_materiality" if kind.pages else "witnesses_in_trouble")
+        return SeverityDecision(severity="page", reason="evidence_and_budget_at_risk")
+    return SeverityDecision(
+        severity="ticket", reason="evidence_without_materiality" if kind.pages else "witnesses_in_trouble"
+    )
 
 
 RESPONSE_SECONDS = 300.0
@@ -199,13 +203,13 @@ RESPONSE_SECONDS = 300.0
 11).
 """
 
-FORGIVEN_SECONDS = 10.0
+IGNORED_BURST_SECONDS = 10.0
 """The length of the worst stretch, which is ignored: a leader fail-over takes 3–5 s, or twice that with a retry."""
 
 OVER_PROBABILITY = 0.05
 """A failure may be over once the successes since the last failed attempt are less likely than this by chance."""
 
-OWN_BUDGET = frozenset({"service", "region", "zone_service", "zone", "endpoint", "zone_endpoint", "table"})
+KINDS_WITH_OWN_BUDGET = frozenset({"service", "region", "zone_service", "zone", "endpoint", "zone_endpoint", "table"})
 """Scope kinds that customers know by name, which are measured against their own error budget.
 
 The others (router, node, partition, version) are measured by their cost to the region's budget.
@@ -213,10 +217,10 @@ The others (router, node, partition, version) are measured by their cost to the 
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Course:
+class FailureTrend:
     """The counts of an ongoing failure since its first failed attempt, used to project the budget burn.
 
-    ``tail`` is the successes since the last failure, and ``worst`` the failures in the worst :data:`FORGIVEN_SECONDS`.
+    ``tail`` is the successes since the last failure, and ``worst`` the failures in the worst :data:`IGNORED_BURST_SECONDS`.
     ``part`` is the scope's fraction of all attempts that the budget covers.
     """
 
@@ -228,36 +232,36 @@ class Course:
     part: float = 1.0
 
     @property
-    def share(self) -> float:
+    def failure_ratio(self) -> float:
         """The failure ratio outside the worst stretch, or 0 while the failure is no longer than that stretch.
 
         It is averaged over at least the length of that stretch. Otherwise a fail-over's last stray failure, alone in
         half a second, would look like a trend.
         """
-        if self.seconds <= FORGIVEN_SECONDS or not self.attempts:
+        if self.seconds <= IGNORED_BURST_SECONDS or not self.attempts:
             return 0.0
-        outside = max(self.seconds - FORGIVEN_SECONDS, FORGIVEN_SECONDS) / self.seconds
+        outside = max(self.seconds - IGNORED_BURST_SECONDS, IGNORED_BURST_SECONDS) / self.seconds
         return (self.failures - self.worst) / (self.attempts * outside)
 
     @property
-    def goes_on(self) -> bool:
+    def is_ongoing(self) -> bool:
         """True while there are too few successes since the last failure to suggest that it is over."""
-        ratio = min(self.share, 1.0)
+        ratio = min(self.failure_ratio, 1.0)
         return ratio > 0 and float((1 - ratio) ** self.tail) >= OVER_PROBABILITY
 
 
-def budget_foreseen(trend: Course, allowed: float) -> float:
+def projected_budget_burn(trend: FailureTrend, allowed: float) -> float:
     """Return the fraction of the 30-day budget that will be gone when someone acts, or 0 if the failure may be over."""
-    if not trend.goes_on:
+    if not trend.is_ongoing:
         return 0.0
-    excess = min(trend.share, 1.0) - allowed
+    excess = min(trend.failure_ratio, 1.0) - allowed
     return max(0.0, trend.part * excess * (trend.seconds + RESPONSE_SECONDS) / (allowed * BUDGET_PERIOD_SECONDS))
 
 
-def worst_stretch(at: NDArray[np.float64], bad: NDArray[np.int32]) -> int:
-    """Return the most failures in any :data:`FORGIVEN_SECONDS`, given failure counts ``bad`` at the times ``at``."""
+def max_failures_in_burst(at: NDArray[np.float64], bad: NDArray[np.int32]) -> int:
+    """Return the most failures in any :data:`IGNORED_BURST_SECONDS`, given failure counts ``bad`` at the times ``at``."""
     failed = bad > 0
     order = np.argsort(at[failed], kind="stable")
     times, counts = at[failed][order], np.concatenate([[0], np.cumsum(bad[failed][order])])
-    until = np.searchsorted(times, times + FORGIVEN_SECONDS, side="right")
+    until = np.searchsorted(times, times + IGNORED_BURST_SECONDS, side="right")
     return int((counts[until] - counts[:-1]).max(initial=0))

@@ -14,19 +14,19 @@ from numpy.typing import NDArray
 
 from cfa.config import CfaConfig
 from cfa.config.policy import BACKFILL_SECONDS
-from cfa.statistics.attempts import Attempts, Failure, Rows
-from cfa.statistics.cube import NOWHERE, Cube, path_of
-from cfa.statistics.evidence import Evidence
-from cfa.statistics.matrix import Matrix
+from cfa.statistics.attempts import FailedAttempt, RecentAttempts, Rows
+from cfa.statistics.cube import NO_NODE, Cube, path_of
+from cfa.statistics.evidence import SequentialTest
+from cfa.statistics.matrix import StatusMatrix
 from cfa.statistics.objective import Objective
-from cfa.statistics.windows import GOOD, KINDS, Windows, by_kind
+from cfa.statistics.windows import GOOD, KINDS, RollingWindows, sum_by_kind
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
 Counts = NDArray[np.int64]
 
 
-class Part(msgspec.Struct, frozen=True):
+class AttemptGroup(msgspec.Struct, frozen=True):
     """The attempts of one reading that share a path; ``place`` is the path's index in the cube."""
 
     place: int
@@ -39,16 +39,16 @@ class Part(msgspec.Struct, frozen=True):
     confirm: bool = False
 
 
-class Intake:
+class CanaryStatistics:
     """All statistics kept about canary results. Results from untrusted hosts go only into the recent attempts."""
 
     def __init__(self, config: CfaConfig) -> None:
         self.objective = Objective(config.objectives.default, config.objectives.tables)
         self.cube = Cube(config.region, config.endpoint_via)
-        self.windows = Windows()
-        self.matrix = Matrix(config.seldom_asked_seconds)
-        self.evidence = Evidence(shared=config.shared_bursts)
-        self.attempts = Attempts()
+        self.windows = RollingWindows()
+        self.matrix = StatusMatrix(config.seldom_asked_seconds)
+        self.evidence = SequentialTest(shared=config.shared_bursts)
+        self.attempts = RecentAttempts()
         self.allowed_by_node: list[float] = []
         self._reserved = 0
         """The number of the cube's paths that :meth:`reserve` has already processed."""
@@ -62,9 +62,9 @@ class Intake:
         """Advance the windows and the matrix to ``at``, and drop expired attempts."""
         self.windows.advance(at)
         self.matrix.advance(at)
-        self.attempts.forget(at)
+        self.attempts.prune(at)
 
-    def take(self, entry: FeedEntry, *, believed: bool) -> None:
+    def ingest(self, entry: FeedEntry, *, trusted: bool) -> None:
         """Add the readings of a canary's feed entry. Only single attempts count, never whole calls with their retries.
 
         Confirmation probes, sent because another zone's probe had failed, count only as evidence: the windows and the
@@ -73,27 +73,29 @@ class Intake:
         now = entry.received_at
         readings = [reading for reading in entry.readings if reading.series.level is Level.ATTEMPT]
         confirming = [reading for reading in entry.readings if reading.series.level is Level.CONFIRM]
-        groups = [group for reading in readings for group in self._parts(reading)]
-        confirmations = [replace(group, confirm=True) for reading in confirming for group in self._parts(reading)]
+        groups = [group for reading in readings for group in self._split_reading(reading)]
+        confirmations = [
+            replace(group, confirm=True) for reading in confirming for group in self._split_reading(reading)
+        ]
         self.reserve()
         fresh = [group for group in (*groups, *confirmations) if group.at >= now - BACKFILL_SECONDS]
         for group in fresh:
-            self._remember(group, entry, now)
-        if not believed:
+            self._record_attempts(group, entry, now)
+        if not trusted:
             return
         for second in sorted({int(p.at) for p in groups}):
-            self.windows.add(second, self._counts([p for p in groups if int(p.at) == second]))
-        self._to_matrix(entry, readings)
-        self._to_evidence(fresh, entry.host, now)
+            self.windows.add(second, self._counts_by_node([p for p in groups if int(p.at) == second]))
+        self._update_matrix(entry, readings)
+        self._update_evidence(fresh, entry.host, now)
 
     def exclude(self, readings: Iterable[Reading]) -> None:
         """Mark counts that were excluded in the ledger as excluded in the windows too; negative counts undo that."""
-        groups = [group for reading in readings for group in self._parts(reading)]
+        groups = [group for reading in readings for group in self._split_reading(reading)]
         self.reserve()
         for start in sorted({int(p.at) for p in groups}):
-            self.windows.exclude(start, self._counts([p for p in groups if int(p.at) == start]))
+            self.windows.exclude(start, self._counts_by_node([p for p in groups if int(p.at) == start]))
 
-    def _parts(self, reading: Reading) -> list[Part]:
+    def _split_reading(self, reading: Reading) -> list[AttemptGroup]:
         """Split a reading into one group per individually reported failure, on its own path, and one for the rest."""
         counts = dict(reading.counts)
         at = float(reading.at)
@@ -101,16 +103,18 @@ class Intake:
         for failure in reading.failures:
             if counts.get(failure.outcome, 0) > 0:
                 counts[failure.outcome] -= 1
-                place = self.cube.place(path_of(reading.series, failure))
+                place = self.cube.path_index(path_of(reading.series, failure))
                 bad, excluded = int(failure.outcome.is_bad), int(failure.outcome.is_excluded)
                 wrong = int(failure.outcome is Outcome.WRONG_ANSWER)
                 groups.append(
-                    Part(place, failure.at, int(failure.outcome is Outcome.SUCCESS), bad, excluded, wrong, failure)
+                    AttemptGroup(
+                        place, failure.at, int(failure.outcome is Outcome.SUCCESS), bad, excluded, wrong, failure
+                    )
                 )
-        good, bad, excluded = by_kind(counts)
+        good, bad, excluded = sum_by_kind(counts)
         if good or bad or excluded:
             wrong = counts.get(Outcome.WRONG_ANSWER, 0)
-            groups.append(Part(self.cube.place(path_of(reading.series)), at, good, bad, excluded, wrong))
+            groups.append(AttemptGroup(self.cube.path_index(path_of(reading.series)), at, good, bad, excluded, wrong))
         return groups
 
     def reserve(self) -> None:
@@ -126,32 +130,32 @@ class Intake:
         for place in range(self._reserved, len(self.cube.paths)):
             path_allowed = self.objective.allowed(self.cube.paths[place].table)
             for node in self.cube.membership[place].tolist():
-                if node != NOWHERE:
+                if node != NO_NODE:
                     allowed[node] = max(allowed[node], path_allowed)
         self._reserved = len(self.cube.paths)
         self.windows.reserve(len(self.cube.nodes))
-        self.evidence.revise(allowed)
+        self.evidence.update_allowed(allowed)
         self.evidence.reserve(allowed)
 
-    def _remember(self, part: Part, entry: FeedEntry, now: float) -> None:
+    def _record_attempts(self, group: AttemptGroup, entry: FeedEntry, now: float) -> None:
         sequence = self.attempts.add(
-            at=part.at,
+            at=group.at,
             received=now,
-            place=part.place,
-            good=part.good,
-            bad=part.bad,
-            excluded=part.excluded,
-            wrong=part.wrong,
-            confirm=part.confirm,
+            place=group.place,
+            good=group.good,
+            bad=group.bad,
+            excluded=group.excluded,
+            wrong=group.wrong,
+            confirm=group.confirm,
         )
-        failure = part.failure
-        if failure is not None and part.bad:
+        failure = group.failure
+        if failure is not None and group.bad:
             self.attempts.failures.append(
-                Failure(
+                FailedAttempt(
                     sequence=sequence,
                     at=failure.at,
                     received=now,
-                    place=part.place,
+                    place=group.place,
                     host=entry.host,
                     reason=failure.reason,
                     phase=None if failure.phase is None else str(failure.phase),
@@ -165,10 +169,10 @@ class Intake:
                 )
             )
 
-    def _counts(self, parts: list[Part]) -> Counts:
+    def _counts_by_node(self, groups: list[AttemptGroup]) -> Counts:
         """Sum the groups into a ``[node, side, kind]`` array."""
         counts = np.zeros((len(self.cube.nodes) + 1, 2, KINDS), np.int64)
-        places, *kinds = zip(*[(p.place, p.good, p.bad, p.excluded) for p in parts], strict=True)
+        places, *kinds = zip(*[(p.place, p.good, p.bad, p.excluded) for p in groups], strict=True)
         members = self.cube.membership.take(places, axis=0)
         cells = (2 * members + self.cube.side.take(places)[:, None]).ravel()
         for kind, values in enumerate(kinds):
@@ -176,48 +180,52 @@ class Intake:
                 np.add.at(counts.reshape(-1, KINDS)[:, kind], cells, np.array(values).repeat(members.shape[1]))
         return counts[:-1]  # NOWHERE is the last row
 
-    def _to_matrix(self, entry: FeedEntry, readings: list[Reading]) -> None:
+    def _update_matrix(self, entry: FeedEntry, readings: list[Reading]) -> None:
         for reading in readings:
             series = reading.series
-            cell = self._cell(series.zone, series.endpoint, str(series.operation), series.connection)
-            self.matrix.add(cell, reading.at, (*by_kind(reading.counts), 0), reading.latency)
+            cell = self._matrix_cell(series.zone, series.endpoint, str(series.operation), series.connection)
+            self.matrix.add(cell, reading.at, (*sum_by_kind(reading.counts), 0), reading.latency)
         for unobserved in entry.unobserved:
-            cell = self._cell(entry.zone, unobserved.endpoint, str(unobserved.operation), unobserved.connection)
+            cell = self._matrix_cell(entry.zone, unobserved.endpoint, str(unobserved.operation), unobserved.connection)
             self.matrix.add(cell, unobserved.at, (0, 0, 0, unobserved.count))
 
-    def _cell(self, zone: str, endpoint: str | None, operation: str, connection: Connection | None) -> int:
-        return self.matrix.cell((zone, endpoint or "", operation, str(connection or Connection.FRESH)))
+    def _matrix_cell(self, zone: str, endpoint: str | None, operation: str, connection: Connection | None) -> int:
+        return self.matrix.cell_index((zone, endpoint or "", operation, str(connection or Connection.FRESH)))
 
-    def _to_evidence(self, parts: list[Part], host: str, at: float) -> None:
-        host_index, updates = self.evidence.host(host), 0
-        for group in (p for p in parts if p.bad):
+    def _update_evidence(self, groups: list[AttemptGroup], host: str, at: float) -> None:
+        host_index, updates = self.evidence.host_index(host), 0
+        for group in (p for p in groups if p.bad):
             self._count_failure(group, host_index, at)
             self.last_bad_at = group.at if self.last_bad_at is None else max(self.last_bad_at, group.at)
-        updates = self._count_successes([p for p in parts if p.good], host_index, at, dated=True)
-        self.evidence.rate(updates, at)
+        updates = self._count_successes([p for p in groups if p.good], host_index, at, dated=True)
+        self.evidence.record_updates(updates, at)
 
-    def _cell_of(self, place: int) -> tuple[str, ...]:
+    def _series_key(self, place: int) -> tuple[str, ...]:
         """Return the series (host and probe) of a path; bursts of failures are tracked per series."""
         path = self.cube.paths[place]
         return (path.host, path.endpoint or "", path.connection, path.operation, path.table)
 
-    def _count_failure(self, part: Part, who: int, at: float) -> None:
-        members = self.cube.membership[part.place]
-        again = self.evidence.follows(self._cell_of(part.place), part.at)
-        nodes = members[members != NOWHERE]
-        self.evidence.failures(nodes, int(self.cube.side[part.place]), who, part.bad, min(at, part.at), again=again)
+    def _count_failure(self, group: AttemptGroup, host_index: int, at: float) -> None:
+        members = self.cube.membership[group.place]
+        again = self.evidence.mark_failing(self._series_key(group.place), group.at)
+        nodes = members[members != NO_NODE]
+        self.evidence.add_failures(
+            nodes, int(self.cube.side[group.place]), host_index, group.bad, min(at, group.at), again=again
+        )
 
-    def _count_successes(self, parts: list[Part], who: int, at: float, *, dated: bool = False) -> int:
+    def _count_successes(self, groups: list[AttemptGroup], host_index: int, at: float, *, dated: bool = False) -> int:
         """Add successes to the evidence of every node they belong to, and return the number of updates.
 
         ``dated`` means that each group's ``at`` is the time of the request rather than of its arrival.
         """
-        if not parts:
+        if not groups:
             return 0
-        for group in parts if self.evidence.failing else ():
-            self.evidence.answered(self._cell_of(group.place), group.at)
-        counts = self._counts(parts)[:, :, GOOD]
-        self.evidence.successes(counts, who, at, asked=max(int(p.at) for p in parts) if dated else None)
+        for group in groups if self.evidence.failing else ():
+            self.evidence.mark_succeeded(self._series_key(group.place), group.at)
+        counts = self._counts_by_node(groups)[:, :, GOOD]
+        self.evidence.add_successes(
+            counts, host_index, at, requested_at=max(int(p.at) for p in groups) if dated else None
+        )
         return int(counts.sum())
 
     def retract(self, rows: Rows) -> None:
@@ -226,26 +234,29 @@ class Intake:
         for second in sorted({int(at) for at in rows["at"]}):
             of_second = rows.compress(rows["at"].astype(np.int64) == second)
             counts = [
-                Part(int(r["place"]), second, int(r["good"]), int(r["bad"]), int(r["excluded"])) for r in of_second
+                AttemptGroup(int(r["place"]), second, int(r["good"]), int(r["bad"]), int(r["excluded"]))
+                for r in of_second
             ]
-            self.windows.add(second, -self._counts(counts))
+            self.windows.add(second, -self._counts_by_node(counts))
             for group in counts:
                 path = self.cube.paths[group.place]
-                cell = self._cell(path.observer_zone, path.endpoint, path.operation, Connection(path.connection))
+                cell = self._matrix_cell(path.observer_zone, path.endpoint, path.operation, Connection(path.connection))
                 self.matrix.add(cell, second, (-group.good, -group.bad, -group.excluded, 0))
 
-    def weigh_anew(self, rows: Rows) -> None:
+    def rebuild_evidence(self, rows: Rows) -> None:
         """Rebuild the evidence from the last minute's trusted rows after the set of trusted hosts has changed."""
         self.evidence.reset(np.zeros(self.evidence.size, np.bool_))
         hosts = [self.cube.paths[place].host for place in rows["place"].tolist()]
         groups = sorted({(int(r), h) for r, h in zip(rows["received"].tolist(), hosts, strict=True)})
         row_hosts = np.array(hosts)
         for second, host in groups:
-            self._weigh(rows.compress((rows["received"].astype(np.int64) == second) & (row_hosts == host)), host)
+            self._add_host_evidence(
+                rows.compress((rows["received"].astype(np.int64) == second) & (row_hosts == host)), host
+            )
 
-    def _weigh(self, rows: Rows, host: str) -> None:
-        host_index = self.evidence.host(host)
-        groups = [Part(int(r["place"]), float(r["received"]), int(r["good"]), int(r["bad"]), 0) for r in rows]
+    def _add_host_evidence(self, rows: Rows, host: str) -> None:
+        host_index = self.evidence.host_index(host)
+        groups = [AttemptGroup(int(r["place"]), float(r["received"]), int(r["good"]), int(r["bad"]), 0) for r in rows]
         for group in (p for p in groups if p.bad):
             self._count_failure(group, host_index, group.at)
         good = [p for p in groups if p.good]

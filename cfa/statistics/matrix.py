@@ -20,22 +20,22 @@ GOOD, BAD, EXCLUDED, UNOBSERVED, LATENCY = range(5)
 
 RETURN_SECONDS = 15.0
 """The length of silence after which a zone counts as absent; its next result marks its return."""
-TURN_SECONDS = 10.0
+GRACE_SECONDS = 10.0
 """The grace period beyond two probe intervals, to allow for canary start-up and one batch."""
 
 Cell = tuple[str, str, str, str]
 
 
-class Matrix:
+class StatusMatrix:
     """Counts and latency histograms for each cell, in one-second slots.
 
     ``rare_operations`` maps rarely probed operations to their interval in seconds. Their cells are not reported as
     missing before a probe is due.
     """
 
-    def __init__(self, seldom: Mapping[str, float] | None = None) -> None:
-        self._seldom = dict(seldom or {})
-        self._heard: dict[str, tuple[float, float]] = {}
+    def __init__(self, rare_operations: Mapping[str, float] | None = None) -> None:
+        self._rare_operations = dict(rare_operations or {})
+        self._zone_activity: dict[str, tuple[float, float]] = {}
         """For each zone, the time of its latest result and the time since which it has reported without a gap."""
         self.cells: list[Cell] = []
         self.last_at: list[float | None] = []
@@ -58,14 +58,16 @@ class Matrix:
             self._second -= seconds
         self._slots = np.roll(self._slots, -seconds, axis=0)
         self.last_at = [None if at is None else at - seconds for at in self.last_at]
-        self._heard = {zone: (last - seconds, since - seconds) for zone, (last, since) in self._heard.items()}
+        self._zone_activity = {
+            zone: (last - seconds, since - seconds) for zone, (last, since) in self._zone_activity.items()
+        }
 
-    def cell(self, cell: Cell) -> int:
+    def cell_index(self, cell_index: Cell) -> int:
         """Return the index of a cell, registering it if it is new."""
-        index = self._index.get(cell)
+        index = self._index.get(cell_index)
         if index is None:
-            index = self._index[cell] = len(self.cells)
-            self.cells.append(cell)
+            index = self._index[cell_index] = len(self.cells)
+            self.cells.append(cell_index)
             self.last_at.append(None)
             if index >= self._slots.shape[1]:
                 self._slots = np.pad(self._slots, ((0, 0), (0, index), (0, 0)))
@@ -80,22 +82,22 @@ class Matrix:
         row[: len(values)] += np.fromiter(values, np.int64, len(values))
         if any(counts[:UNOBSERVED]):
             self.last_at[cell] = max(at, self.last_at[cell] or at)
-            self._hear(self.cells[cell][0], at)
+            self._record_zone_activity(self.cells[cell][0], at)
 
-    def _hear(self, zone: str, at: float) -> None:
-        last, since = self._heard.get(zone, (at, at))
-        self._heard[zone] = (max(last, at), at if at - last > RETURN_SECONDS else since)
+    def _record_zone_activity(self, zone: str, at: float) -> None:
+        last, since = self._zone_activity.get(zone, (at, at))
+        self._zone_activity[zone] = (max(last, at), at if at - last > RETURN_SECONDS else since)
 
     def _due_in(self, index: int, at: float) -> float:
         """Return the seconds left for a rarely probed cell to report, or 0 if it is overdue or its zone is silent."""
         zone, _, operation, _ = self.cells[index]
-        cadence, (last, since) = self._seldom.get(operation), self._heard.get(zone, (0.0, 0.0))
+        cadence, (last, since) = self._rare_operations.get(operation), self._zone_activity.get(zone, (0.0, 0.0))
         if cadence is None or at - last > RETURN_SECONDS:
             return 0.0
-        return max(0.0, max(since, self.last_at[index] or 0.0) + 2 * cadence + TURN_SECONDS - at)
+        return max(0.0, max(since, self.last_at[index] or 0.0) + 2 * cadence + GRACE_SECONDS - at)
 
     @property
-    def answered(self) -> int:
+    def responding_cells(self) -> int:
         """The number of cells that have had at least one result."""
         return sum(at is not None for at in self.last_at)
 
@@ -107,9 +109,9 @@ class Matrix:
         seconds = [s % SLOTS for s in range(max(first, self._second - SECONDS + 1), last + 1)]
         order = sorted(range(len(self.cells)) if only is None else only, key=self.cells.__getitem__)
         sums = self._slots[np.ix_(seconds, order)].sum(axis=0)
-        return [self._row(i, row, allowed, at) for i, row in zip(order, sums, strict=True)]
+        return [self._build_row(i, row, allowed, at) for i, row in zip(order, sums, strict=True)]
 
-    def _row(self, index: int, sums: NDArray[Any], allowed: float, at: float) -> dict[str, object]:
+    def _build_row(self, index: int, sums: NDArray[Any], allowed: float, at: float) -> dict[str, object]:
         good, bad, excluded, unobserved = (int(x) for x in sums[:LATENCY])
         return {
             **dict(zip(("zone", "endpoint", "operation", "connection"), self.cells[index], strict=True)),
@@ -130,7 +132,7 @@ class Matrix:
         return {
             "cells": list(self.cells),
             "last_at": list(self.last_at),
-            "heard": self._heard,
+            "heard": self._zone_activity,
             "second": self._second,
             "slots": pack(self._slots),
         }
@@ -139,7 +141,7 @@ class Matrix:
         """Restore the state returned by :meth:`state`."""
         self.cells = [(z, e, o, c) for z, e, o, c in state["cells"]]
         self._index = {cell: i for i, cell in enumerate(self.cells)}
-        self._heard = {zone: (last, since) for zone, (last, since) in state.get("heard", {}).items()}
+        self._zone_activity = {zone: (last, since) for zone, (last, since) in state.get("heard", {}).items()}
         self.last_at, self._second, self._slots = state["last_at"], state["second"], unpack(state["slots"])
 
 

@@ -10,7 +10,7 @@ Values = Mapping[Any, float | None] | float | None
 """One value, or values keyed by a label value (or a tuple of them). None means unknown and yields no sample."""
 
 
-def _family(kind: str, name: str, text: str, values: Values, *labels: str) -> Metric:
+def _build_family(kind: str, name: str, text: str, values: Values, *labels: str) -> Metric:
     family, sample = Metric(name, text, kind), f"{name}_total" if kind == "counter" else name
     for key, value in values.items() if isinstance(values, Mapping) else [((), values)]:
         if value is not None:
@@ -19,7 +19,7 @@ def _family(kind: str, name: str, text: str, values: Values, *labels: str) -> Me
     return family
 
 
-def pieces(rows: list[Any], size: int = 100) -> Iterator[list[Any]]:
+def chunk_rows(rows: list[Any], size: int = 100) -> Iterator[list[Any]]:
     """Split rows into chunks that each take a few milliseconds to turn into metrics.
 
     There is always at least one chunk, so that the metric families exist even without rows.
@@ -27,6 +27,6 @@ def pieces(rows: list[Any], size: int = 100) -> Iterator[list[Any]]:
     return (rows[first : first + size] for first in range(0, len(rows) or 1, size))
 
 
-gauge, counter = partial(_family, "gauge"), partial(_family, "counter")
-quantiles = partial(_family, "summary")
+gauge, counter = partial(_build_family, "gauge"), partial(_build_family, "counter")
+quantiles = partial(_build_family, "summary")
 """A builder for summaries without count and sum; only a summary may have the label ``quantile``."""

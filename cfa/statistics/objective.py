@@ -10,7 +10,7 @@ from fractions import Fraction
 from functools import lru_cache
 from math import exp, lgamma, log, log1p, nan
 
-from cfa.config.policy import CELL_ATTEMPTS_AT_LEAST, VERDICT_ALPHA
+from cfa.config.policy import MIN_CELL_ATTEMPTS, VERDICT_ALPHA
 from cfa.statistics.beta import quantile
 
 
@@ -51,7 +51,7 @@ def availability(good: int, bad: int) -> float | None:
 
 
 @lru_cache(maxsize=4096)
-def _as_written(allowed: float) -> tuple[int, int]:
+def _exact_fraction(allowed: float) -> tuple[int, int]:
     """Return ``allowed`` as an exact (numerator, denominator) pair.
 
     In floating point 1 − 0.9999 is less than 0.0001, so a service exactly at its objective would appear to miss it.
@@ -59,21 +59,21 @@ def _as_written(allowed: float) -> tuple[int, int]:
     return (Fraction(str(round(allowed, 15))) or Fraction(allowed)).as_integer_ratio()
 
 
-def _used(good: int, bad: int, allowed: float) -> tuple[int, int]:
+def _budget_usage(good: int, bad: int, allowed: float) -> tuple[int, int]:
     """Return the actual and the allowed number of bad attempts, scaled by the same factor to be integers."""
-    numerator, denominator = _as_written(allowed)
+    numerator, denominator = _exact_fraction(allowed)
     return bad * denominator, numerator * (good + bad)
 
 
 def burn_rate(good: int, bad: int, allowed: float) -> float | None:
     """Return how many times faster than allowed the budget burns, or None if nothing was observed."""
-    used, granted = _used(good, bad, allowed)
+    used, granted = _budget_usage(good, bad, allowed)
     return used / granted if granted else None
 
 
 def budget_remaining(good: int, bad: int, allowed: float) -> float | None:
     """Return the remaining fraction of the error budget (negative if overspent), or None if nothing was observed."""
-    used, granted = _used(good, bad, allowed)
+    used, granted = _budget_usage(good, bad, allowed)
     return 1.0 - used / granted if granted else None
 
 
@@ -82,7 +82,7 @@ def log_choose(n: int, k: int) -> float:
     return lgamma(n + 1) - lgamma(k + 1) - lgamma(n - k + 1)
 
 
-def tail(failures: int, attempts: int, allowed: float) -> float:
+def binomial_tail(failures: int, attempts: int, allowed: float) -> float:
     """Return an upper bound, at most 1, on P(X ≥ failures) for X ~ Binomial(attempts, allowed).
 
     For failures above the mean, the bound is the geometric series ``P(X=f) / (1 − r)``, where ``r`` is the ratio of the
@@ -105,9 +105,9 @@ def verdict(good: int, bad: int, allowed: float) -> Verdict:
     valid = good + bad
     if not valid:
         return Verdict.UNOBSERVED
-    used, granted = _used(good, bad, allowed)
+    used, granted = _budget_usage(good, bad, allowed)
     if used > granted:
-        return Verdict.BREACH if tail(bad, valid, allowed) <= VERDICT_ALPHA else Verdict.NOT_ENOUGH_EVIDENCE
+        return Verdict.BREACH if binomial_tail(bad, valid, allowed) <= VERDICT_ALPHA else Verdict.NOT_ENOUGH_EVIDENCE
     return Verdict.OK if valid >= log(2) / allowed else Verdict.NOT_ENOUGH_EVIDENCE
 
 
@@ -120,12 +120,12 @@ def cell_verdict(good: int, bad: int, allowed: float) -> Verdict:
     if not valid:
         return Verdict.UNOBSERVED
     if bad:
-        return Verdict.BREACH if tail(bad, valid, allowed) <= VERDICT_ALPHA else Verdict.NOT_ENOUGH_EVIDENCE
-    return Verdict.OK if valid >= CELL_ATTEMPTS_AT_LEAST else Verdict.NOT_ENOUGH_EVIDENCE
+        return Verdict.BREACH if binomial_tail(bad, valid, allowed) <= VERDICT_ALPHA else Verdict.NOT_ENOUGH_EVIDENCE
+    return Verdict.OK if valid >= MIN_CELL_ATTEMPTS else Verdict.NOT_ENOUGH_EVIDENCE
 
 
 @lru_cache(maxsize=4096)
-def jeffreys(failures: int, attempts: int, level: float = 0.95) -> tuple[float, float]:
+def jeffreys_interval(failures: int, attempts: int, level: float = 0.95) -> tuple[float, float]:
     """Return the Jeffreys interval of a failure ratio, from Beta(f + ½, n − f + ½); (nan, nan) without attempts."""
     if not attempts:
         return nan, nan

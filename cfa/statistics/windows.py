@@ -28,7 +28,7 @@ KIND_OF: dict[str, int] = {
 }
 
 
-def by_kind(counts: Mapping[Outcome, int]) -> tuple[int, int, int]:
+def sum_by_kind(counts: Mapping[Outcome, int]) -> tuple[int, int, int]:
     """Sum counts by outcome into (good, bad, excluded)."""
     kinds = [0] * KINDS
     for outcome, count in counts.items():
@@ -37,7 +37,7 @@ def by_kind(counts: Mapping[Outcome, int]) -> tuple[int, int, int]:
 
 
 @dataclass(frozen=True, slots=True)
-class Resolution:
+class RingResolution:
     """One ring buffer's bucket width in seconds and the windows it serves (indices into ``WINDOWS``)."""
 
     seconds: int
@@ -49,10 +49,10 @@ class Resolution:
         return max(WINDOWS[w][1] for w in self.windows) // self.seconds
 
 
-RESOLUTIONS = (Resolution(10, (0, 1, 2)), Resolution(300, (3, 4)), Resolution(3_600, (5, 6)))
+RESOLUTIONS = (RingResolution(10, (0, 1, 2)), RingResolution(300, (3, 4)), RingResolution(3_600, (5, 6)))
 
 
-class Windows:
+class RollingWindows:
     """Rolling counts for all nodes; ``sums[window, node, side, kind]`` is current as of the last :meth:`advance`."""
 
     def __init__(self) -> None:
@@ -81,7 +81,7 @@ class Windows:
                 self._now[i] = bucket
                 continue
             for new in range(now + 1, min(bucket, now + resolution.slots) + 1):
-                self._enter(i, resolution, new)
+                self._start_bucket(i, resolution, new)
             self._now[i] = max(now, bucket)
 
     def set_back(self, seconds: int) -> None:
@@ -92,7 +92,7 @@ class Windows:
                 self._now[i] = now - buckets
                 self._rings[i] = np.roll(self._rings[i], -buckets, axis=0)
 
-    def _enter(self, i: int, resolution: Resolution, bucket: int) -> None:
+    def _start_bucket(self, i: int, resolution: RingResolution, bucket: int) -> None:
         ring = self._rings[i]
         for w in resolution.windows:
             leaving = bucket - WINDOWS[w][1] // resolution.seconds
@@ -132,7 +132,9 @@ class Windows:
             held = self._rings[i][index].astype(np.int64)
             before = held.copy()
             for kind in (BAD, GOOD):
-                moved = _share(held[..., kind], counts[..., kind]) - _share(held[..., EXCLUDED], -counts[..., kind])
+                moved = _apportion(held[..., kind], counts[..., kind]) - _apportion(
+                    held[..., EXCLUDED], -counts[..., kind]
+                )
                 held[..., kind] -= moved
                 held[..., EXCLUDED] += moved
             self._rings[i][index] = held
@@ -140,7 +142,7 @@ class Windows:
                 within = buckets > now - WINDOWS[w][1] // resolution.seconds
                 self.sums[w, nodes] += (held - before)[within].sum(axis=0)
 
-    def over(self, seconds: int) -> Counts:
+    def counts_over(self, seconds: int) -> Counts:
         """Return the ``[node, side, kind]`` counts of the last ``seconds``, up to 30 days.
 
         The standard windows use their running sums. Other lengths are summed from the finest ring that covers them, so
@@ -153,7 +155,7 @@ class Windows:
             ((i, r) for i, r in enumerate(RESOLUTIONS) if seconds <= r.slots * r.seconds),
             (len(RESOLUTIONS) - 1, RESOLUTIONS[-1]),
         )
-        return self._last(i, -(-seconds // resolution.seconds))
+        return self._sum_newest(i, -(-seconds // resolution.seconds))
 
     def failing_since(self, node: int, at: float, timely: NDArray[np.float64]) -> float:
         """Return the start of the run of late-reported failures that leads up to ``at``, or ``at`` if there is none.
@@ -172,7 +174,7 @@ class Windows:
                 since = float(bucket * width)
         return since
 
-    def _last(self, i: int, slots: int, nodes: list[int] | slice = ALL) -> Counts:
+    def _sum_newest(self, i: int, slots: int, nodes: list[int] | slice = ALL) -> Counts:
         """Sum the newest ``slots`` buckets of ring ``i``, including the current one."""
         now, count = self._now[i], min(RESOLUTIONS[i].slots, slots)
         if now is None:
@@ -180,7 +182,7 @@ class Windows:
         rows = [(now - back) % RESOLUTIONS[i].slots for back in range(count)]
         return np.asarray(self._rings[i][:, nodes][rows].sum(axis=0, dtype=np.int64))
 
-    def month(self, at: float, nodes: list[int] | slice = ALL) -> tuple[Counts, bool]:
+    def month_to_date(self, at: float, nodes: list[int] | slice = ALL) -> tuple[Counts, bool]:
         """Return the counts so far in the calendar month (UTC) of ``at``, and whether they cover the entire month.
 
         They come from the hourly ring, which holds 30 days, so on the 31st the first day is missing and the flag is
@@ -189,7 +191,7 @@ class Windows:
         moment = dt.datetime.fromtimestamp(at, tz=dt.UTC)
         month_start = moment.replace(day=1, hour=0, minute=0, second=0, microsecond=0).timestamp()
         hours = int(at // 3_600) - int(month_start // 3_600) + 1
-        return self._last(len(RESOLUTIONS) - 1, hours, nodes), hours <= RESOLUTIONS[-1].slots
+        return self._sum_newest(len(RESOLUTIONS) - 1, hours, nodes), hours <= RESOLUTIONS[-1].slots
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
@@ -203,7 +205,7 @@ class Windows:
         self.capacity = self.sums.shape[1]
 
 
-def _share(held: Counts, wanted: Counts) -> Counts:
+def _apportion(held: Counts, wanted: Counts) -> Counts:
     """Split each column's positive ``wanted`` amount over its rows in proportion to ``held``, never exceeding it."""
     running = np.cumsum(np.maximum(held, 0), axis=0)
     if not len(running):

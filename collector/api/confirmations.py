@@ -13,23 +13,23 @@ from prometheus_client.core import CounterMetricFamily
 from prometheus_client.metrics_core import Metric
 from prometheus_client.registry import Collector
 
-from collector.api.confirmation_requests import Board
+from collector.api.confirmation_requests import ConfirmationBoard
 from collector.api.parameters import QueryError
 from collector.ingest.submission import Submission
-from fivenines_core.io.responses import json_answer
+from fivenines_core.io.responses import json_response
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.confirmation import WAIT_SECONDS_MAX, Ask, Asks
+from fivenines_core.wire.confirmation import WAIT_SECONDS_MAX, ConfirmationRequest, ConfirmationRequests
 
-Listener = Callable[[Asks], None]
+Listener = Callable[[ConfirmationRequests], None]
 
 
-class BoardApi(Collector):
+class ConfirmationApi(Collector):
     """Creates confirmation requests from stored batches, and wakes the canaries that are waiting for them."""
 
     def __init__(self, per_minute: int, registry: CollectorRegistry, clock: Callable[[], float] = time.time) -> None:
         self._clock = clock
-        self._board = Board(per_minute, int(clock() * 1000))
-        self._news = asyncio.Event()
+        self._board = ConfirmationBoard(per_minute, int(clock() * 1000))
+        self._new_requests = asyncio.Event()
         self._listeners: list[Listener] = []
         registry.register(self)
 
@@ -42,41 +42,43 @@ class BoardApi(Collector):
             family.add_metric((result,), count)
         yield family
 
-    def listen(self, listener: Listener) -> None:
+    def add_listener(self, listener: Listener) -> None:
         """Register a callback for new confirmation requests."""
         self._listeners.append(listener)
 
-    def stored(self, submission: Submission, _received_at: float) -> None:
+    def on_stored(self, submission: Submission, _received_at: float) -> None:
         """Publish the confirmation requests that follow from a newly stored batch.
 
         This uses the current time rather than ``received_at``, which may be held ahead of the clock.
         """
-        requests: tuple[Ask, ...] = self._board.hear(submission, self._clock()) if isinstance(submission, Batch) else ()
+        requests: tuple[ConfirmationRequest, ...] = (
+            self._board.create_requests(submission, self._clock()) if isinstance(submission, Batch) else ()
+        )
         if not requests:
             return
-        event, self._news = self._news, asyncio.Event()
+        event, self._new_requests = self._new_requests, asyncio.Event()
         event.set()
         for listener in self._listeners:
-            listener(Asks(self._board.last, requests))
+            listener(ConfirmationRequests(self._board.last, requests))
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register ``GET /v1/asks``."""
         router.add_get("/v1/asks", self._get)
 
     async def _get(self, request: web.Request) -> web.Response:
-        after, wait = _number(request, "after"), min(_number(request, "wait") or 0, WAIT_SECONDS_MAX)
-        pending = self._board.after(self._board.last if after is None else int(after), self._clock())
+        after, wait = _parse_number(request, "after"), min(_parse_number(request, "wait") or 0, WAIT_SECONDS_MAX)
+        pending = self._board.list_after(self._board.last if after is None else int(after), self._clock())
         if after is not None and not pending.asks and wait:
             try:
                 async with asyncio.timeout(wait):
-                    await self._news.wait()
+                    await self._new_requests.wait()
             except TimeoutError:
                 pass
-            pending = self._board.after(int(after), self._clock())
-        return json_answer(pending)
+            pending = self._board.list_after(int(after), self._clock())
+        return json_response(pending)
 
 
-def _number(request: web.Request, name: str) -> float | None:
+def _parse_number(request: web.Request, name: str) -> float | None:
     text = request.query.get(name)
     if text is None:
         return None

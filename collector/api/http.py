@@ -14,13 +14,13 @@ from prometheus_client.registry import Collector
 
 from collector.api.parameters import QueryError
 from collector.config import CollectorConfig
-from collector.ingest.batch import Refusal, RefusedError
-from collector.ingest.body import Bodies
+from collector.ingest.batch import RejectedError, RejectionReason
+from collector.ingest.body import BodyReader
 from collector.ingest.metrics import Metrics
 from fivenines_core.io import listener
-from fivenines_core.io.access import Access, Token
-from fivenines_core.io.certificates import identify, trust
-from fivenines_core.io.renewed_tls import RenewedTls
+from fivenines_core.io.access import AccessPolicy, Token
+from fivenines_core.io.certificates import load_ca_file, load_certificate
+from fivenines_core.io.reloading_tls import ReloadingTlsContext
 
 logger = logging.getLogger("collector")
 
@@ -37,14 +37,14 @@ async def listening(config: CollectorConfig, application: web.Application, metri
 
     Raises ``OSError`` if the address cannot be bound or the certificates cannot be used.
     """
-    options = listener.Options(
+    options = listener.ListenerOptions(
         connections_max=config.connections_max,
         request_seconds=config.request_seconds,
-        tls=tls_of(config),
+        tls=build_tls_context(config),
         decompress=False,
         cancel_on_hangup=True,  # a reader that has hung up stops waiting
         on_dropped=lambda reason: metrics.connections_refused.labels(reason).inc(),
-        on_answer=lambda request, status: metrics.answers.labels(_route_of(request), str(status)).inc(),
+        on_answer=lambda request, status: metrics.answers.labels(_get_route_pattern(request), str(status)).inc(),
     )
     async with listener.listening(application, config.host, config.port, options):
         logger.info("collector listens on %s:%d, ledger %s", config.host, config.port, config.data_dir)
@@ -54,7 +54,7 @@ async def listening(config: CollectorConfig, application: web.Application, metri
 # --- TLS and access control -------------------------------------------------------------------------------------------
 
 
-def tls_of(config: CollectorConfig) -> ssl.SSLContext | None:
+def build_tls_context(config: CollectorConfig) -> ssl.SSLContext | None:
     """Return the listener's TLS context, or None for plain HTTP; raises OSError for files that cannot be used.
 
     With ``client_ca_file``, the handshake requires a client certificate from that authority.
@@ -66,21 +66,21 @@ def tls_of(config: CollectorConfig) -> ssl.SSLContext | None:
     def make() -> ssl.SSLContext:
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_2
-        identify(context, certificate, key, "collector.tls_")
+        load_certificate(context, certificate, key, "collector.tls_")
         context.set_alpn_protocols(["http/1.1"])
         if clients is not None:
-            trust(context, clients, "collector.client_ca_file")
+            load_ca_file(context, clients, "collector.client_ca_file")
             context.verify_mode = ssl.CERT_REQUIRED
         return context
 
-    return RenewedTls(make, certificate, key, clients)
+    return ReloadingTlsContext(make, certificate, key, clients)
 
 
-def access_of(config: CollectorConfig) -> Access:
+def load_access(config: CollectorConfig) -> AccessPolicy:
     """Load the tokens; a write token also protects reading. Raises ``OSError`` for a file without a token."""
     write = Token("collector.token_file", config.token_file)
     read = Token("collector.read_token_file", config.read_token_file) if config.read_token_file else write
-    access = Access(write, read, public=("/ready", "/metrics"))
+    access = AccessPolicy(write, read, public=("/ready", "/metrics"))
     access.load()
     return access
 
@@ -88,7 +88,7 @@ def access_of(config: CollectorConfig) -> Access:
 # --- requests and responses -------------------------------------------------------------------------------------------
 
 
-def _route_of(request: web.BaseRequest) -> str:
+def _get_route_pattern(request: web.BaseRequest) -> str:
     """Return the pattern of the request's route; ``none`` if no route matched or the request was not valid HTTP."""
     try:
         match = request.match_info if isinstance(request, web.Request) else None
@@ -98,31 +98,33 @@ def _route_of(request: web.BaseRequest) -> str:
     return resource.canonical if resource is not None else "none"
 
 
-def metrics_page(request: web.Request, *collectors: Collector) -> web.Response:
+def render_metrics(request: web.Request, *collectors: Collector) -> web.Response:
     """Render ``/metrics`` in the format that the client accepts: Prometheus text, or OpenMetrics with exemplars."""
     encode, kind = choose_encoder(request.headers.get("Accept", ""))
-    return web.Response(body=encode(_Together(collectors)), headers={"Content-Type": kind})
+    return web.Response(body=encode(_ChainedCollector(collectors)), headers={"Content-Type": kind})
 
 
-class _Together(Collector):
+class _ChainedCollector(Collector):
     """A Prometheus collector that yields the metrics of several others in turn."""
 
-    def __init__(self, parts: tuple[Collector, ...]) -> None:
-        self._parts = parts
+    def __init__(self, collectors: tuple[Collector, ...]) -> None:
+        self._collectors = collectors
 
     def collect(self) -> Iterator[Metric]:
-        for collector in self._parts:
+        for collector in self._collectors:
             yield from collector.collect()
 
 
-def inviting(most: int, may: Callable[[web.Request], bool]) -> Callable[[web.Request], Awaitable[None]]:
+def make_expect_handler(
+    max_bytes: int, is_allowed: Callable[[web.Request], bool]
+) -> Callable[[web.Request], Awaitable[None]]:
     """Return an ``Expect: 100-continue`` handler that lets only authorised requests up to ``max_bytes`` continue.
 
     Other requests get the route handler's rejection before they send their body.
     """
 
     async def expect(request: web.Request) -> None:
-        if (request.content_length or 0) <= most and may(request) and request.transport is not None:
+        if (request.content_length or 0) <= max_bytes and is_allowed(request) and request.transport is not None:
             request.transport.write(b"HTTP/1.1 100 Continue\r\n\r\n")
 
     return expect
@@ -131,9 +133,9 @@ def inviting(most: int, may: Callable[[web.Request], bool]) -> Callable[[web.Req
 async def read_json(request: web.Request, kind: type[T]) -> T:
     """Decode a small JSON body as ``kind``; raises :class:`QueryError` if it is too long or does not match."""
     try:
-        return msgspec.json.decode(await Bodies(SMALL_BYTES, SMALL_BYTES).read(request, SMALL_SECONDS), type=kind)
-    except RefusedError as rejection:
-        if rejection.reason is Refusal.BODY_TIMEOUT:
+        return msgspec.json.decode(await BodyReader(SMALL_BYTES, SMALL_BYTES).read(request, SMALL_SECONDS), type=kind)
+    except RejectedError as rejection:
+        if rejection.reason is RejectionReason.BODY_TIMEOUT:
             raise
         raise QueryError(rejection.detail) from rejection
     except (msgspec.DecodeError, UnicodeDecodeError, RecursionError) as error:

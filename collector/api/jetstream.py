@@ -17,15 +17,15 @@ from typing import TYPE_CHECKING
 import msgspec
 
 from collector.config.jetstream import JetStreamIntakeConfig
-from collector.ingest.batch import LATE_SECONDS, Duplicate, RefusedError
+from collector.ingest.batch import LATE_SECONDS, Duplicate, RejectedError
 from collector.ingest.message import admit
 from collector.ingest.metrics import Metrics
-from collector.ingest.submission import Answer
-from collector.ledger.writer import BusyError, StorageUnavailableError, Writer
+from collector.ingest.submission import WriteResult
+from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
 from fivenines_core.io.durable_files import make_folder, replace_durably
-from fivenines_core.io.nats_access import connect, need_packages
+from fivenines_core.io.nats_access import connect, require_packages
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.confirmation import SUBJECT, Asks
+from fivenines_core.wire.confirmation import SUBJECT, ConfirmationRequests
 
 if TYPE_CHECKING:
     from nats.aio.client import Client
@@ -37,10 +37,10 @@ logger = logging.getLogger("collector")
 FETCH_MESSAGES = 64
 FETCH_SECONDS = 2.0
 ACK_WAIT_SECONDS = 30.0
-AGAIN_SECONDS = 1.0
+RETRY_SECONDS = 1.0
 DUPLICATE_WINDOW_SECONDS = 600.0
 RECONNECT_SECONDS = 0.2
-ASKS_WAITING_MAX = 64
+CONFIRMATIONS_QUEUED_MAX = 64
 
 
 class JetStreamIntake:
@@ -52,27 +52,27 @@ class JetStreamIntake:
     def __init__(
         self,
         config: JetStreamIntakeConfig,
-        writer: Writer,
+        writer: LedgerWriter,
         metrics: Metrics,
         *,
         data_dir: Path,
         late_seconds: float = LATE_SECONDS,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        need_packages(config, "collector.jetstream")
+        require_packages(config, "collector.jetstream")
         self._config = config
         self._writer = writer
         self._metrics = metrics
         self._late_seconds = late_seconds
         self._clock = clock
-        self._name = f"ledger-{identity(data_dir)}"
-        self._complained = ""
-        self._asks: asyncio.Queue[Asks] = asyncio.Queue(ASKS_WAITING_MAX)
+        self._name = f"ledger-{load_consumer_id(data_dir)}"
+        self._last_warning = ""
+        self._confirmations: asyncio.Queue[ConfirmationRequests] = asyncio.Queue(CONFIRMATIONS_QUEUED_MAX)
 
-    def ask(self, asks: Asks) -> None:
+    def queue_confirmations(self, asks: ConfirmationRequests) -> None:
         """Queue confirmation requests for publishing to canaries; they are dropped while the server is unreachable."""
         with contextlib.suppress(asyncio.QueueFull):
-            self._asks.put_nowait(asks)
+            self._confirmations.put_nowait(asks)
 
     async def run(self) -> None:
         """Consume until cancelled.
@@ -83,17 +83,17 @@ class JetStreamIntake:
             client = await self._connect()
             try:
                 async with asyncio.TaskGroup() as group:
-                    publishing = group.create_task(self._tell(client))
+                    publishing = group.create_task(self._publish_confirmations(client))
                     await asyncio.gather(*(self._consume(client, shard) for shard in self._config.mine))
                     publishing.cancel()
             finally:
                 await client.close()
 
-    async def _tell(self, client: "Client") -> None:
+    async def _publish_confirmations(self, client: "Client") -> None:
         from nats.errors import Error  # noqa: PLC0415 - an extra
 
         while True:
-            requests = await self._asks.get()
+            requests = await self._confirmations.get()
             if client.is_connected:
                 try:
                     await client.publish(SUBJECT, msgspec.json.encode(requests))
@@ -104,19 +104,19 @@ class JetStreamIntake:
         """Connect, retrying until a server accepts the connection."""
         while True:
             try:
-                return await connect(self._config, connect_timeout=2, error_cb=self._note)
+                return await connect(self._config, connect_timeout=2, error_cb=self._log_error)
             except OSError as error:
-                self._complain(str(error))
+                self._warn_once(str(error))
                 await asyncio.sleep(RECONNECT_SECONDS)
 
-    async def _note(self, error: Exception) -> None:
+    async def _log_error(self, error: Exception) -> None:
         logger.debug("NATS: %r", error)
 
-    def _complain(self, text: str) -> None:
+    def _warn_once(self, text: str) -> None:
         """Log a warning unless it repeats the previous one."""
-        if text != self._complained:
+        if text != self._last_warning:
             logger.warning("%s", text)
-        self._complained = text
+        self._last_warning = text
 
     async def _consume(self, client: "Client", shard: int) -> None:
         """Consume one shard, retrying after errors, until the client is closed."""
@@ -125,13 +125,13 @@ class JetStreamIntake:
         stream = client.jetstream()
         while not client.is_closed:
             try:
-                await self._make_stream(stream)
+                await self._ensure_stream(stream)
                 await self._fetch_all(stream, shard)
             except (Error, OSError) as error:
-                self._complain(f"shard {shard} of {self._config.stream}: {error!r}")
-                await asyncio.sleep(AGAIN_SECONDS)
+                self._warn_once(f"shard {shard} of {self._config.stream}: {error!r}")
+                await asyncio.sleep(RETRY_SECONDS)
 
-    async def _make_stream(self, stream: "JetStreamContext") -> None:
+    async def _ensure_stream(self, stream: "JetStreamContext") -> None:
         from nats.js.api import DiscardPolicy, RetentionPolicy, StorageType, StreamConfig  # noqa: PLC0415
         from nats.js.errors import NotFoundError  # noqa: PLC0415
 
@@ -174,41 +174,41 @@ class JetStreamIntake:
                 except Nothing:
                     await subscription.consumer_info()  # raises when server, stream or consumer are gone
                     continue
-                self._complained = ""
-                await asyncio.gather(*map(self._take, messages))
+                self._last_warning = ""
+                await asyncio.gather(*map(self._ingest_message, messages))
         finally:
             with contextlib.suppress(Exception):
                 await subscription.unsubscribe()
 
-    async def _take(self, message: "Msg") -> None:
+    async def _ingest_message(self, message: "Msg") -> None:
         """Store one message's batch durably, then acknowledge the message."""
         try:
             admitted = admit(message.data, at=self._clock(), late_seconds=self._late_seconds)
-        except RefusedError as rejection:
+        except RejectedError as rejection:
             logger.error("a message of the stream is no batch and is lost: %s", rejection)  # noqa: TRY400
-            self._metrics.refuse(rejection.reason)
+            self._metrics.count_rejection(rejection.reason)
             await message.term()
             return
         try:
             result = await self._writer.submit(admitted.batch, size=len(message.data))
         except (BusyError, StorageUnavailableError):
-            await message.nak(AGAIN_SECONDS)
+            await message.nak(RETRY_SECONDS)
             return
         if admitted.refused is not None and not isinstance(result, Duplicate):
-            self._metrics.refuse(admitted.refused)
+            self._metrics.count_rejection(admitted.refused)
         else:
-            self._count(admitted.batch, result)
+            self._count_result(admitted.batch, result)
         await message.ack()
 
-    def _count(self, batch: Batch, answer: Answer) -> None:
-        if isinstance(answer, RefusedError):
-            logger.error("a batch of %s is lost: %s", batch.host, answer)
-            self._metrics.refuse(answer.reason)
+    def _count_result(self, batch: Batch, result: WriteResult) -> None:
+        if isinstance(result, RejectedError):
+            logger.error("a batch of %s is lost: %s", batch.host, result)
+            self._metrics.count_rejection(result.reason)
         else:
-            self._metrics.answered(batch, answer)
+            self._metrics.count_batch(batch, result)
 
 
-def identity(data_dir: Path) -> str:
+def load_consumer_id(data_dir: Path) -> str:
     """Return this ledger's random id, created on first use, so that no other ledger resumes its stream consumer."""
     path = data_dir / "identity"
     if not path.exists():

@@ -12,9 +12,9 @@ the name.
 
 from dataclasses import dataclass
 
-SECONDS_MOST = 15.0
+LEASE_SECONDS_MAX = 15.0
 """The longest duration of a lease."""
-NAMES_MOST = 64
+NAMES_MAX = 64
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +46,7 @@ WRITER = Claim(may_write=True)
 
 
 @dataclass(slots=True)
-class _Held:
+class _HeldLease:
     holder: str
     epoch: int
     until: float
@@ -59,14 +59,14 @@ class Leases:
     """
 
     def __init__(self, started_at: float) -> None:
-        self._settled_at = started_at + SECONDS_MOST
-        self._held: dict[tuple[str, Claim], _Held] = {}
+        self._settled_at = started_at + LEASE_SECONDS_MAX
+        self._held: dict[tuple[str, Claim], _HeldLease] = {}
 
-    def ask(
+    def acquire(
         self, name: str, holder: str, *, seconds: float, epoch: int, at: float, wall: float, claim: Claim = WRITER
     ) -> Grant:
         """Acquire or renew a lease; ``epoch`` is that of the lease which the requester still holds, else 0."""
-        seconds = min(seconds, SECONDS_MOST)
+        seconds = min(seconds, LEASE_SECONDS_MAX)
         for (other_name, other_claim), other in self._held.items():
             if other_name == name and other.until > at and other_claim.outranks(claim):
                 return Grant(False, other.holder, other.epoch, other.until - at)
@@ -80,22 +80,22 @@ class Leases:
         if not epoch and at < self._settled_at and held is None:
             return Grant(False, "", 0, self._settled_at - at)
         new_epoch = epoch if epoch and epoch >= last_epoch else max(last_epoch + 1, int(wall * 1000))
-        if held is not None or self._has_room(claim, at):
-            self._held[name, claim] = _Held(holder, new_epoch, at + seconds)
+        if held is not None or self._has_capacity(claim, at):
+            self._held[name, claim] = _HeldLease(holder, new_epoch, at + seconds)
         elif (
             not claim.key
         ):  # never deny a pair because other readers filled the table: a duplicate page is better than none
-            return Grant(False, "", 0, SECONDS_MOST)
+            return Grant(False, "", 0, LEASE_SECONDS_MAX)
         return Grant(True, holder, new_epoch, seconds)
 
-    def _has_room(self, claim: Claim, at: float) -> bool:
+    def _has_capacity(self, claim: Claim, at: float) -> bool:
         """Return whether another lease fits; readers and writers have separate quotas.
 
         Drops long-expired leases if full.
         """
-        if len(self._held) >= NAMES_MOST:
-            self._held = {key: held for key, held in self._held.items() if held.until + SECONDS_MOST > at}
-        return sum(other.may_write == claim.may_write for _, other in self._held) < NAMES_MOST
+        if len(self._held) >= NAMES_MAX:
+            self._held = {key: held for key, held in self._held.items() if held.until + LEASE_SECONDS_MAX > at}
+        return sum(other.may_write == claim.may_write for _, other in self._held) < NAMES_MAX
 
     def release(self, name: str, holder: str, at: float, claim: Claim = WRITER) -> None:
         """End the lease now, if ``holder`` holds it."""

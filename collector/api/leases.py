@@ -13,19 +13,19 @@ import msgspec
 from aiohttp import web
 
 from collector.api.http import read_json
-from collector.api.lease import SECONDS_MOST, WRITER, Claim, Leases
-from fivenines_core.io.responses import json_answer
+from collector.api.lease import LEASE_SECONDS_MAX, WRITER, Claim, Leases
+from fivenines_core.io.responses import json_response
 
 PATH = "/v1/lease"
 _NAME = Annotated[str, msgspec.Meta(min_length=1, max_length=128)]
 
 
-class Asked(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class LeaseRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """The body of ``POST /v1/lease``."""
 
     name: _NAME
     holder: _NAME
-    seconds: Annotated[float, msgspec.Meta(ge=0, le=SECONDS_MOST)]
+    seconds: Annotated[float, msgspec.Meta(ge=0, le=LEASE_SECONDS_MAX)]
     epoch: Annotated[int, msgspec.Meta(ge=0)] = 0
 
 
@@ -40,17 +40,17 @@ class LeaseApi:
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register ``POST /v1/lease``."""
-        router.add_post(PATH, self.ask)
+        router.add_post(PATH, self.post_lease)
 
-    async def ask(self, request: web.Request) -> web.Response:
+    async def post_lease(self, request: web.Request) -> web.Response:
         """Handle ``POST /v1/lease``: acquire, renew or release a lease."""
-        body = await read_json(request, Asked)
+        body = await read_json(request, LeaseRequest)
         now = time.monotonic()
         claim = WRITER if self._may_write(request) else Claim(may_write=False, key=request.headers.get("Lease-Key", ""))
         if not body.seconds:
             self._leases.release(body.name, body.holder, now, claim)
-            return json_answer({"granted": False, "holder": "", "epoch": 0, "seconds": 0.0})
-        grant = self._leases.ask(
+            return json_response({"granted": False, "holder": "", "epoch": 0, "seconds": 0.0})
+        grant = self._leases.acquire(
             body.name, body.holder, seconds=body.seconds, epoch=body.epoch, at=now, wall=time.time(), claim=claim
         )
-        return json_answer(grant)
+        return json_response(grant)

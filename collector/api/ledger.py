@@ -20,12 +20,12 @@ from aiohttp import web
 from collector.api import parameters as query
 from collector.api.http import read_json
 from collector.api.parameters import QueryError
-from collector.ledger.exclusion import Exclusion, in_force
+from collector.ledger.exclusion import Exclusion, select_in_force
 from collector.ledger.ledger import Ledger
-from collector.ledger.writer import Writer
-from collector.queries.ledger import Reader
+from collector.ledger.writer import LedgerWriter
+from collector.queries.ledger import LedgerReader
 from collector.queries.service_points import ServicePoints
-from fivenines_core.io.responses import json_answer
+from fivenines_core.io.responses import json_response
 
 _TEXT = Annotated[str, msgspec.Meta(min_length=1, max_length=1024)]
 
@@ -44,7 +44,7 @@ class ExclusionRequest(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 class LedgerApi:
     """Handlers of the ledger routes; the application's middleware has already authenticated the caller."""
 
-    def __init__(self, reader: Reader, writer: Writer, *, clock: Callable[[], float] = time.time) -> None:
+    def __init__(self, reader: LedgerReader, writer: LedgerWriter, *, clock: Callable[[], float] = time.time) -> None:
         self._reader = reader
         self._points = ServicePoints(reader)
         self._writer = writer
@@ -52,74 +52,74 @@ class LedgerApi:
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register the ledger routes."""
-        router.add_get("/v1/totals", self.totals)
-        router.add_get("/v1/availability", self.availability)
-        router.add_get("/v1/points", self.points)
-        router.add_get("/v1/exclusions", self.exclusions)
-        router.add_post("/v1/exclusions", self.exclude)
+        router.add_get("/v1/totals", self.get_totals)
+        router.add_get("/v1/availability", self.get_availability)
+        router.add_get("/v1/points", self.get_points)
+        router.add_get("/v1/exclusions", self.get_exclusions)
+        router.add_post("/v1/exclusions", self.post_exclusion)
 
-    async def totals(self, request: web.Request) -> web.Response:
+    async def get_totals(self, request: web.Request) -> web.Response:
         """Handle ``GET /v1/totals``."""
-        params = query.totals(request.query)
+        params = query.parse_totals(request.query)
         totals = await self._reader.totals(
             params.kind, params.start, params.end, version=params.version, where=dict(params.where)
         )
         body = await asyncio.to_thread(totals.encode)
         return web.Response(body=body, content_type="application/json")
 
-    async def availability(self, request: web.Request) -> web.Response:
+    async def get_availability(self, request: web.Request) -> web.Response:
         """Handle ``GET /v1/availability``."""
         kind = {"kind": "tables" if "table" in request.query else "cells"}
-        params = query.totals({**request.query, **kind})
+        params = query.parse_totals({**request.query, **kind})
         where = dict(params.where)
-        return json_answer(
+        return json_response(
             await self._reader.availability(params.start, params.end, version=params.version, where=where)
         )
 
-    async def points(self, request: web.Request) -> web.Response:
+    async def get_points(self, request: web.Request) -> web.Response:
         """Handle ``GET /v1/points``."""
-        kind, starts = query.points(request.query)
-        return json_answer(await self._points.read(kind, request.query.getall("service", ()), starts))
+        kind, starts = query.parse_points(request.query)
+        return json_response(await self._points.read(kind, request.query.getall("service", ()), starts))
 
-    async def exclusions(self, _request: web.Request) -> web.Response:
+    async def get_exclusions(self, _request: web.Request) -> web.Response:
         """Handle ``GET /v1/exclusions``."""
-        return json_answer(listed(await self._reader.exclusions()))
+        return json_response(serialise_exclusions(await self._reader.exclusions()))
 
-    async def exclude(self, request: web.Request) -> web.Response:
+    async def post_exclusion(self, request: web.Request) -> web.Response:
         """Handle ``POST /v1/exclusions``."""
         body = await read_json(request, ExclusionRequest)
         try:
-            statement = statement_of(body, await self._reader.exclusions(), at=self._clock())
+            statement = build_exclusion(body, await self._reader.exclusions(), at=self._clock())
             exclusion_id = await self._writer.work(partial(Ledger.exclude, statement=statement))
         except (ValueError, OverflowError) as error:
             raise QueryError(f"body: {error}") from error
-        return json_answer({"id": exclusion_id}, 201)
+        return json_response({"id": exclusion_id}, 201)
 
 
-def statement_of(wanted: ExclusionRequest, known: list[Exclusion], *, at: float) -> Exclusion:
+def build_exclusion(request: ExclusionRequest, existing: list[Exclusion], *, at: float) -> Exclusion:
     """Build the record to store; an undoing copies the span and filter of its exclusion. Raises ValueError."""
-    if wanted.undoes is None:
-        where: Mapping[str, str] = wanted.where
-        start, end = wanted.start, wanted.end
+    if request.undoes is None:
+        where: Mapping[str, str] = request.where
+        start, end = request.start, request.end
     else:
-        undone = next((exclusion for exclusion in in_force(known) if exclusion.id == wanted.undoes), None)
+        undone = next((exclusion for exclusion in select_in_force(existing) if exclusion.id == request.undoes), None)
         if undone is None:
-            raise ValueError(f"there is no exclusion {wanted.undoes} in force")
+            raise ValueError(f"there is no exclusion {request.undoes} in force")
         where, start, end = dict(undone.where), undone.start, undone.end
     return Exclusion(
         start=start,
         end=end,
         where=tuple(sorted(where.items())),
-        reason=wanted.reason,
-        who=wanted.who,
+        reason=request.reason,
+        who=request.who,
         made_at=at,
-        undoes=wanted.undoes,
+        undoes=request.undoes,
     )
 
 
-def listed(statements: list[Exclusion]) -> list[dict[str, Any]]:
+def serialise_exclusions(statements: list[Exclusion]) -> list[dict[str, Any]]:
     """Return exclusions and undoings as JSON objects, each with an ``in_force`` flag."""
-    ids_in_force = {exclusion.id for exclusion in in_force(statements)}
+    ids_in_force = {exclusion.id for exclusion in select_in_force(statements)}
     return [
         {
             "id": exclusion.id,

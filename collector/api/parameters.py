@@ -58,53 +58,53 @@ class TotalsQuery:
     where: tuple[tuple[str, str], ...]
 
 
-def feed(parameters: Mapping[str, str]) -> FeedQuery:
+def parse_feed(parameters: Mapping[str, str]) -> FeedQuery:
     """Parse the parameters of ``/v1/feed``; raises :class:`QueryError`."""
-    _only(parameters, "after", "limit", "wait")
+    _reject_unknown(parameters, "after", "limit", "wait")
     return FeedQuery(
-        after=_integer(parameters, "after", 0, 2**62),
-        limit=limit(parameters, FEED_LIMIT, FEED_LIMIT_MAX),
-        wait=min(_number(parameters, "wait", 0.0), WAIT_SECONDS_MAX),
+        after=_parse_integer(parameters, "after", 0, 2**62),
+        limit=parse_limit(parameters, FEED_LIMIT, FEED_LIMIT_MAX),
+        wait=min(_parse_seconds(parameters, "wait", 0.0), WAIT_SECONDS_MAX),
     )
 
 
-def limit(parameters: Mapping[str, str], default: int, most: int) -> int:
+def parse_limit(parameters: Mapping[str, str], default: int, maximum: int) -> int:
     """Parse ``limit`` and clamp it between 1 and ``maximum``; raises :class:`QueryError`."""
-    return min(max(1, _integer(parameters, "limit", default, 2**62)), most)
+    return min(max(1, _parse_integer(parameters, "limit", default, 2**62)), maximum)
 
 
-def span(parameters: Mapping[str, str]) -> SpanQuery:
+def parse_span(parameters: Mapping[str, str]) -> SpanQuery:
     """Parse ``start`` and ``end``; raises :class:`QueryError`."""
-    _only(parameters, "start", "end", "limit", "vantage", "by", "version")
-    start, end = _number(parameters, "start"), _number(parameters, "end")
+    _reject_unknown(parameters, "start", "end", "limit", "vantage", "by", "version")
+    start, end = _parse_seconds(parameters, "start"), _parse_seconds(parameters, "end")
     if end < start:
         raise QueryError("end: is before start")
     return SpanQuery(start, end)
 
 
-def counters_feed(parameters: Mapping[str, str], wait_max: float) -> tuple[int, float]:
+def parse_counters_feed(parameters: Mapping[str, str], wait_max: float) -> tuple[int, float]:
     """Parse ``after`` and ``wait`` of ``/v1/counters/feed``; raises :class:`QueryError`."""
-    _only(parameters, "after", "wait")
-    return _integer(parameters, "after", 0, 2**62), min(_number(parameters, "wait", 0.0), wait_max)
+    _reject_unknown(parameters, "after", "wait")
+    return _parse_integer(parameters, "after", 0, 2**62), min(_parse_seconds(parameters, "wait", 0.0), wait_max)
 
 
-def counters_page(parameters: Mapping[str, str], most: int) -> tuple[int, int]:
+def parse_counters_page(parameters: Mapping[str, str], maximum: int) -> tuple[int, int]:
     """Parse ``first`` and ``limit`` of ``/v1/counters/series``; raises :class:`QueryError`."""
-    _only(parameters, "first", "limit")
-    return _integer(parameters, "first", 0, 2**32), limit(parameters, most, most)
+    _reject_unknown(parameters, "first", "limit")
+    return _parse_integer(parameters, "first", 0, 2**32), parse_limit(parameters, maximum, maximum)
 
 
-def counters_intervals(parameters: Mapping[str, str]) -> tuple[SpanQuery, str]:
+def parse_counters_intervals(parameters: Mapping[str, str]) -> tuple[SpanQuery, str]:
     """Parse ``start``, ``end`` and ``table`` of ``/v1/counters/intervals``; raises :class:`QueryError`."""
-    _only(parameters, "start", "end", "table")
+    _reject_unknown(parameters, "start", "end", "table")
     if not parameters.get("table"):
         raise QueryError("table: is needed here; /v1/intervals adds up over tables")
-    return span({name: parameters.get(name, "") for name in ("start", "end")}), parameters["table"]
+    return parse_span({name: parameters.get(name, "") for name in ("start", "end")}), parameters["table"]
 
 
-def intervals(parameters: Mapping[str, str]) -> IntervalQuery:
+def parse_intervals(parameters: Mapping[str, str]) -> IntervalQuery:
     """Parse the parameters of ``/v1/intervals``; raises :class:`QueryError`."""
-    time_span = span(parameters)
+    time_span = parse_span(parameters)
     vantage = parameters.get("vantage")
     if vantage is not None and vantage not in tuple(Vantage):
         raise QueryError(f"vantage: {vantage!r} is not one of {', '.join(Vantage)}")
@@ -112,32 +112,32 @@ def intervals(parameters: Mapping[str, str]) -> IntervalQuery:
         time_span.start,
         time_span.end,
         None if vantage is None else Vantage(vantage),
-        _by(parameters),
-        _integer(parameters, "version", 0, 2**31) if "version" in parameters else None,
+        _parse_group_by(parameters),
+        _parse_integer(parameters, "version", 0, 2**31) if "version" in parameters else None,
     )
 
 
-def totals(parameters: Mapping[str, str]) -> TotalsQuery:
+def parse_totals(parameters: Mapping[str, str]) -> TotalsQuery:
     """Parse the parameters of ``/v1/totals``; raises :class:`QueryError`."""
     kind = parameters.get("kind", "")
     if kind not in KINDS:
         raise QueryError(f"kind: {kind[:40]!r} is not one of {', '.join(KINDS)}")
     dimensions = ("zone", "endpoint") if kind == "cells" else ("table",)
-    _only(parameters, "kind", "start", "end", "version", *dimensions)
-    time_span = span({name: value for name, value in parameters.items() if name in ("start", "end")})
-    version = _integer(parameters, "version", 0, 2**31) if "version" in parameters else None
+    _reject_unknown(parameters, "kind", "start", "end", "version", *dimensions)
+    time_span = parse_span({name: value for name, value in parameters.items() if name in ("start", "end")})
+    version = _parse_integer(parameters, "version", 0, 2**31) if "version" in parameters else None
     where = tuple((name, parameters[name]) for name in dimensions if name in parameters)
     return TotalsQuery(kind, time_span.start, time_span.end, version, where)
 
 
-def points(parameters: Mapping[str, str]) -> tuple[str, range]:
+def parse_points(parameters: Mapping[str, str]) -> tuple[str, range]:
     """Parse the parameters of ``/v1/points`` into the kind and the start of each step; raises :class:`QueryError`."""
-    _only(parameters, "kind", "service", "start", "end", "step")
+    _reject_unknown(parameters, "kind", "service", "start", "end", "step")
     kind = parameters.get("kind", "")
     if kind not in ("tables", "latency"):
         raise QueryError(f"kind: {kind[:40]!r} is not one of tables, latency")
-    start, end = int(_number(parameters, "start")), int(_number(parameters, "end"))
-    step = _integer(parameters, "step", INTERVAL_SECONDS, 86_400)
+    start, end = int(_parse_seconds(parameters, "start")), int(_parse_seconds(parameters, "end"))
+    step = _parse_integer(parameters, "step", INTERVAL_SECONDS, 86_400)
     if not step or step % INTERVAL_SECONDS or start % INTERVAL_SECONDS:
         raise QueryError(f"start, step: must be multiples of {INTERVAL_SECONDS} seconds")
     if not 0 <= end - start <= STEPS_MAX * step:
@@ -145,7 +145,7 @@ def points(parameters: Mapping[str, str]) -> tuple[str, range]:
     return kind, range(start, end, step)
 
 
-def _by(parameters: Mapping[str, str]) -> tuple[str, ...] | None:
+def _parse_group_by(parameters: Mapping[str, str]) -> tuple[str, ...] | None:
     if "by" not in parameters:
         return None
     names = tuple(name for name in parameters["by"].split(",") if name not in ("", "vantage", "operation"))
@@ -155,20 +155,20 @@ def _by(parameters: Mapping[str, str]) -> tuple[str, ...] | None:
     return names
 
 
-def _only(parameters: Mapping[str, str], *known: str) -> None:
+def _reject_unknown(parameters: Mapping[str, str], *known: str) -> None:
     for name in parameters:
         if name not in known:
             raise QueryError(f"{name}: unknown; known are {', '.join(known)}")
 
 
-def _integer(parameters: Mapping[str, str], name: str, default: int, most: int) -> int:
+def _parse_integer(parameters: Mapping[str, str], name: str, default: int, maximum: int) -> int:
     text = parameters.get(name, str(default))
-    if not (text.isascii() and text.isdigit() and len(text) < 20 and int(text) <= most):
-        raise QueryError(f"{name}: {text[:40]!r} is not an integer from 0 to {most}")
+    if not (text.isascii() and text.isdigit() and len(text) < 20 and int(text) <= maximum):
+        raise QueryError(f"{name}: {text[:40]!r} is not an integer from 0 to {maximum}")
     return int(text)
 
 
-def _number(parameters: Mapping[str, str], name: str, default: float | None = None) -> float:
+def _parse_seconds(parameters: Mapping[str, str], name: str, default: float | None = None) -> float:
     if name not in parameters and default is not None:
         return default
     text = parameters.get(name, "")

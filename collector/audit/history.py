@@ -13,47 +13,47 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from collector.audit.report import Audit, holes
+from collector.audit.report import Audit, find_gaps
 from collector.history import arrow, layout, manifest
 from collector.history.index import FILE_NAME
 from collector.history.layout import DAY_SECONDS
-from collector.history.manifest import HistoryUnavailable, Manifest, ManifestError, Part
-from collector.history.plan import Known
+from collector.history.manifest import HistoryUnavailable, Manifest, ManifestError, ManifestFile
+from collector.history.plan import ManifestCatalog
 from collector.history.reading import History
-from collector.history.store import Store
+from collector.history.store import HistoryStore
 from fivenines_core.wire.counts import OUTCOME_COLUMNS
 
 
-def audit_history(store: Store, audit: Audit, recorded: Mapping[str, str] | None = None) -> None:
+def audit_history(store: HistoryStore, audit: Audit, recorded: Mapping[str, str] | None = None) -> None:
     """Read and check every file. ``recorded`` maps path to digest for the manifests listed in a ledger's SQLite file.
 
     Raises :class:`HistoryUnavailable` if the history cannot be read at all.
     """
     paths = set(store.list())
-    manifests, removed = _manifests(store, paths, audit)
+    manifests, removed = _load_manifests(store, paths, audit)
     for path, digest in (recorded or {}).items():
         if path not in manifests and path in paths:
             continue  # damaged, and already reported
         if path not in manifests:
-            audit.find("manifest_missing", path, "the ledger knows it, the history has it no more")
+            audit.add_finding("manifest_missing", path, "the ledger knows it, the history has it no more")
         elif manifests[path].digest != digest:
-            audit.find("manifest_changed", path, "it is not the one that the ledger wrote")
-    _chains(manifests, audit)
+            audit.add_finding("manifest_changed", path, "it is not the one that the ledger wrote")
+    _check_chains(manifests, audit)
     named = {part.path for entry in manifests.values() for part in entry.parts}
     for path in sorted(paths - named - set(manifests) - removed):
         if not path.startswith("manifests/"):
-            audit.find("unknown_file", path, "no manifest names it: a reader of the folder would count it")
-    live = {path: entry for path, entry in manifests.items() if layout.removal(path) not in removed}
-    checker = _Reading(store, paths, audit)
+            audit.add_finding("unknown_file", path, "no manifest names it: a reader of the folder would count it")
+    live = {path: entry for path, entry in manifests.items() if layout.removal_marker_path(path) not in removed}
+    checker = _FileChecker(store, paths, audit)
     for path, entry in live.items():
         if entry.seconds != DAY_SECONDS:
-            checker.hour(path, entry)
+            checker.check_hour(path, entry)
             audit.checked["versions"] += len(entry.versions)
-    _versions(live, audit)
-    checker.days(live)
+    _check_versions(live, audit)
+    checker.check_days(live)
 
 
-def _manifests(store: Store, paths: set[str], audit: Audit) -> tuple[dict[str, Manifest], set[str]]:
+def _load_manifests(store: HistoryStore, paths: set[str], audit: Audit) -> tuple[dict[str, Manifest], set[str]]:
     manifests: dict[str, Manifest] = {}
     removed = {path for path in paths if path.endswith(".removed.json")}
     for path in sorted(candidate for candidate in paths - removed if candidate.startswith("manifests/")):
@@ -61,112 +61,118 @@ def _manifests(store: Store, paths: set[str], audit: Audit) -> tuple[dict[str, M
         try:
             entry = manifest.decode(store.read(path))
         except (ManifestError, HistoryUnavailable, FileNotFoundError) as error:
-            audit.find("damaged_manifest", path, str(error))
+            audit.add_finding("damaged_manifest", path, str(error))
             continue
-        naming = layout.day_manifest if entry.seconds == DAY_SECONDS else layout.hour_manifest
+        naming = layout.day_manifest_path if entry.seconds == DAY_SECONDS else layout.hour_manifest_path
         if path != naming(entry.start, entry.ledger, entry.number):
-            audit.find("manifest_misplaced", path, "it speaks of another hour, ledger or number")
+            audit.add_finding("manifest_misplaced", path, "it speaks of another hour, ledger or number")
         manifests[path] = entry
     return manifests, removed
 
 
-def _chains(manifests: Mapping[str, Manifest], audit: Audit) -> None:
+def _check_chains(manifests: Mapping[str, Manifest], audit: Audit) -> None:
     """Check that each ledger's manifests are numbered without gaps, and that each has the previous one's digest."""
     for ledger in sorted({entry.ledger for entry in manifests.values()}):
         chain = {entry.serial: (path, entry) for path, entry in manifests.items() if entry.ledger == ledger}
-        for first, last in holes(chain):
-            audit.find("manifest_missing", f"ledger {ledger}", f"manifests {first}–{last} are not there")
+        for first, last in find_gaps(chain):
+            audit.add_finding("manifest_missing", f"ledger {ledger}", f"manifests {first}–{last} are not there")
         for serial, (path, entry) in sorted(chain.items()):
             before = chain.get(serial - 1)
             if before is not None and entry.previous != before[1].digest:
-                audit.find("manifest_changed", before[0], f"{path} was written after another one than this")
+                audit.add_finding("manifest_changed", before[0], f"{path} was written after another one than this")
 
 
 Sums = dict[tuple[int, int], tuple[int, list[int]]]
 """``(start, version)`` → the number of rows and the sum of each outcome."""
 
 
-class _Reading:
+class _FileChecker:
     """Checks files against their manifests, and keeps the sums of intact files for checking the daily roll-ups."""
 
-    def __init__(self, store: Store, paths: set[str], audit: Audit) -> None:
+    def __init__(self, store: HistoryStore, paths: set[str], audit: Audit) -> None:
         self._store = store
         self._paths = paths
         self._audit = audit
         self._sums: dict[str, Sums] = {}
 
-    def hour(self, path: str, one: Manifest) -> None:
+    def check_hour(self, path: str, hour_manifest: Manifest) -> None:
         """Check an hour's files against its manifest, and its roll-ups against its intervals."""
-        expected_rows = {(v.start, v.version): v.rows for v in one.versions}
-        file_sums = [(part, self._part(part)) for part in one.parts]
+        expected_rows = {(v.start, v.version): v.rows for v in hour_manifest.versions}
+        file_sums = [(part, self._check_file(part)) for part in hour_manifest.parts]
         for part, sums in file_sums:
             for start, version in (sums or {}).keys() - expected_rows.keys():
-                self._audit.find("unknown_version", part.path, f"interval {start} version {version} is not in {path}")
+                self._audit.add_finding(
+                    "unknown_version", part.path, f"interval {start} version {version} is not in {path}"
+                )
         if any(sums is None for _, sums in file_sums):
             return
-        interval_sums = _added([sums for part, sums in file_sums if part.kind == "intervals" and sums])
+        interval_sums = _add_sums([sums for part, sums in file_sums if part.kind == "intervals" and sums])
         for (start, version), rows in expected_rows.items():
             actual_rows = interval_sums.get((start, version), (0, []))[0]
             if actual_rows != rows:
-                self._audit.find(
+                self._audit.add_finding(
                     "rows_differ", path, f"interval {start} version {version}: {actual_rows} rows, not {rows}"
                 )
         for part, sums in file_sums:
-            if part.kind in layout.ROLLUPS and _counts(sums or {}) != _counts(interval_sums):
-                self._audit.find("sums_differ", part.path, f"{path}: the roll-up does not add up to the intervals")
+            if part.kind in layout.ROLLUPS and _drop_row_counts(sums or {}) != _drop_row_counts(interval_sums):
+                self._audit.add_finding(
+                    "sums_differ", part.path, f"{path}: the roll-up does not add up to the intervals"
+                )
 
-    def days(self, live: Mapping[str, Manifest]) -> None:
+    def check_days(self, live: Mapping[str, Manifest]) -> None:
         """Check that each daily roll-up equals the sum of the versions that its manifest lists."""
-        catalog = Known()
+        catalog = ManifestCatalog()
         for path, entry in live.items():
             catalog.add(path, entry)
         for path, entry in live.items():
             if entry.seconds == DAY_SECONDS:
                 wanted = {sealed.start: sealed.version for sealed in entry.versions}
-                hours = [read.manifest for read in catalog.hours(entry.ledger, wanted)]
+                hours = [read.manifest for read in catalog.plan_hours(entry.ledger, wanted)]
                 for part in entry.parts:
-                    self._day(path, part, wanted, hours)
+                    self._check_day_file(path, part, wanted, hours)
 
-    def _day(self, path: str, part: Part, wanted: Mapping[int, int], hours: Sequence[Manifest]) -> None:
-        sums = self._part(part)
-        pieces = [self._sums.get(piece.path) for hour in hours for piece in hour.of_kind(part.kind)]
+    def _check_day_file(
+        self, path: str, part: ManifestFile, wanted: Mapping[int, int], hours: Sequence[Manifest]
+    ) -> None:
+        sums = self._check_file(part)
+        pieces = [self._sums.get(piece.path) for hour in hours for piece in hour.files_of_kind(part.kind)]
         if sums is None or None in pieces:
             return
         held = [
             {key: value for key, value in (piece or {}).items() if wanted.get(key[0]) == key[1]} for piece in pieces
         ]
-        if _counts(sums) != _counts(_added(held)):
-            self._audit.find("sums_differ", part.path, f"{path}: the day does not add up to its hours")
+        if _drop_row_counts(sums) != _drop_row_counts(_add_sums(held)):
+            self._audit.add_finding("sums_differ", part.path, f"{path}: the day does not add up to its hours")
 
-    def _part(self, part: Part) -> Sums | None:
+    def _check_file(self, part: ManifestFile) -> Sums | None:
         """Return the file's sums, or record a finding and return None if it does not match its manifest."""
         if part.path not in self._paths:
-            self._audit.find("file_missing", part.path, "a manifest names it")
+            self._audit.add_finding("file_missing", part.path, "a manifest names it")
             return None
         self._audit.checked["files"] += 1
         data = self._store.read(part.path)
         if len(data) != part.bytes or hashlib.sha256(data).hexdigest() != part.sha256:
             problem = f"its SHA-256 is not that of its manifest ({len(data)} bytes, {part.bytes} said)"
-            self._audit.find("damaged_file", part.path, problem)
+            self._audit.add_finding("damaged_file", part.path, problem)
             return None
         try:
             table = pq.read_table(io.BytesIO(data))
         except (pa.ArrowException, OSError) as error:
-            self._audit.find("damaged_file", part.path, f"not a Parquet file: {error}")
+            self._audit.add_finding("damaged_file", part.path, f"not a Parquet file: {error}")
             return None
         self._audit.checked["rows"] += table.num_rows
-        if table.num_rows != part.rows or arrow.sums(table) != part.sums:
-            self._audit.find("sums_differ", part.path, "rows or sums are not those of its manifest")
+        if table.num_rows != part.rows or arrow.sum_count_columns(table) != part.sums:
+            self._audit.add_finding("sums_differ", part.path, "rows or sums are not those of its manifest")
             return None
-        self._sums[part.path] = _by_version(table)
+        self._sums[part.path] = _sum_by_version(table)
         return self._sums[part.path]
 
 
-def _counts(sums: Sums) -> dict[tuple[int, int], list[int]]:
+def _drop_row_counts(sums: Sums) -> dict[tuple[int, int], list[int]]:
     return {key: counts for key, (_, counts) in sums.items()}
 
 
-def _added(all_sums: Sequence[Sums]) -> Sums:
+def _add_sums(all_sums: Sequence[Sums]) -> Sums:
     total: Sums = {}
     for sums in all_sums:
         for key, (rows, counts) in sums.items():
@@ -175,10 +181,10 @@ def _added(all_sums: Sequence[Sums]) -> Sums:
     return total
 
 
-def _by_version(table: pa.Table) -> Sums:
+def _sum_by_version(table: pa.Table) -> Sums:
     if not table.num_rows:
         return {}
-    starts, versions = arrow.starts_of(table), table["version"].to_numpy().astype(np.int64)
+    starts, versions = arrow.read_starts(table), table["version"].to_numpy().astype(np.int64)
     keys, key_index = np.unique(np.stack([starts, versions]), axis=1, return_inverse=True)
     key_index = key_index.reshape(-1)
     rows = np.bincount(key_index, minlength=keys.shape[1])
@@ -190,24 +196,24 @@ def _by_version(table: pa.Table) -> Sums:
     }
 
 
-def _versions(live: Mapping[str, Manifest], audit: Audit) -> None:
+def _check_versions(live: Mapping[str, Manifest], audit: Audit) -> None:
     versions: dict[tuple[str, int], list[int]] = {}
     for path, entry in live.items():
         for sealed in entry.versions if entry.seconds != DAY_SECONDS else ():
             present = versions.setdefault((entry.ledger, sealed.start), [])
             if sealed.version in present:
-                audit.find(
+                audit.add_finding(
                     "version_twice", path, f"interval {sealed.start} version {sealed.version} is in another file, too"
                 )
             present.append(sealed.version)
     for (ledger, start), present in versions.items():
-        for first, last in holes(present):
-            audit.find(
+        for first, last in find_gaps(present):
+            audit.add_finding(
                 "version_missing", f"ledger {ledger}, interval {start}", f"versions {first}–{last} are not there"
             )
 
 
-def audit_index(folder: Path, store: Store, audit: Audit) -> None:
+def audit_index(folder: Path, store: HistoryStore, audit: Audit) -> None:
     """Recompute the index in ``folder``, if there is one, and report differences. A collector may be running."""
     path = folder / FILE_NAME
     if not path.exists():
@@ -216,7 +222,7 @@ def audit_index(folder: Path, store: Store, audit: Audit) -> None:
     database = sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True, isolation_level=None)
     try:
         history.refresh()
-        manifests = {entry.digest: entry for entry in history.known.manifests.values()}
+        manifests = {entry.digest: entry for entry in history.catalog.manifests.values()}
         database.execute("PRAGMA busy_timeout = 5000")
         database.execute("BEGIN")  # one snapshot
         files = {digest for (digest,) in database.execute("SELECT digest FROM files")}
@@ -227,7 +233,7 @@ def audit_index(folder: Path, store: Store, audit: Audit) -> None:
         for digest in files:  # indexed spans without any rows
             _compare_sums(history, manifests.get(digest), {}, audit)
     except sqlite3.DatabaseError as error:
-        audit.find(
+        audit.add_finding(
             "damaged_file", str(path), f"cannot be read: {error}; a collector that starts without it makes it anew"
         )
     except (ManifestError, HistoryUnavailable, FileNotFoundError):
@@ -237,12 +243,16 @@ def audit_index(folder: Path, store: Store, audit: Audit) -> None:
         history.close()
 
 
-def _compare_sums(history: History, manifest: Manifest | None, said: dict[str, bytes], audit: Audit) -> None:
+def _compare_sums(history: History, manifest: Manifest | None, indexed: dict[str, bytes], audit: Audit) -> None:
     if manifest is None:  # retention has removed it; the index will catch up
         return
     audit.checked["indexed spans"] += 1
-    expected = {subject: msgspec.json.encode(counts) for subject, counts in history.said_by(manifest).items()}
-    wrong = sorted(subject for subject in said.keys() | expected.keys() if said.get(subject) != expected.get(subject))
+    expected = {
+        subject: msgspec.json.encode(counts) for subject, counts in history.read_subject_counts(manifest).items()
+    }
+    wrong = sorted(
+        subject for subject in indexed.keys() | expected.keys() if indexed.get(subject) != expected.get(subject)
+    )
     if wrong:
         detail = f"{len(wrong)} sums of the span that begins at {manifest.start} are not those of its files, the first of {wrong[0]}"
-        audit.find("sums_differ", FILE_NAME, detail)
+        audit.add_finding("sums_differ", FILE_NAME, detail)

@@ -8,9 +8,9 @@ from pathlib import Path
 
 import numpy as np
 
-from collector.audit.report import Audit, holes, holes_of_ranges
+from collector.audit.report import Audit, find_gaps, find_gaps_in_ranges
 from collector.ledger import columns
-from collector.ledger.file import database_of
+from collector.ledger.file import database_path
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 Senders = dict[tuple[str, str], list[tuple[int, int]]]
@@ -22,78 +22,78 @@ def audit_file(folder: Path, audit: Audit, senders: Senders) -> dict[str, str]:
 
     Reads only; a collector may be running. Raises ``FileNotFoundError`` when there is no ledger.
     """
-    path = database_of(folder)
+    path = database_path(folder)
     if not path.exists():
         raise FileNotFoundError(f"{path} does not exist: give the collector's folder with --data-dir")
     database = sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True, isolation_level=None)
     try:
         database.execute("PRAGMA busy_timeout = 5000")
         database.execute("BEGIN")  # one snapshot
-        _integrity(database, path, audit)
-        _sealed(database, path, audit)
-        _versions(database, path, audit)
-        _coverage(database, path, audit)
-        _senders(database, senders)
-        audit.checked["exclusions"] += _one(database, "SELECT count(*) FROM exclusions")
+        _check_integrity(database, path, audit)
+        _check_sealed_rows(database, path, audit)
+        _check_versions(database, path, audit)
+        _check_coverage(database, path, audit)
+        _collect_senders(database, senders)
+        audit.checked["exclusions"] += _query_number(database, "SELECT count(*) FROM exclusions")
         rows = database.execute("SELECT serial, name, digest FROM manifests ORDER BY serial").fetchall()
-        for first, last in holes(serial for serial, _, _ in rows):
-            audit.find("manifest_missing", f"{path} table manifests", f"numbers {first}–{last} are not there")
+        for first, last in find_gaps(serial for serial, _, _ in rows):
+            audit.add_finding("manifest_missing", f"{path} table manifests", f"numbers {first}–{last} are not there")
     except sqlite3.DatabaseError as error:
-        audit.find("damaged_file", str(path), f"cannot be read: {error}")
+        audit.add_finding("damaged_file", str(path), f"cannot be read: {error}")
         return {}
     finally:
         database.close()
     return {name: digest for _, name, digest in rows}
 
 
-def _one(database: sqlite3.Connection, query: str) -> int:
+def _query_number(database: sqlite3.Connection, query: str) -> int:
     (number,) = database.execute(query).fetchone()
     return int(number)
 
 
-def _integrity(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
+def _check_integrity(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
     for (message,) in database.execute("PRAGMA integrity_check"):
         if message != "ok":
-            audit.find("damaged_file", str(path), str(message).splitlines()[0])
+            audit.add_finding("damaged_file", str(path), str(message).splitlines()[0])
     audit.checked["files"] += 1
 
 
-def _sealed(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
+def _check_sealed_rows(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
     """Check that each version unpacks, is sorted, and has the same sums as its summary."""
-    series_count = _one(database, "SELECT count(*) FROM series")
-    if series_count != _one(database, "SELECT coalesce(max(id), 0) FROM series"):
-        audit.find("series_missing", f"{path} table series", "the numbers of the series have holes")
+    series_count = _query_number(database, "SELECT count(*) FROM series")
+    if series_count != _query_number(database, "SELECT coalesce(max(id), 0) FROM series"):
+        audit.add_finding("series_missing", f"{path} table series", "the numbers of the series have holes")
     for start, version, summary, body in database.execute("SELECT start, version, summary, body FROM sealed"):
         location = f"{path} table sealed, start {start} version {version}"
         audit.checked["versions"] += 1
         try:
             table, summary_table = columns.unpack_table(body), columns.unpack_table(summary)
         except ValueError as error:
-            audit.find("damaged_row", location, str(error))
+            audit.add_finding("damaged_row", location, str(error))
             continue
         audit.checked["rows"] += table.shape[1]
         if not np.array_equal(table[2:].sum(axis=1), summary_table[2:].sum(axis=1)):
-            audit.find("sums_differ", location, "the summary does not add up to the body")
+            audit.add_finding("sums_differ", location, "the summary does not add up to the body")
         if table.size and (table.min() < 0 or not 1 <= table[0].min() <= table[0].max() <= series_count):
-            audit.find("damaged_row", location, "a count below zero, or a series that is not there")
+            audit.add_finding("damaged_row", location, "a count below zero, or a series that is not there")
         keys = table[0] * columns.FLAGS + table[1]
         if np.any(np.diff(keys) <= 0):
-            audit.find("damaged_row", location, "rows out of order, or twice")
+            audit.add_finding("damaged_row", location, "rows out of order, or twice")
 
 
 _ALL_VERSIONS = "SELECT start, version FROM sealed UNION SELECT start, version FROM exports ORDER BY 1, 2"
 
 
-def _versions(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
+def _check_versions(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
     versions: dict[int, list[int]] = defaultdict(list)
     for start, version in database.execute(_ALL_VERSIONS):
         versions[start].append(version)
     for start, present in versions.items():
-        for first, last in holes(present):
-            audit.find("version_missing", f"{path}, interval {start}", f"versions {first}–{last} are not there")
+        for first, last in find_gaps(present):
+            audit.add_finding("version_missing", f"{path}, interval {start}", f"versions {first}–{last} are not there")
 
 
-def _coverage(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
+def _check_coverage(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
     """Check that no interval is missing between the first and the last; those without data must be sealed as empty."""
     starts = [
         start
@@ -109,12 +109,12 @@ def _coverage(database: sqlite3.Connection, path: Path, audit: Audit) -> None:
     for before, after in pairwise(starts):
         if after - before > INTERVAL_SECONDS and last is not None and before < last:
             missing = f"{before + INTERVAL_SECONDS}–{min(after, last) - INTERVAL_SECONDS}"
-            audit.find(
+            audit.add_finding(
                 "interval_missing", f"{path}", f"intervals {missing} are neither sealed, nor empty, nor unobserved"
             )
 
 
-def _senders(database: sqlite3.Connection, senders: Senders) -> None:
+def _collect_senders(database: sqlite3.Connection, senders: Senders) -> None:
     for host, boot, seen in database.execute("SELECT host, boot, seen FROM senders"):
         senders.setdefault((host, boot), []).extend((first, last) for first, last in json.loads(seen))
 
@@ -123,5 +123,5 @@ def audit_senders(senders: Senders, audit: Audit) -> None:
     """Report lost batches: gaps in the sequence numbers of a sender's process run, across all audited collectors."""
     for (host, boot), ranges in sorted(senders.items()):
         audit.checked["senders"] += 1
-        for first, last in holes_of_ranges(ranges):
-            audit.find("batch_missing", f"sender {host}, boot {boot}", f"batches {first}–{last} never arrived")
+        for first, last in find_gaps_in_ranges(ranges):
+            audit.add_finding("batch_missing", f"sender {host}, boot {boot}", f"batches {first}–{last} never arrived")

@@ -21,18 +21,18 @@ class Audit:
     findings: list[Finding] = field(default_factory=list)
     checked: Counter[str] = field(default_factory=Counter)
 
-    def find(self, kind: str, place: str, detail: str) -> None:
+    def add_finding(self, kind: str, place: str, detail: str) -> None:
         """Record a finding."""
         self.findings.append(Finding(kind, place, detail))
 
-    def take(self, others: Iterable["Audit"]) -> None:
+    def merge(self, others: Iterable["Audit"]) -> None:
         """Add the findings and counts of other audits to this one."""
         for other in others:
             self.findings += other.findings
             self.checked += other.checked
 
 
-def holes(numbers: Iterable[int]) -> list[tuple[int, int]]:
+def find_gaps(numbers: Iterable[int]) -> list[tuple[int, int]]:
     """Return the ranges that are missing between 1 and the highest of ``numbers``."""
     gaps: list[tuple[int, int]] = []
     expected = 1
@@ -43,7 +43,7 @@ def holes(numbers: Iterable[int]) -> list[tuple[int, int]]:
     return gaps
 
 
-def holes_of_ranges(ranges: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:
+def find_gaps_in_ranges(ranges: Iterable[tuple[int, int]]) -> list[tuple[int, int]]:
     """Return the ranges from 1 on that are missing between inclusive ``ranges``, which may overlap."""
     gaps: list[tuple[int, int]] = []
     expected = 1

@@ -7,10 +7,10 @@ from collector.audit.counters import audit_counters
 from collector.audit.history import audit_history, audit_index
 from collector.audit.ledger import Senders, audit_file, audit_senders
 from collector.audit.report import Audit
-from collector.history.store import Store
+from collector.history.store import HistoryStore
 
 
-def verify(ledgers: Sequence[tuple[Path, Store | None]], histories: Sequence[Store] = ()) -> Audit:
+def verify(ledgers: Sequence[tuple[Path, HistoryStore | None]], histories: Sequence[HistoryStore] = ()) -> Audit:
     """Check each ledger folder with its history (None if it has none), and the ``histories`` that have no folder.
 
     A sender's batches may be spread over several collectors: pass all of them, or the others' batches are reported as
@@ -19,7 +19,7 @@ def verify(ledgers: Sequence[tuple[Path, Store | None]], histories: Sequence[Sto
     """
     audit = Audit()
     senders: Senders = {}
-    recorded: dict[str, tuple[Store, dict[str, str]]] = {}
+    recorded: dict[str, tuple[HistoryStore, dict[str, str]]] = {}
     indexed = [(folder, store) for folder, store in ledgers if store is not None]
     for folder, store in ledgers:
         file_digests = audit_file(folder, audit, senders)

@@ -1,6 +1,6 @@
 """Decide if a frame of bulk counters is counted, a duplicate, a series registration or rejected (pure).
 
-:meth:`Admission.take` decides, and records series and sequence numbers at once; the counts are added only once the log
+:meth:`Admission.admit` decides, and records series and sequence numbers at once; the counts are added only once the log
 record is durable (:meth:`Admission.count`). If the record cannot be written, the state is ahead of the log and must be
 reloaded. :meth:`Admission.replay` rebuilds the state from log records.
 """
@@ -10,11 +10,11 @@ from math import isfinite
 
 import numpy as np
 
-from collector.bulk import names, tally
-from collector.bulk.dictionary import Dictionary
-from collector.bulk.refusals import BulkRefusal, BulkRefusedError
-from collector.bulk.senders import UNKNOWN, Sender, Senders, note
-from collector.bulk.tally import Tally
+from collector.bulk import counts, names
+from collector.bulk.counts import IntervalCounts
+from collector.bulk.dictionary import SeriesDictionary
+from collector.bulk.rejections import BulkRejectedError, BulkRejectionReason
+from collector.bulk.senders import UNKNOWN, SenderRegistry, TrackedSender, record_sequence
 from collector.ingest import sequence
 from collector.ingest.batch import FUTURE_SECONDS, LATE_SECONDS
 from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
@@ -38,7 +38,7 @@ DROPPED_MAX = 2**53
 
 
 @dataclass(frozen=True, slots=True)
-class Limits:
+class AdmissionLimits:
     """The configured limits on the number of series and on the age of counts."""
 
     series_max: int = 4_000_000
@@ -46,7 +46,7 @@ class Limits:
 
 
 @dataclass(frozen=True, slots=True)
-class Taken:
+class AcceptedFrame:
     """An accepted frame of counts: make ``record`` durable, then call :meth:`Admission.count`.
 
     ``told`` is the header of its feed entry, ``samples`` the number of its increments.
@@ -59,7 +59,7 @@ class Taken:
 
 
 @dataclass(frozen=True, slots=True)
-class Registered:
+class RegisteredFrame:
     """An accepted names frame with ``added`` new series; ``record`` must be made durable (None if nothing is new)."""
 
     record: bytes | None
@@ -67,23 +67,23 @@ class Registered:
 
 
 @dataclass(frozen=True, slots=True)
-class Repeated:
+class DuplicateFrame:
     """A batch that was accepted before, and is ignored."""
 
 
-Decision = Taken | Registered | Repeated
+Decision = AcceptedFrame | RegisteredFrame | DuplicateFrame
 
 
 def read(body: bytes) -> Frame:
-    """Decode the single frame in ``body``; raises :class:`BulkRefusedError`."""
+    """Decode the single frame in ``body``; raises :class:`BulkRejectedError`."""
     try:
         frame = decode(body)
     except FrameError as error:
-        raise BulkRefusedError(BulkRefusal.MALFORMED, str(error)) from error
+        raise BulkRejectedError(BulkRejectionReason.MALFORMED, str(error)) from error
     if frame.end != len(body):
-        raise BulkRefusedError(BulkRefusal.MALFORMED, f"byte {frame.end}: more than one frame")
+        raise BulkRejectedError(BulkRejectionReason.MALFORMED, f"byte {frame.end}: more than one frame")
     if isinstance(frame.header, Told):
-        raise BulkRefusedError(BulkRefusal.MALFORMED, "header: an entry of the feed is not for sending")
+        raise BulkRejectedError(BulkRejectionReason.MALFORMED, "header: an entry of the feed is not for sending")
     return frame
 
 
@@ -93,21 +93,21 @@ class Admission:
     ``through[start]`` is the feed cursor up to which that interval is sealed.
     """
 
-    def __init__(self, limits: Limits | None = None) -> None:
-        self.limits = limits or Limits()
-        self.dictionary = Dictionary()
-        self.senders = Senders()
-        self.tallies: dict[int, Tally] = {}
+    def __init__(self, limits: AdmissionLimits | None = None) -> None:
+        self.limits = limits or AdmissionLimits()
+        self.dictionary = SeriesDictionary()
+        self.senders = SenderRegistry()
+        self.open_intervals: dict[int, IntervalCounts] = {}
         self.through: dict[int, int] = {}
         self.cursor = 0
         self.received_at = 0.0
 
     # --- deciding -----------------------------------------------------------------------------------------------------------
 
-    def take(self, frame: Frame, body: bytes, *, at: float) -> Decision:
+    def admit(self, frame: Frame, body: bytes, *, at: float) -> Decision:
         """Decide on ``frame``, decoded from ``body``, at the collector's time ``at``.
 
-        Raises :class:`BulkRefusedError`.
+        Raises :class:`BulkRejectedError`.
         """
         header = frame.header
         for name in ("host", "zone", "boot"):
@@ -117,76 +117,81 @@ class Admission:
         assert isinstance(header, Counts)
         return self._accept(frame, header, at)
 
-    def _accept(self, frame: Frame, header: Counts, at: float) -> Taken | Repeated:
-        known = self.senders.of(header.host, header.boot)
+    def _accept(self, frame: Frame, header: Counts, at: float) -> AcceptedFrame | DuplicateFrame:
+        known = self.senders.get(header.host, header.boot)
         if known is not None and sequence.contains(known.seen, header.sequence):
-            return Repeated()
+            return DuplicateFrame()
         self._check(frame, header, at)
-        sender = known or Sender(header.host, header.boot)
+        sender = known or TrackedSender(header.host, header.boot)
         increments = tuple(Increments(i.place, sender.translate(i.numbers), i.values) for i in frame.increments)
-        self._check_room(header.at, increments)
-        sender = self.senders.heard(header.host, header.boot, header.zone, at)
-        note(sender, header.sequence)
+        self._check_open_interval_limit(header.at, increments)
+        sender = self.senders.touch(header.host, header.boot, header.zone, at)
+        record_sequence(sender, header.sequence)
         sender.dropped += header.dropped
         self.cursor += 1
         self.received_at = feed_time(self.received_at, at)
-        return _taken(header, self.cursor, self.received_at, increments)
+        return _build_accepted_frame(header, self.cursor, self.received_at, increments)
 
     def _check(self, frame: Frame, header: Counts, at: float) -> None:
         if not 1 <= header.sequence <= 2**53:
-            raise BulkRefusedError(BulkRefusal.SEQUENCE_NOT_POSITIVE, f"sequence: {header.sequence}")
+            raise BulkRejectedError(BulkRejectionReason.SEQUENCE_NOT_POSITIVE, f"sequence: {header.sequence}")
         if not isfinite(header.sent_at) or not 0 <= header.dropped <= DROPPED_MAX:
-            raise BulkRefusedError(BulkRefusal.NOT_FINITE, f"sent_at: {header.sent_at}, dropped: {header.dropped}")
+            raise BulkRejectedError(
+                BulkRejectionReason.NOT_FINITE, f"sent_at: {header.sent_at}, dropped: {header.dropped}"
+            )
         if not frame.increments:
             return  # it only marks its sequence number as used, as after a rejection, so any timestamp is fine
         if header.at > at + FUTURE_SECONDS:
-            raise BulkRefusedError(
-                BulkRefusal.FROM_THE_FUTURE, f"at: {header.at - at:.0f} s ahead, at most {FUTURE_SECONDS:.0f}"
+            raise BulkRejectedError(
+                BulkRejectionReason.FROM_THE_FUTURE, f"at: {header.at - at:.0f} s ahead, at most {FUTURE_SECONDS:.0f}"
             )
         if header.at < at - self.limits.late_seconds:
-            raise BulkRefusedError(
-                BulkRefusal.TOO_OLD, f"at: {at - header.at:.0f} s old, at most {self.limits.late_seconds:.0f}"
+            raise BulkRejectedError(
+                BulkRejectionReason.TOO_OLD, f"at: {at - header.at:.0f} s old, at most {self.limits.late_seconds:.0f}"
             )
         for n, section in enumerate(frame.increments):
             _check_section(n, section)
 
-    def _check_room(self, at: int, increments: tuple[Increments, ...]) -> None:
+    def _check_open_interval_limit(self, at: int, increments: tuple[Increments, ...]) -> None:
         start = interval_of(at)
-        if increments and start not in self.tallies and len(self.tallies) >= OPEN_INTERVALS_MAX:
-            raise BulkRefusedError(
-                BulkRefusal.TOO_MANY_INTERVALS, f"{len(self.tallies)} intervals are open: send it again"
+        if increments and start not in self.open_intervals and len(self.open_intervals) >= OPEN_INTERVALS_MAX:
+            raise BulkRejectedError(
+                BulkRejectionReason.TOO_MANY_INTERVALS, f"{len(self.open_intervals)} intervals are open: send it again"
             )
 
-    def _register(self, frame: Frame, header: Names, body: bytes, at: float, *, series_max: int) -> Registered:
+    def _register(self, frame: Frame, header: Names, body: bytes, at: float, *, series_max: int) -> RegisteredFrame:
         definitions = names.check(frame, header)
         size = len(self.dictionary)
         if size + header.count > series_max and not definitions.is_known(self.dictionary):
-            raise BulkRefusedError(BulkRefusal.TOO_MANY_SERIES, f"{size} series are known, at most {series_max}")
-        known_sender = self.senders.of(header.host, header.boot) or Sender(header.host, header.boot)
-        before = known_sender.known(frame.numbers)
+            raise BulkRejectedError(
+                BulkRejectionReason.TOO_MANY_SERIES, f"{size} series are known, at most {series_max}"
+            )
+        known_sender = self.senders.get(header.host, header.boot) or TrackedSender(header.host, header.boot)
+        before = known_sender.lookup(frame.numbers)
         tables, shapes = len(self.dictionary.tables.values), len(self.dictionary.shapes.values)
         keys = definitions.keys(self.dictionary)
         differs = (before != UNKNOWN) & (before != self.dictionary.find(keys))
         if bool(np.any(differs)):
-            self.dictionary.tables.cut(tables)
-            self.dictionary.shapes.cut(shapes)
+            self.dictionary.tables.truncate(tables)
+            self.dictionary.shapes.truncate(shapes)
             number = int(frame.numbers[differs][0])
-            raise BulkRefusedError(
-                BulkRefusal.SERIES_CONFLICT, f"number {number} means another series in boot {header.boot!r} already"
+            raise BulkRejectedError(
+                BulkRejectionReason.SERIES_CONFLICT,
+                f"number {number} means another series in boot {header.boot!r} already",
             )
-        sender = self.senders.heard(header.host, header.boot, header.zone, at)
+        sender = self.senders.touch(header.host, header.boot, header.zone, at)
         if not bool(np.any(before == UNKNOWN)):
-            return Registered(None, 0)
-        self.senders.learn(sender, frame.numbers, self.dictionary.register(keys))
-        return Registered(body, len(self.dictionary) - size)
+            return RegisteredFrame(None, 0)
+        self.senders.register(sender, frame.numbers, self.dictionary.register(keys))
+        return RegisteredFrame(body, len(self.dictionary) - size)
 
     # --- counting -----------------------------------------------------------------------------------------------------------
 
-    def count(self, told: Told, increments: tuple[Increments, ...]) -> None:
+    def count(self, header: Told, increments: tuple[Increments, ...]) -> None:
         """Add the counts of a durable record, unless a sealed version of its interval already includes them."""
-        start = interval_of(told.at)
-        if increments and told.cursor > self.through.get(start, 0):
-            tally.count(self.tallies, start, increments, len(self.dictionary))
+        start = interval_of(header.at)
+        if increments and header.cursor > self.through.get(start, 0):
+            counts.add_increments(self.open_intervals, start, increments, len(self.dictionary))
 
     def replay(self, frame: Frame, body: bytes) -> None:
         """Apply a log record again, restoring the state that it originally produced."""
@@ -194,35 +199,39 @@ class Admission:
         if isinstance(header, Names):
             self._register(frame, header, body, self.received_at, series_max=2**32)
         elif isinstance(header, Told) and header.cursor > self.cursor:
-            sender = self.senders.heard(header.host, header.boot, header.zone, header.received_at)
-            note(sender, header.sequence)
+            sender = self.senders.touch(header.host, header.boot, header.zone, header.received_at)
+            record_sequence(sender, header.sequence)
             sender.dropped += header.dropped
             self.cursor, self.received_at = header.cursor, header.received_at
             self.count(header, frame.increments)
 
 
-def _taken(header: Counts, cursor: int, received_at: float, increments: tuple[Increments, ...]) -> Taken:
+def _build_accepted_frame(
+    header: Counts, cursor: int, received_at: float, increments: tuple[Increments, ...]
+) -> AcceptedFrame:
     sections, arrays = sections_of(increments)
     feed_header = Told(
         cursor=cursor, received_at=received_at, host=header.host, zone=header.zone, boot=header.boot,
         sequence=header.sequence, at=header.at, sections=sections, dropped=header.dropped,
     )  # fmt: skip
-    return Taken(encode(feed_header, arrays), feed_header, increments, sum(len(i.values) for i in increments))
+    return AcceptedFrame(encode(feed_header, arrays), feed_header, increments, sum(len(i.values) for i in increments))
 
 
 def _check_text(name: str, text: str) -> None:
     if not 0 < len(text) <= TEXT_LENGTH_MAX:
-        raise BulkRefusedError(BulkRefusal.TEXT_LENGTH, f"{name}: 1 to {TEXT_LENGTH_MAX} characters")
+        raise BulkRejectedError(BulkRejectionReason.TEXT_LENGTH, f"{name}: 1 to {TEXT_LENGTH_MAX} characters")
     if not text.isprintable():
-        raise BulkRefusedError(BulkRefusal.NOT_PRINTABLE, f"{name}: holds control characters")
+        raise BulkRejectedError(BulkRejectionReason.NOT_PRINTABLE, f"{name}: holds control characters")
 
 
-def _check_section(n: int, one: Increments) -> None:
-    numbers, values = one.numbers, one.values
+def _check_section(n: int, section: Increments) -> None:
+    numbers, values = section.numbers, section.values
     if not bool(np.all(numbers[1:] > numbers[:-1])):
-        raise BulkRefusedError(BulkRefusal.NOT_ASCENDING, f"sections[{n}]: series numbers must ascend strictly")
+        raise BulkRejectedError(
+            BulkRejectionReason.NOT_ASCENDING, f"sections[{n}]: series numbers must ascend strictly"
+        )
     if values.dtype.itemsize >= 4 and len(values) and int(values.max()) > COUNT_MAX:
-        raise BulkRefusedError(
-            BulkRefusal.COUNT_TOO_LARGE,
+        raise BulkRejectedError(
+            BulkRejectionReason.COUNT_TOO_LARGE,
             f"sections[{n}]: an increment of {int(values.max())}, at most {COUNT_MAX} (a negative one looks like this, too)",
         )

@@ -12,9 +12,9 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from collector.bulk.admission import Admission, Limits
-from collector.bulk.senders import Sender
-from collector.bulk.tally import Tally
+from collector.bulk.admission import Admission, AdmissionLimits
+from collector.bulk.counts import IntervalCounts
+from collector.bulk.senders import TrackedSender
 
 VERSION = 1
 _SEPARATOR = "\n"  # printable text never contains it
@@ -22,7 +22,7 @@ _SEPARATOR = "\n"  # printable text never contains it
 T = TypeVar("T")
 
 
-class Names(msgspec.Struct, frozen=True, kw_only=True):
+class NamesFile(msgspec.Struct, frozen=True, kw_only=True):
     """The stored series dictionary: table names one per line, shapes, and the key of every series in id order."""
 
     tables: str
@@ -42,7 +42,7 @@ class SenderState(msgspec.Struct, frozen=True, kw_only=True):
     ids: bytes
 
 
-class State(msgspec.Struct, frozen=True, kw_only=True):
+class StateFile(msgspec.Struct, frozen=True, kw_only=True):
     """The stored senders and open intervals.
 
     ``segment`` is the first log segment not covered, ``names`` the name of the names file. ``tallies`` holds int64
@@ -67,8 +67,8 @@ class Snapshot:
     keys: NDArray[np.uint64]
     cursor: int
     received_at: float
-    senders: list[Sender]
-    tallies: dict[int, Tally]
+    senders: list[TrackedSender]
+    tallies: dict[int, IntervalCounts]
 
     @property
     def names(self) -> str:
@@ -76,7 +76,7 @@ class Snapshot:
         return f"names-{len(self.keys)}-{len(self.tables)}-{len(self.shapes)}.bin"
 
 
-def snapshot(admission: Admission) -> Snapshot:
+def take_snapshot(admission: Admission) -> Snapshot:
     """Copy the current state of ``admission``."""
     dictionary, senders = admission.dictionary, admission.senders.by_name.values()
     return Snapshot(
@@ -85,79 +85,79 @@ def snapshot(admission: Admission) -> Snapshot:
         keys=dictionary.keys(0, len(dictionary)).copy(),
         cursor=admission.cursor,
         received_at=admission.received_at,
-        senders=[Sender(s.host, s.boot, s.zone, s.seen, s.last_at, s.dropped, s.ids.copy()) for s in senders],
-        tallies={start: counts.copy() for start, counts in admission.tallies.items()},
+        senders=[TrackedSender(s.host, s.boot, s.zone, s.seen, s.last_at, s.dropped, s.ids.copy()) for s in senders],
+        tallies={start: counts.copy() for start, counts in admission.open_intervals.items()},
     )
 
 
-def names_file(taken: Snapshot) -> list[bytes]:
+def encode_names_file(state: Snapshot) -> list[bytes]:
     """Encode the names file as a list of byte chunks."""
-    keys = taken.keys.astype("<u8", copy=False).tobytes()
-    return _sealed(Names(tables=_SEPARATOR.join(taken.tables), shapes=taken.shapes, keys=keys))
+    keys = state.keys.astype("<u8", copy=False).tobytes()
+    return _encode_with_checksum(NamesFile(tables=_SEPARATOR.join(state.tables), shapes=state.shapes, keys=keys))
 
 
-def state_file(taken: Snapshot, segment: int) -> list[bytes]:
+def encode_state_file(state: Snapshot, segment: int) -> list[bytes]:
     """Encode the state file as a list of byte chunks."""
     senders = [
         SenderState(
             host=s.host, boot=s.boot, zone=s.zone, seen=s.seen, last_at=s.last_at, dropped=s.dropped,
             ids=s.ids.astype("<u4", copy=False).tobytes(),
         )
-        for s in taken.senders
+        for s in state.senders
     ]  # fmt: skip
     tallies = {
-        start: {place: _trimmed(column) for place, column in counts.columns.items()}
-        for start, counts in taken.tallies.items()
+        start: {place: _encode_trimmed(column) for place, column in counts.columns.items()}
+        for start, counts in state.tallies.items()
     }
-    return _sealed(
-        State(
-            version=VERSION, segment=segment, names=taken.names, cursor=taken.cursor, received_at=taken.received_at,
+    return _encode_with_checksum(
+        StateFile(
+            version=VERSION, segment=segment, names=state.names, cursor=state.cursor, received_at=state.received_at,
             senders=senders, tallies=tallies,
         )
     )  # fmt: skip
 
 
-def _trimmed(column: NDArray[np.int64]) -> bytes:
+def _encode_trimmed(column: NDArray[np.int64]) -> bytes:
     used = np.flatnonzero(column)
     return column[: int(used[-1]) + 1 if len(used) else 0].astype("<i8", copy=False).tobytes()
 
 
-def read_state(data: bytes) -> State:
+def read_state(data: bytes) -> StateFile:
     """Decode a state file; raises ValueError if it is damaged."""
-    state = _opened(data, State)
+    state = _decode_with_checksum(data, StateFile)
     if state.version != VERSION:
         raise ValueError(f"version {state.version}, this program knows {VERSION}")
     return state
 
 
-def restore(state: State, names: bytes, limits: Limits, through: dict[int, int]) -> Admission:
+def restore(state: StateFile, names: bytes, limits: AdmissionLimits, through: dict[int, int]) -> Admission:
     """Rebuild the in-memory state from a checkpoint; raises ValueError if ``names`` is damaged.
 
     ``through`` gives the cursor up to which each interval is sealed; counts that are already sealed are left out.
     """
     admission = Admission(limits)
-    stored = _opened(names, Names)
+    stored = _decode_with_checksum(names, NamesFile)
     admission.dictionary.tables.intern(stored.tables.split(_SEPARATOR) if stored.tables else [])
     admission.dictionary.shapes.intern(stored.shapes)
     admission.dictionary.register(np.frombuffer(stored.keys, "<u8").astype(np.uint64))
     for s in state.senders:
         ids = np.frombuffer(s.ids, "<u4").astype(np.uint32)
-        admission.senders.restore(Sender(s.host, s.boot, s.zone, s.seen, s.last_at, s.dropped, ids))
+        admission.senders.restore(TrackedSender(s.host, s.boot, s.zone, s.seen, s.last_at, s.dropped, ids))
     admission.cursor, admission.received_at, admission.through = state.cursor, state.received_at, dict(through)
     for start, columns in state.tallies.items():
         if through.get(start, -1) < state.cursor:
-            admission.tallies[start] = Tally(
+            admission.open_intervals[start] = IntervalCounts(
                 {place: np.frombuffer(column, "<i8").astype(np.int64) for place, column in columns.items()}
             )
     return admission
 
 
-def _sealed(value: Any) -> list[bytes]:
+def _encode_with_checksum(value: Any) -> list[bytes]:
     body = msgspec.msgpack.encode(value)
     return [body, zlib.crc32(body).to_bytes(4, "little")]
 
 
-def _opened(data: bytes, kind: type[T]) -> T:
+def _decode_with_checksum(data: bytes, kind: type[T]) -> T:
     body = memoryview(data)[:-4]
     if len(data) < 4 or zlib.crc32(body) != int.from_bytes(data[-4:], "little"):
         raise ValueError("its checksum is wrong")

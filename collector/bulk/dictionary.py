@@ -31,7 +31,7 @@ REQUIRED = frozenset({"vantage", "host", "zone", "operation", "level"})
 
 
 @dataclass(slots=True)
-class Interned:
+class InternTable:
     """Distinct values, numbered in order of first appearance."""
 
     number_of: dict[Any, int] = field(default_factory=dict)
@@ -48,19 +48,19 @@ class Interned:
             numbers.append(number)
         return numbers
 
-    def cut(self, size: int) -> None:
+    def truncate(self, size: int) -> None:
         """Forget all but the first ``size`` values."""
         for value in self.values[size:]:
             del self.number_of[value]
         del self.values[size:]
 
 
-class Dictionary:
+class SeriesDictionary:
     """The registered series, with lookup by id, by key and by table."""
 
     def __init__(self) -> None:
-        self.tables = Interned()
-        self.shapes = Interned()
+        self.tables = InternTable()
+        self.shapes = InternTable()
         self._key_of = np.empty(1024, np.uint64)  # by id; only the first ``len(self)`` are valid
         self._size = 0
         # Sorted keys and their ids, replaced together: a reader on another thread sees both old or both new.
@@ -69,7 +69,7 @@ class Dictionary:
     def __len__(self) -> int:
         return self._size
 
-    def missing(self, keys: Keys) -> int:
+    def count_missing(self, keys: Keys) -> int:
         """Return how many distinct ``keys`` have no id yet."""
         return len(np.unique(keys[self.find(keys) < 0]))
 
@@ -106,7 +106,7 @@ class Dictionary:
         """Return the keys of the ids ``first`` to ``end - 1``, as a view."""
         return self._key_of[first : min(end, self._size)]
 
-    def of_table(self, table: str) -> Ids:
+    def find_table_ids(self, table: str) -> Ids:
         """Return the ids of a table's series; empty if there are none."""
         number = self.tables.number_of.get(table)
         if number is None:
@@ -118,20 +118,20 @@ class Dictionary:
     def series(self, number: int) -> Series:
         """Return the series with this id."""
         key = int(self._key_of[number])
-        return series_of(self.shapes.values[key & 0xFFFFFFFF], self.tables.values[key >> 32])
+        return build_series(self.shapes.values[key & 0xFFFFFFFF], self.tables.values[key >> 32])
 
 
-def keys_of(tables: NDArray[Any], shapes: NDArray[Any]) -> Keys:
+def make_keys(tables: NDArray[Any], shapes: NDArray[Any]) -> Keys:
     """Combine table numbers and shape numbers into series keys."""
     return (tables.astype(np.uint64) << np.uint64(32)) | shapes.astype(np.uint64)
 
 
-def split(keys: Keys) -> tuple[Ids, Ids]:
+def split_keys(keys: Keys) -> tuple[Ids, Ids]:
     """Split series keys into table numbers and shape numbers."""
     return (keys >> np.uint64(32)).astype(np.uint32), (keys & np.uint64(0xFFFFFFFF)).astype(np.uint32)
 
 
-def series_of(shape: Sequence[str | None], table: str) -> Series:
+def build_series(shape: Sequence[str | None], table: str) -> Series:
     """Build a :class:`Series` from a shape and a table name."""
     dimensions: dict[str, Any] = {}
     for name, value in zip(DIMENSIONS, shape, strict=True):
@@ -140,7 +140,7 @@ def series_of(shape: Sequence[str | None], table: str) -> Series:
     return Series(table=table, **dimensions)
 
 
-def is_shape(shape: Shape) -> str | None:
+def find_invalid_dimension(shape: Shape) -> str | None:
     """Return the first dimension of ``shape`` whose value is missing or not allowed; None if all are valid."""
     for name, value in zip(DIMENSIONS, shape, strict=True):
         if value is None:

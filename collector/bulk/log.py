@@ -3,7 +3,7 @@
 Each segment ``log-<number>.bin`` is a sequence of records: ``magic "5NL1", u32 crc, u64 length, u64 durable``, then an
 accepted frame. ``durable`` is how many bytes of the segment were on disk when the record was written. A crash can tear
 only what was written after that point. So an unreadable record is damage if a later readable record says that it was
-durable; damage is reported, never truncated. Only :meth:`Log.read` may be called from another thread.
+durable; damage is reported, never truncated. Only :meth:`CounterLog.read` may be called from another thread.
 """
 
 import os
@@ -36,7 +36,7 @@ class Segment:
     """Offset and length of each entry's frame."""
 
 
-class Log:
+class CounterLog:
     """The log segments in a folder; records are appended to the newest."""
 
     def __init__(self, folder: Path) -> None:
@@ -70,7 +70,7 @@ class Log:
         """
         for segment in list(self.segments):
             if segment.number < first:
-                _index(segment)
+                _index_segment(segment)
             else:
                 yield from self._replay(segment, is_last=segment is self.segments[-1])
 
@@ -79,7 +79,7 @@ class Log:
         segment.cursors, segment.spans = [], []
         offset = 0
         while offset < len(data):
-            length = record_at(data, offset)
+            length = read_record_length(data, offset)
             if length is None:
                 if not is_last or is_damage(data, offset):
                     raise LedgerError(
@@ -90,7 +90,7 @@ class Log:
                 break
             begin = offset + RECORD.size
             frame = data[begin : begin + length]
-            _note(segment, frame, begin)
+            _index_entry(segment, frame, begin)
             yield frame
             offset = begin + length
 
@@ -107,7 +107,7 @@ class Log:
         return number
 
     def append(self, frames: Sequence[bytes]) -> None:
-        """Write and sync ``frames``. After ``OSError`` none of them counts: call :meth:`mend` before writing again."""
+        """Write and sync ``frames``. After ``OSError`` none of them counts: call :meth:`repair` before writing again."""
         if self._file is None or self.segments[-1].size >= SEGMENT_BYTES:
             self.roll()
         segment = self.segments[-1]
@@ -115,15 +115,15 @@ class Log:
         offset = segment.size
         for frame in frames:
             record = RECORD.pack(MAGIC, _checksum(frame, segment.size), len(frame), segment.size)
-            _write(self._file, record)
-            _write(self._file, frame)
+            _write_all(self._file, record)
+            _write_all(self._file, frame)
         os.fdatasync(self._file)
         for frame in frames:
-            _note(segment, frame, offset + RECORD.size)
+            _index_entry(segment, frame, offset + RECORD.size)
             offset += RECORD.size + len(frame)
         segment.size = offset
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         """Truncate whatever a failed :meth:`append` left in the newest segment."""
         self.close()
         if self.segments:
@@ -144,7 +144,7 @@ class Log:
         """Return the oldest cursor that can still be read."""
         return next((segment.cursors[0] for segment in self.segments if segment.cursors), None)
 
-    def read(self, after: int, most_bytes: int) -> bytes:
+    def read(self, after: int, max_bytes: int) -> bytes:
         """Return the concatenated entries after the cursor ``after``: up to ``max_bytes``, but at least one if any."""
         entries: list[bytes] = []
         size = 0
@@ -154,7 +154,7 @@ class Log:
             first = bisect_right(segment.cursors, after)
             with segment.path.open("rb", buffering=0) as file:
                 for offset, length in segment.spans[first:]:
-                    if entries and size + length > most_bytes:
+                    if entries and size + length > max_bytes:
                         return b"".join(entries)
                     entries.append(os.pread(file.fileno(), length, offset))
                     size += length
@@ -165,7 +165,7 @@ def _checksum(frame: bytes | memoryview, durable: int) -> int:
     return zlib.crc32(frame, zlib.crc32(durable.to_bytes(8, "little")))
 
 
-def record_at(data: bytes, at: int) -> int | None:
+def read_record_length(data: bytes, at: int) -> int | None:
     """Return the frame length of the record at offset ``at``; None if there is no intact record."""
     if len(data) - at < RECORD.size:
         return None
@@ -180,13 +180,13 @@ def is_damage(data: bytes, at: int) -> bool:
     """Return whether an intact later record shows that the bytes at ``at`` were already durable, so not torn."""
     offset = data.find(MAGIC, at + 1)
     while offset >= 0:
-        if record_at(data, offset) is not None and RECORD.unpack_from(data, offset)[3] > at:
+        if read_record_length(data, offset) is not None and RECORD.unpack_from(data, offset)[3] > at:
             return True
         offset = data.find(MAGIC, offset + 1)
     return False
 
 
-def _index(segment: Segment) -> None:
+def _index_segment(segment: Segment) -> None:
     """Index the feed entries of a segment that a checkpoint covers, reading only their headers."""
     segment.cursors, segment.spans = [], []
     with segment.path.open("rb") as file:
@@ -198,11 +198,11 @@ def _index(segment: Segment) -> None:
                 raise LedgerError(
                     f"{segment.path} is damaged at byte {offset}: move it away; the feed then begins after it"
                 )
-            _note(segment, head[RECORD.size :], offset + RECORD.size, length)
+            _index_entry(segment, head[RECORD.size :], offset + RECORD.size, length)
             offset += RECORD.size + length
 
 
-def _note(segment: Segment, frame: bytes, offset: int, length: int | None = None) -> None:
+def _index_entry(segment: Segment, frame: bytes, offset: int, length: int | None = None) -> None:
     header = decode_header(frame)
     if isinstance(header, Told):
         # Append the span first: a feed reader on another thread finds entries by their cursor.
@@ -210,7 +210,7 @@ def _note(segment: Segment, frame: bytes, offset: int, length: int | None = None
         segment.cursors.append(header.cursor)
 
 
-def _write(file: int, data: bytes) -> None:
+def _write_all(file: int, data: bytes) -> None:
     view = memoryview(data)
     while view:
         view = view[os.write(file, view) :]

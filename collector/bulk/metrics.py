@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
-from collector.bulk.refusals import BulkRefusal
+from collector.bulk.rejections import BulkRejectionReason
 
 if TYPE_CHECKING:
     from collector.bulk.writer import CounterWriter
@@ -39,25 +39,27 @@ class BulkMetrics:
         self.missing = gauge("missing_batches", "Batches that senders have numbered and that have not arrived.")
         self.dropped = gauge("dropped", "Increments that senders say they had to give up.")
         self.writable = gauge("writable", "1 when the last write succeeded.")
-        for reason in BulkRefusal:
+        for reason in BulkRejectionReason:
             self.refused.labels(reason.value)
         for result in ("accepted", "registered", "duplicate", "refused"):
             self.bodies.labels(result)
 
-    def refuse(self, reason: BulkRefusal) -> None:
+    def count_rejection(self, reason: BulkRejectionReason) -> None:
         """Count one rejected frame."""
         self.bodies.labels("refused").inc()
         self.refused.labels(reason.value).inc()
 
     def watch(self, writer: "CounterWriter") -> None:
         """Make the gauges read the state of ``writer`` on every scrape."""
-        from collector.bulk.senders import missing  # noqa: PLC0415 (loaded with the writer)
+        from collector.bulk.senders import count_missing  # noqa: PLC0415 (loaded with the writer)
 
         store = writer.store
         self.series.set_function(lambda: len(store.admission.dictionary))
-        self.open_intervals.set_function(lambda: len(store.admission.tallies) + len(store.sealing))
+        self.open_intervals.set_function(lambda: len(store.admission.open_intervals) + len(store.sealing))
         self.log_bytes.set_function(lambda: store.log.size)
-        self.feed_newest.set_function(lambda: writer.figures.newest)
-        self.writable.set_function(lambda: int(writer.figures.healthy))
-        self.missing.set_function(lambda: sum(missing(s.seen) for s in list(store.admission.senders.by_name.values())))
+        self.feed_newest.set_function(lambda: writer.status.newest)
+        self.writable.set_function(lambda: int(writer.status.healthy))
+        self.missing.set_function(
+            lambda: sum(count_missing(s.seen) for s in list(store.admission.senders.by_name.values()))
+        )
         self.dropped.set_function(lambda: sum(s.dropped for s in list(store.admission.senders.by_name.values())))

@@ -8,15 +8,15 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from collector.bulk.dictionary import DIMENSIONS, Dictionary, Shape, is_shape, keys_of
-from collector.bulk.refusals import BulkRefusal, BulkRefusedError
+from collector.bulk.dictionary import DIMENSIONS, SeriesDictionary, Shape, find_invalid_dimension, make_keys
+from collector.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.ingest.shape import TEXT_LENGTH_MAX
 from fivenines_core.wire.column_batch import NUMBER_MAX, Frame, Names, Texts
 from fivenines_core.wire.observation import Level, Vantage
 
 
 @dataclass(frozen=True, slots=True)
-class Meanings:
+class SeriesDefinitions:
     """A validated names frame: row ``k`` is the series of ``tables[table_codes[k]]`` and ``shapes[shape_codes[k]]``."""
 
     tables: tuple[str, ...]
@@ -24,70 +24,73 @@ class Meanings:
     shapes: tuple[Shape, ...]
     shape_codes: NDArray[np.intp]
 
-    def keys(self, dictionary: Dictionary) -> NDArray[np.uint64]:
+    def keys(self, dictionary: SeriesDictionary) -> NDArray[np.uint64]:
         """Return the dictionary key of each row, interning new tables and shapes."""
         tables = np.array(dictionary.tables.intern(self.tables), np.uint64)
         shapes = np.array(dictionary.shapes.intern(self.shapes), np.uint64)
-        return keys_of(tables[self.table_codes], shapes[self.shape_codes])
+        return make_keys(tables[self.table_codes], shapes[self.shape_codes])
 
-    def is_known(self, dictionary: Dictionary) -> bool:
+    def is_known(self, dictionary: SeriesDictionary) -> bool:
         """Return whether all rows already have series ids."""
         tables, shapes = dictionary.tables.number_of, dictionary.shapes.number_of
         if not all(table in tables for table in self.tables) or not all(shape in shapes for shape in self.shapes):
             return False
-        return dictionary.missing(self.keys(dictionary)) == 0
+        return dictionary.count_missing(self.keys(dictionary)) == 0
 
 
-def check(frame: Frame, header: Names) -> Meanings:
-    """Validate a names frame and return its series definitions; raises :class:`BulkRefusedError`."""
+def check(frame: Frame, header: Names) -> SeriesDefinitions:
+    """Validate a names frame and return its series definitions; raises :class:`BulkRejectedError`."""
     numbers = frame.numbers
     if len(numbers) and (int(numbers.max()) >= NUMBER_MAX or not bool(np.all(numbers[1:] > numbers[:-1]))):
-        raise BulkRefusedError(BulkRefusal.NOT_ASCENDING, f"numbers: strictly ascending and below {NUMBER_MAX} only")
+        raise BulkRejectedError(
+            BulkRejectionReason.NOT_ASCENDING, f"numbers: strictly ascending and below {NUMBER_MAX} only"
+        )
     columns = {column.dimension: column for column in frame.columns}
     if len(columns) < len(frame.columns):
-        raise BulkRefusedError(BulkRefusal.UNKNOWN_DIMENSION, "columns: a dimension comes twice")
+        raise BulkRejectedError(BulkRejectionReason.UNKNOWN_DIMENSION, "columns: a dimension comes twice")
     for column in frame.columns:
         _check_column(column)
     table = columns.pop("table", None)
     if table is None or not table.texts or (table.codes is not None and len(numbers) and not int(table.codes.min())):
-        raise BulkRefusedError(BulkRefusal.UNKNOWN_DIMENSION, "column 'table': every series needs a table")
+        raise BulkRejectedError(BulkRejectionReason.UNKNOWN_DIMENSION, "column 'table': every series needs a table")
     codes = np.zeros(len(numbers), np.uint32) if table.codes is None else table.codes - np.uint32(1)
-    shapes, shape_codes = _shapes(columns, header, len(numbers))
+    shapes, shape_codes = _extract_shapes(columns, header, len(numbers))
     for shape in shapes:
         _check_shape(shape, header)
-    return Meanings(table.texts, codes, shapes, shape_codes)
+    return SeriesDefinitions(table.texts, codes, shapes, shape_codes)
 
 
 def _check_column(column: Texts) -> None:
     name = column.dimension[:40]
     if name != "table" and name not in DIMENSIONS:
-        raise BulkRefusedError(
-            BulkRefusal.UNKNOWN_DIMENSION, f"column {name!r}: is not one of table, {', '.join(DIMENSIONS)}"
+        raise BulkRejectedError(
+            BulkRejectionReason.UNKNOWN_DIMENSION, f"column {name!r}: is not one of table, {', '.join(DIMENSIONS)}"
         )
     longest = max(column.texts, key=len, default="x")
     if len(longest) > TEXT_LENGTH_MAX or "" in column.texts:
-        raise BulkRefusedError(
-            BulkRefusal.TEXT_LENGTH, f"column {name!r}: texts of 1 to {TEXT_LENGTH_MAX} characters only"
+        raise BulkRejectedError(
+            BulkRejectionReason.TEXT_LENGTH, f"column {name!r}: texts of 1 to {TEXT_LENGTH_MAX} characters only"
         )
     if not all(map(str.isprintable, column.texts)):
-        raise BulkRefusedError(BulkRefusal.NOT_PRINTABLE, f"column {name!r}: a text holds control characters")
+        raise BulkRejectedError(BulkRejectionReason.NOT_PRINTABLE, f"column {name!r}: a text holds control characters")
 
 
 def _check_shape(shape: Shape, header: Names) -> None:
-    invalid_dimension = is_shape(shape)
+    invalid_dimension = find_invalid_dimension(shape)
     if invalid_dimension is not None:
         value = shape[DIMENSIONS.index(invalid_dimension)]
-        raise BulkRefusedError(
-            BulkRefusal.UNKNOWN_DIMENSION, f"column {invalid_dimension!r}: {value!r} is not of its vocabulary"
+        raise BulkRejectedError(
+            BulkRejectionReason.UNKNOWN_DIMENSION, f"column {invalid_dimension!r}: {value!r} is not of its vocabulary"
         )
     host = shape[DIMENSIONS.index("host")]
     if shape[DIMENSIONS.index("vantage")] == Vantage.CANARY and host != header.host:
-        raise BulkRefusedError(
-            BulkRefusal.FOREIGN_HOST, f"column 'host': {host!r}: a canary speaks for itself, here {header.host!r}"
+        raise BulkRejectedError(
+            BulkRejectionReason.FOREIGN_HOST,
+            f"column 'host': {host!r}: a canary speaks for itself, here {header.host!r}",
         )
 
 
-def _shapes(columns: dict[str, Texts], header: Names, count: int) -> tuple[tuple[Shape, ...], NDArray[np.intp]]:
+def _extract_shapes(columns: dict[str, Texts], header: Names, count: int) -> tuple[tuple[Shape, ...], NDArray[np.intp]]:
     """Return the distinct shapes, and the index of each row's shape."""
     defaults: dict[str, str | None] = {"host": header.host, "zone": header.zone, "level": Level.ATTEMPT.value}
     combined = np.zeros(count, np.int64)

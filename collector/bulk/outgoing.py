@@ -1,7 +1,7 @@
 """The sender's buffer for bulk counters: it counts, builds numbered batches and keeps them until acknowledged (pure).
 
 Count with :meth:`Outgoing.add`; :meth:`Outgoing.cut` turns the counts so far into batches. Then, as long as
-:meth:`Outgoing.next` returns a frame, post it and pass the response to :meth:`Outgoing.heard`.
+:meth:`Outgoing.next` returns a frame, post it and pass the response to :meth:`Outgoing.handle_response`.
 :mod:`collector.bulk.sender` does that over HTTP.
 """
 
@@ -13,8 +13,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from collector.bulk.counts import IntervalCounts
 from collector.bulk.dictionary import DIMENSIONS
-from collector.bulk.tally import Tally
 from fivenines_core.wire.column_batch import MAX_NAMES, Counts, Increments, encode, encode_names, sections_of
 from fivenines_core.wire.series import Series
 
@@ -26,7 +26,7 @@ Range = tuple[int, int]
 
 
 @dataclass(slots=True)
-class _Batch:
+class _PendingBatch:
     sequence: int
     at: int
     body: bytes
@@ -47,8 +47,8 @@ class Outgoing:
         self._kept_bytes_max = kept_bytes_max
         self._numbers: dict[Series, int] = {}
         self._series: list[Series] = []
-        self._tally = Tally()
-        self._batches: deque[_Batch] = deque()
+        self._counts = IntervalCounts()
+        self._batches: deque[_PendingBatch] = deque()
         self._sequence = 0
         self._registered = 0  # the collector knows all lower numbers, except those in ``_unknown``
         self._unknown: deque[Range] = deque()
@@ -77,29 +77,31 @@ class Outgoing:
 
     def add_columns(self, place: str, numbers: NDArray[Any], values: NDArray[Any]) -> None:
         """Add ``values`` to many series at once; ``numbers`` may be in any order."""
-        self._tally.add(place, numbers, values, len(self._series))
+        self._counts.add(place, numbers, values, len(self._series))
 
     def cut(self, at: int, *, sent_at: float) -> None:
         """Turn everything counted since the last cut into batches for the UTC second ``at``."""
-        counts, self._tally = self._tally, Tally()
-        used = counts.used()
+        counts, self._counts = self._counts, IntervalCounts()
+        used = counts.used_ids()
         step = max(1, BATCH_SAMPLES_MAX // max(1, len(counts.columns)))
         for first in range(0, len(used), step):
-            self._batch(counts, used[first : first + step], at, sent_at)
-        self._bound(sent_at)
+            self._queue_batch(counts, used[first : first + step], at, sent_at)
+        self._enforce_size_limit(sent_at)
 
-    def _batch(self, tally: Tally, used: NDArray[Any], at: int, sent_at: float) -> None:
+    def _queue_batch(self, counts: IntervalCounts, used: NDArray[Any], at: int, sent_at: float) -> None:
         increments, total = [], 0
-        for place, values in tally.at(used).items():
+        for place, values in counts.select(used).items():
             is_nonzero = values != 0
             narrow = np.uint32 if int(values.max()) < 2**32 else np.uint64
             increments.append(Increments(place, used[is_nonzero].astype(np.uint32), values[is_nonzero].astype(narrow)))
             total += int(values.sum())
         self._sequence += 1
-        body = self._body(self._sequence, at, sent_at, increments)
-        self._batches.append(_Batch(self._sequence, at, body, int(used[-1]), total))
+        body = self._encode_body(self._sequence, at, sent_at, increments)
+        self._batches.append(_PendingBatch(self._sequence, at, body, int(used[-1]), total))
 
-    def _body(self, sequence: int, at: int, sent_at: float, increments: list[Increments], dropped: int = 0) -> bytes:
+    def _encode_body(
+        self, sequence: int, at: int, sent_at: float, increments: list[Increments], dropped: int = 0
+    ) -> bytes:
         host, zone, boot = self._sender
         sections, arrays = sections_of(increments)
         header = Counts(
@@ -107,20 +109,20 @@ class Outgoing:
         )  # fmt: skip
         return encode(header, arrays)
 
-    def _bound(self, sent_at: float) -> None:
+    def _enforce_size_limit(self, sent_at: float) -> None:
         """Empty the oldest batches while the buffer is too large; they keep their numbers and report the loss."""
         size = sum(len(batch.body) for batch in self._batches)
         for batch in self._batches:
             if size <= self._kept_bytes_max:
                 break
             size -= len(batch.body)
-            self._empty(batch, sent_at)
+            self._drop_counts(batch, sent_at)
             size += len(batch.body)
 
-    def _empty(self, batch: _Batch, sent_at: float) -> None:
+    def _drop_counts(self, batch: _PendingBatch, sent_at: float) -> None:
         if batch.highest >= 0:
             self.dropped += batch.total
-            batch.body = self._body(batch.sequence, batch.at, sent_at, [], dropped=batch.total)
+            batch.body = self._encode_body(batch.sequence, batch.at, sent_at, [], dropped=batch.total)
             batch.highest = -1
 
     # --- sending --------------------------------------------------------------------------------------------------------------------
@@ -136,24 +138,24 @@ class Outgoing:
             self._offered = (self._registered, min(len(self._series), self._registered + MAX_NAMES) - 1)
         if self._offered is None:
             return self._batches[0].body
-        return self._names(*self._offered)
+        return self._encode_names_frame(*self._offered)
 
-    def _names(self, first: int, last: int) -> bytes:
+    def _encode_names_frame(self, first: int, last: int) -> bytes:
         series = self._series[first : last + 1]
-        columns = [(name, _texts(series, name)) for name in ("table", *DIMENSIONS)]
+        columns = [(name, _get_dimension_values(series, name)) for name in ("table", *DIMENSIONS)]
         return encode_names(self._sender, np.arange(first, last + 1, dtype=np.uint32), columns)
 
-    def heard(self, status: int, answer: dict[str, Any], *, at: float) -> None:
+    def handle_response(self, status: int, response: dict[str, Any], *, at: float) -> None:
         """Handle the response to the frame from the last :meth:`next`; ``status`` 0 means that there was none."""
-        self.problem = "" if status == 200 else f"{status} {answer.get('error', '')}: {answer.get('detail', '')}"
+        self.problem = "" if status == 200 else f"{status} {response.get('error', '')}: {response.get('detail', '')}"
         if status == 200:
-            self._taken()
+            self._on_accepted()
         elif status == 409:
-            self._unknown.extend(_pieces(answer.get("ranges", ()), len(self._series)))
+            self._unknown.extend(_split_ranges(response.get("ranges", ()), len(self._series)))
         elif status in (400, 413, 422) and self._offered is None:
-            self._refused(at)
+            self._on_rejected(at)
 
-    def _taken(self) -> None:
+    def _on_accepted(self) -> None:
         if self._offered is None:
             self._batches.popleft()
         elif self._unknown:
@@ -161,23 +163,23 @@ class Outgoing:
         else:
             self._registered = self._offered[1] + 1
 
-    def _refused(self, at: float) -> None:
+    def _on_rejected(self, at: float) -> None:
         """Replace a permanently rejected batch with an empty one that reports the loss.
 
         If that is rejected too, its sequence number stays missing.
         """
         if self._batches[0].highest >= 0:
-            self._empty(self._batches[0], at)
+            self._drop_counts(self._batches[0], at)
         else:
             self._batches.popleft()
 
 
-def _texts(series: list[Series], dimension: str) -> list[str | None]:
+def _get_dimension_values(series: list[Series], dimension: str) -> list[str | None]:
     values = [getattr(item, dimension) for item in series]
     return [None if value is None else str(value) for value in values]
 
 
-def _pieces(ranges: Iterable[Any], size: int) -> list[Range]:
+def _split_ranges(ranges: Iterable[Any], size: int) -> list[Range]:
     """Clip ranges to this sender's series numbers, and split them so that each fits in one frame."""
     pieces = []
     for first, last in ranges:

@@ -18,8 +18,8 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
-from collector.bulk.dictionary import DIMENSIONS, Dictionary, split
-from collector.bulk.tally import Tally
+from collector.bulk.counts import IntervalCounts
+from collector.bulk.dictionary import DIMENSIONS, SeriesDictionary, split_keys
 from fivenines_core.io.durable_files import make_folder, sync_folder
 from fivenines_core.wire.column_batch import PLACES
 from fivenines_core.wire.counts import OUTCOMES
@@ -39,7 +39,7 @@ _NAME = re.compile(r"(\d+)-v(\d+)-(\d+)\.parquet")
 
 
 @dataclass(frozen=True, slots=True)
-class Sealed:
+class SealedFile:
     """The file of one version of an interval; it includes all counts up to the feed cursor ``through``."""
 
     start: int
@@ -54,42 +54,42 @@ class SealedIntervals:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         make_folder(folder)
-        self.newest: dict[int, Sealed] = {}
+        self.newest: dict[int, SealedFile] = {}
         self._metadata: OrderedDict[Path, Any] = OrderedDict()
         for path in sorted(folder.glob("*.draft")):
             path.unlink()
         for path in folder.glob("*.parquet"):
             if match := _NAME.fullmatch(path.name):
-                self._add(Sealed(int(match[1]), int(match[2]), int(match[3]), path))
+                self._add(SealedFile(int(match[1]), int(match[2]), int(match[3]), path))
 
-    def _add(self, one: Sealed) -> None:
-        if one.start not in self.newest or self.newest[one.start].version < one.version:
-            self.newest[one.start] = one
+    def _add(self, sealed: SealedFile) -> None:
+        if sealed.start not in self.newest or self.newest[sealed.start].version < sealed.version:
+            self.newest[sealed.start] = sealed
 
     @property
     def through(self) -> dict[int, int]:
         """The feed cursor up to which each interval is sealed, by interval start."""
         return {start: sealed.through for start, sealed in list(self.newest.items())}
 
-    def write(self, start: int, late: Tally, through: int, dictionary: Dictionary) -> Sealed:
+    def write(self, start: int, late: IntervalCounts, through: int, dictionary: SeriesDictionary) -> SealedFile:
         """Write the interval's next version, the previous one plus ``late``; durable on return."""
         before = self.newest.get(start)
-        counts = Tally()
+        counts = IntervalCounts()
         counts.merge(late)
         if before is not None:
-            counts.merge(_tally_of(before.path))
+            counts.merge(_read_counts(before.path))
         version = before.version + 1 if before else 1
         path = self._folder / f"{start}-v{version}-{through}.parquet"
         draft = path.with_suffix(".draft")
         pq.write_table(
-            table_of(start, version, counts, dictionary), draft, compression="zstd", row_group_size=ROW_GROUP,
+            build_arrow_table(start, version, counts, dictionary), draft, compression="zstd", row_group_size=ROW_GROUP,
             use_dictionary=[*DIMENSIONS, "table"], write_statistics=["series"],
         )  # fmt: skip
         with draft.open("rb") as file:
             os.fsync(file.fileno())
         draft.replace(path)
         sync_folder(self._folder)
-        sealed = Sealed(start, version, through, path)
+        sealed = SealedFile(start, version, through, path)
         self._add(sealed)
         return sealed
 
@@ -97,12 +97,14 @@ class SealedIntervals:
         """Return the starts of the sealed intervals that begin in ``[first, end)``."""
         return sorted(start for start in list(self.newest) if first <= start < end)
 
-    def rows(self, start: int, ids: NDArray[np.uint32]) -> tuple[int, dict[str, NDArray[np.int64]], NDArray[np.uint32]]:
+    def read_rows(
+        self, start: int, ids: NDArray[np.uint32]
+    ) -> tuple[int, dict[str, NDArray[np.int64]], NDArray[np.uint32]]:
         """Return the version, the counts by column and the ids of those ``ids`` (ascending) counted in the interval."""
         sealed = self.newest[start]
-        with pq.ParquetFile(sealed.path, metadata=self._metadata_of(sealed.path)) as file:
-            groups = _groups_with(file.metadata, ids)
-            places = _places(file)
+        with pq.ParquetFile(sealed.path, metadata=self._get_metadata(sealed.path)) as file:
+            groups = _find_row_groups(file.metadata, ids)
+            places = _list_count_columns(file)
             columns = ["series", *(COLUMN_OF[place] for place in places)]
             table = file.read_row_groups(groups, columns=columns, use_threads=False)
         series = table["series"].to_numpy()
@@ -110,11 +112,11 @@ class SealedIntervals:
         counts = {place: table[COLUMN_OF[place]].to_numpy()[is_requested] for place in places}
         return sealed.version, counts, series[is_requested]
 
-    def outcomes(self, start: int) -> Tally:
+    def read_outcomes(self, start: int) -> IntervalCounts:
         """Read the outcome counts of every series in one interval, without latencies."""
-        return _tally_of(self.newest[start].path, OUTCOMES)
+        return _read_counts(self.newest[start].path, OUTCOMES)
 
-    def _metadata_of(self, path: Path) -> Any:
+    def _get_metadata(self, path: Path) -> Any:
         if path not in self._metadata:
             self._metadata[path] = pq.read_metadata(path)
             if len(self._metadata) > OPEN_FILES_MAX:
@@ -133,22 +135,26 @@ class SealedIntervals:
         return deleted
 
 
-def table_of(start: int, version: int, tally: Tally, dictionary: Dictionary) -> "pa.Table":
+def build_arrow_table(
+    start: int, version: int, interval_counts: IntervalCounts, dictionary: SeriesDictionary
+) -> "pa.Table":
     """Return an interval as an Arrow table: series id, start, version, the dimensions by name, and the counts."""
-    used = tally.used()
-    tables, shapes = split(dictionary.keys(0, len(dictionary))[used])
+    used = interval_counts.used_ids()
+    tables, shapes = split_keys(dictionary.keys(0, len(dictionary))[used])
     columns: dict[str, Any] = {
         "series": pa.array(used.astype(np.uint32)),
         "start": pa.array(np.full(len(used), start, np.int64)),
         "version": pa.array(np.full(len(used), version, np.int32)),
-        "table": _plain(tables, dictionary.tables.values),
+        "table": _to_string_column(tables, dictionary.tables.values),
     }
     for index, name in enumerate(DIMENSIONS):
-        columns[name] = _encoded(shapes, [shape[index] for shape in dictionary.shapes.values])
-    return pa.table(columns | {COLUMN_OF[place]: pa.array(counts) for place, counts in tally.at(used).items()})
+        columns[name] = _to_dictionary_column(shapes, [shape[index] for shape in dictionary.shapes.values])
+    return pa.table(
+        columns | {COLUMN_OF[place]: pa.array(counts) for place, counts in interval_counts.select(used).items()}
+    )
 
 
-def _plain(codes: NDArray[np.uint32], texts: list[str]) -> "pa.Array":
+def _to_string_column(codes: NDArray[np.uint32], texts: list[str]) -> "pa.Array":
     """Return a plain string column; dictionary-encoded, every row group would hold the names of all tables."""
     used = np.flatnonzero(np.bincount(codes, minlength=len(texts)))
     ranks = np.zeros(len(texts) + 1, np.int32)
@@ -156,7 +162,7 @@ def _plain(codes: NDArray[np.uint32], texts: list[str]) -> "pa.Array":
     return pa.array([texts[code] for code in used.tolist()], pa.string()).take(pa.array(ranks[codes]))
 
 
-def _encoded(codes: NDArray[np.uint32], texts: list[str | None]) -> "pa.DictionaryArray":
+def _to_dictionary_column(codes: NDArray[np.uint32], texts: list[str | None]) -> "pa.DictionaryArray":
     """Return a dictionary-encoded column of the ``texts`` that ``codes`` select."""
     used = np.flatnonzero(np.bincount(codes, minlength=len(texts)))
     distinct: dict[str, int] = {}
@@ -169,23 +175,23 @@ def _encoded(codes: NDArray[np.uint32], texts: list[str | None]) -> "pa.Dictiona
     return pa.DictionaryArray.from_arrays(pa.array(indices, mask=indices < 0), pa.array(list(distinct), pa.string()))
 
 
-def _tally_of(path: Path, wanted: tuple[str, ...] = PLACES) -> Tally:
+def _read_counts(path: Path, wanted: tuple[str, ...] = PLACES) -> IntervalCounts:
     with pq.ParquetFile(path) as file:
-        places = [place for place in _places(file) if place in wanted]
+        places = [place for place in _list_count_columns(file) if place in wanted]
         read = file.read(columns=["series", *(COLUMN_OF[place] for place in places)], use_threads=False)
     series = read["series"].to_numpy()
     size = int(series[-1]) + 1 if len(series) else 0
-    counts = Tally()
+    counts = IntervalCounts()
     for place in places:
         counts.add(place, series, read[COLUMN_OF[place]].to_numpy(), size)
     return counts
 
 
-def _places(file: Any) -> list[str]:
+def _list_count_columns(file: Any) -> list[str]:
     return [place for place in PLACES if COLUMN_OF[place] in file.schema_arrow.names]
 
 
-def _groups_with(metadata: Any, ids: NDArray[np.uint32]) -> list[int]:
+def _find_row_groups(metadata: Any, ids: NDArray[np.uint32]) -> list[int]:
     """Return the row groups whose range of series ids includes any of ``ids``."""
     groups = []
     for n in range(metadata.num_row_groups):

@@ -65,7 +65,7 @@ class CounterSender:
         pause = PAUSE_SECONDS
         while (body := self.outgoing.next()) is not None:
             status, response = await self._post(body)
-            self.outgoing.heard(status, response, at=self._clock())
+            self.outgoing.handle_response(status, response, at=self._clock())
             if status in (200, 409):
                 pause = PAUSE_SECONDS
                 continue

@@ -9,23 +9,23 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from collector.bulk.refusals import BulkRefusal, BulkRefusedError
+from collector.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.ingest import sequence
 from collector.ingest.sequence import Ranges
 
 UNKNOWN = np.uint32(0xFFFFFFFF)
 SENDERS_MAX = 100_000
-MAP_CELLS_MAX = 64 * 1024 * 1024
+MAP_ENTRIES_MAX = 64 * 1024 * 1024
 """The limit on series numbers remembered for all senders together (four bytes each).
 
 Above it, the map of the longest idle sender is dropped; that sender then gets ``unknown_series`` and registers its
 series again.
 """
-TOLD_RANGES_MAX = 100
+REPORTED_RANGES_MAX = 100
 
 
 @dataclass(slots=True)
-class Sender:
+class TrackedSender:
     """One process run (``boot``) of a sending host. ``ids[number]`` is the series id for each of its numbers."""
 
     host: str
@@ -37,7 +37,7 @@ class Sender:
     ids: NDArray[np.uint32] = field(default_factory=lambda: np.empty(0, np.uint32))
 
     def translate(self, numbers: NDArray[Any]) -> NDArray[np.uint32]:
-        """Return the series ids of ascending ``numbers``; raises :class:`BulkRefusedError` listing unknown ranges."""
+        """Return the series ids of ascending ``numbers``; raises :class:`BulkRejectedError` listing unknown ranges."""
         if not len(numbers):
             return np.empty(0, np.uint32)
         if int(numbers[-1]) < len(self.ids):
@@ -49,21 +49,21 @@ class Sender:
             is_known = numbers < len(self.ids)
             is_known[is_known] = self.ids[numbers[is_known]] != UNKNOWN
             unknown = numbers[~is_known]
-        raise BulkRefusedError(
-            BulkRefusal.UNKNOWN_SERIES,
+        raise BulkRejectedError(
+            BulkRejectionReason.UNKNOWN_SERIES,
             f"{len(unknown)} series numbers are not registered for this boot: register them, then send the batch again",
             unknown=len(unknown),
-            ranges=ranges_of(unknown, TOLD_RANGES_MAX),
+            ranges=to_ranges(unknown, REPORTED_RANGES_MAX),
         )
 
-    def known(self, numbers: NDArray[Any]) -> NDArray[np.uint32]:
+    def lookup(self, numbers: NDArray[Any]) -> NDArray[np.uint32]:
         """Return the series ids of ``numbers``, with ``UNKNOWN`` for those that are not registered."""
         ids = np.full(len(numbers), UNKNOWN, np.uint32)
         is_inside = numbers < len(self.ids)
         ids[is_inside] = self.ids[numbers[is_inside]]
         return ids
 
-    def learn(self, numbers: NDArray[Any], ids: NDArray[np.uint32]) -> None:
+    def register(self, numbers: NDArray[Any], ids: NDArray[np.uint32]) -> None:
         """Map ``numbers`` to the series ``ids``."""
         size = int(numbers[-1]) + 1 if len(numbers) else 0
         if size > len(self.ids):
@@ -73,70 +73,73 @@ class Sender:
         self.ids[numbers] = ids
 
 
-class Senders:
+class SenderRegistry:
     """All known senders, ordered from least to most recently active."""
 
     def __init__(self) -> None:
-        self.by_name: dict[tuple[str, str], Sender] = {}
-        self.cells = 0
+        self.by_name: dict[tuple[str, str], TrackedSender] = {}
+        self.map_entries = 0
 
-    def of(self, host: str, boot: str) -> Sender | None:
+    def get(self, host: str, boot: str) -> TrackedSender | None:
         """Return the sender, or None if it is unknown."""
         return self.by_name.get((host, boot))
 
-    def heard(self, host: str, boot: str, zone: str, at: float) -> Sender:
-        """Mark a sender as active, adding it if new, and return it; raises :class:`BulkRefusedError` if too many."""
+    def touch(self, host: str, boot: str, zone: str, at: float) -> TrackedSender:
+        """Mark a sender as active, adding it if new, and return it; raises :class:`BulkRejectedError` if too many."""
         sender = self.by_name.pop((host, boot), None)
         if sender is None:
             if len(self.by_name) >= SENDERS_MAX:
-                raise BulkRefusedError(BulkRefusal.TOO_MANY_SENDERS, f"{SENDERS_MAX} senders are remembered already")
-            sender = Sender(host, boot)
+                raise BulkRejectedError(
+                    BulkRejectionReason.TOO_MANY_SENDERS, f"{SENDERS_MAX} senders are remembered already"
+                )
+            sender = TrackedSender(host, boot)
         self.by_name[host, boot] = sender
         sender.zone, sender.last_at = zone, max(sender.last_at, at)
         return sender
 
-    def learn(self, sender: Sender, numbers: NDArray[Any], ids: NDArray[np.uint32]) -> None:
+    def register(self, sender: TrackedSender, numbers: NDArray[Any], ids: NDArray[np.uint32]) -> None:
         """Map the sender's ``numbers`` to ``ids``, evicting other senders' maps if the limit is exceeded."""
         before = len(sender.ids)
-        sender.learn(numbers, ids)
-        self.cells += len(sender.ids) - before
+        sender.register(numbers, ids)
+        self.map_entries += len(sender.ids) - before
         for other in self.by_name.values():
-            if self.cells <= MAP_CELLS_MAX:
+            if self.map_entries <= MAP_ENTRIES_MAX:
                 break
             if other is not sender:
-                self.cells -= len(other.ids)
+                self.map_entries -= len(other.ids)
                 other.ids = np.empty(0, np.uint32)
 
-    def restore(self, sender: Sender) -> None:
+    def restore(self, sender: TrackedSender) -> None:
         """Add a sender from a checkpoint."""
         self.by_name[sender.host, sender.boot] = sender
-        self.cells += len(sender.ids)
+        self.map_entries += len(sender.ids)
 
     def forget(self, before: float) -> int:
         """Forget the senders idle since ``before``, whose resent batches would be too old anyway; return how many."""
         old = [name for name, sender in self.by_name.items() if sender.last_at < before]
         for name in old:
-            self.cells -= len(self.by_name.pop(name).ids)
+            self.map_entries -= len(self.by_name.pop(name).ids)
         return len(old)
 
 
-def note(sender: Sender, number: int) -> None:
-    """Record a batch's sequence number as received; raises :class:`BulkRefusedError` if there are too many gaps."""
+def record_sequence(sender: TrackedSender, number: int) -> None:
+    """Record a batch's sequence number as received; raises :class:`BulkRejectedError` if there are too many gaps."""
     after = sequence.add(sender.seen, number)
     if len(after) > sequence.RANGES_MAX:
-        raise BulkRefusedError(
-            BulkRefusal.TOO_MANY_HOLES, f"sequence: more than {sequence.RANGES_MAX} holes in boot {sender.boot!r}"
+        raise BulkRejectedError(
+            BulkRejectionReason.TOO_MANY_HOLES,
+            f"sequence: more than {sequence.RANGES_MAX} holes in boot {sender.boot!r}",
         )
     sender.seen = after
 
 
-def missing(seen: Ranges) -> int:
+def count_missing(seen: Ranges) -> int:
     """Return how many batches below the newest have not arrived yet."""
     return seen[-1][1] - sum(last - first + 1 for first, last in seen) if seen else 0
 
 
-def ranges_of(numbers: NDArray[Any], most: int) -> list[list[int]]:
+def to_ranges(numbers: NDArray[Any], limit: int) -> list[list[int]]:
     """Convert ascending numbers to inclusive ranges, and return only the first ``limit``: there may be millions."""
     breaks = np.flatnonzero(np.diff(numbers.astype(np.int64)) != 1)
-    firsts, lasts = numbers[np.r_[0, breaks + 1][:most]], numbers[np.r_[breaks, len(numbers) - 1][:most]]
+    firsts, lasts = numbers[np.r_[0, breaks + 1][:limit]], numbers[np.r_[breaks, len(numbers) - 1][:limit]]
     return [[int(first), int(last)] for first, last in zip(firsts, lasts, strict=True)]

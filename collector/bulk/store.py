@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from collector.bulk import checkpoint
-from collector.bulk.admission import Admission, Decision, Limits, Registered, Taken, read
+from collector.bulk.admission import AcceptedFrame, Admission, AdmissionLimits, Decision, RegisteredFrame, read
 from collector.bulk.checkpoint import Snapshot
-from collector.bulk.log import Log
-from collector.bulk.refusals import BulkRefusedError
-from collector.bulk.sealed import Sealed, SealedIntervals
-from collector.bulk.tally import Tally
+from collector.bulk.counts import IntervalCounts
+from collector.bulk.log import CounterLog
+from collector.bulk.rejections import BulkRejectedError
+from collector.bulk.sealed import SealedFile, SealedIntervals
 from collector.ledger.file import LedgerError
 from fivenines_core.io.durable_files import replace_durably
 from fivenines_core.wire.column_batch import decode
@@ -25,7 +25,7 @@ logger = logging.getLogger("collector")
 
 
 @dataclass(frozen=True, slots=True)
-class Kept:
+class PendingCheckpoint:
     """A snapshot to be written as a checkpoint; ``segment`` is the first log segment that it does not cover."""
 
     segment: int
@@ -35,11 +35,11 @@ class Kept:
 class CounterStore:
     """The bulk counters in memory and on disk. Acknowledged counts survive kill -9."""
 
-    def __init__(self, folder: Path, limits: Limits) -> None:
+    def __init__(self, folder: Path, limits: AdmissionLimits) -> None:
         self._folder = folder
         self._limits = limits
         self.sealed = SealedIntervals(folder / "sealed")
-        self.sealing: dict[int, Tally] = {}
+        self.sealing: dict[int, IntervalCounts] = {}
         self.first_segment = 1
         self._load()
 
@@ -49,8 +49,8 @@ class CounterStore:
 
     def _load(self) -> None:
         """Load the checkpoint and replay the log; raises :class:`LedgerError` if either is damaged."""
-        self.log = Log(self._folder)
-        self.admission = self._restored()
+        self.log = CounterLog(self._folder)
+        self.admission = self._restore_checkpoint()
         records = 0
         for frame in self.log.replay(self.first_segment):
             self.admission.replay(decode(frame), frame)
@@ -58,7 +58,7 @@ class CounterStore:
         if records:
             logger.info("counters: %d records of the log read again, cursor %d", records, self.admission.cursor)
 
-    def _restored(self) -> Admission:
+    def _restore_checkpoint(self) -> Admission:
         paths = sorted(self._folder.glob("state-*.bin"))
         if not paths:
             admission = Admission(self._limits)
@@ -77,71 +77,73 @@ class CounterStore:
 
     # --- the writer's thread ----------------------------------------------------------------------------------------------------
 
-    def apply(self, bodies: Sequence[bytes], *, at: float) -> list[Decision | BulkRefusedError]:
+    def apply(self, bodies: Sequence[bytes], *, at: float) -> list[Decision | BulkRejectedError]:
         """Ingest all ``bodies`` with one fsync, durable on return. If it raises, call :meth:`recover`."""
-        decisions: list[Decision | BulkRefusedError] = []
+        decisions: list[Decision | BulkRejectedError] = []
         for body in bodies:
             try:
-                decisions.append(self.admission.take(read(body), body, at=at))
-            except BulkRefusedError as rejection:
+                decisions.append(self.admission.admit(read(body), body, at=at))
+            except BulkRejectedError as rejection:
                 decisions.append(rejection)
-        records = [a.record for a in decisions if isinstance(a, Taken | Registered) and a.record is not None]
+        records = [
+            a.record for a in decisions if isinstance(a, AcceptedFrame | RegisteredFrame) and a.record is not None
+        ]
         if records:
             self.log.append(records)
         for decision in decisions:
-            if isinstance(decision, Taken):
+            if isinstance(decision, AcceptedFrame):
                 self.admission.count(decision.told, decision.increments)
         return decisions
 
     def recover(self) -> None:
         """Truncate what was not durable after an error, and reload the state; raises ``OSError`` if that fails too."""
-        self.log.mend()
+        self.log.repair()
         self.log.close()
         self.sealing.clear()
         self._load()
 
-    def take_out(self, start: int) -> tuple[Tally, int]:
+    def begin_sealing(self, start: int) -> tuple[IntervalCounts, int]:
         """Detach an open interval for sealing; return its counts and the cursor up to which they are complete."""
-        counts = self.sealing[start] = self.admission.tallies.pop(start)
+        counts = self.sealing[start] = self.admission.open_intervals.pop(start)
         return counts, self.admission.cursor
 
-    def put_back(self, start: int, tally: Tally) -> None:
+    def abort_sealing(self, start: int, counts: IntervalCounts) -> None:
         """Reopen the counts after sealing failed, unless :meth:`recover` has already reloaded them from the log."""
-        if self.sealing.pop(start, None) is tally:
-            self.admission.tallies.setdefault(start, Tally()).merge(tally)
+        if self.sealing.pop(start, None) is counts:
+            self.admission.open_intervals.setdefault(start, IntervalCounts()).merge(counts)
 
-    def has_sealed(self, one: Sealed) -> None:
+    def finish_sealing(self, sealed: SealedFile) -> None:
         """Record that the interval's counts are now in its sealed file."""
-        if self.sealing.pop(one.start, None) is None:
+        if self.sealing.pop(sealed.start, None) is None:
             # The state was reloaded meanwhile, so it holds counts from the log that the file has too. Reload it again,
             # now that the file exists.
             self.log.close()
             self._load()
-        self.admission.through[one.start] = one.through
+        self.admission.through[sealed.start] = sealed.through
 
-    def keep(self, *, forget_before: float) -> Kept:
+    def begin_checkpoint(self, *, forget_before: float) -> PendingCheckpoint:
         """Forget idle senders, start a new log segment and return a snapshot of the state to write."""
         self.admission.senders.forget(forget_before)
-        return Kept(self.log.roll(), checkpoint.snapshot(self.admission))
+        return PendingCheckpoint(self.log.roll(), checkpoint.take_snapshot(self.admission))
 
-    def has_kept(self, kept: Kept, *, feed_bytes: int) -> None:
+    def finish_checkpoint(self, pending: PendingCheckpoint, *, feed_bytes: int) -> None:
         """Record that the checkpoint is on disk, and delete older segments while the log exceeds ``feed_bytes``."""
-        self.first_segment = kept.segment
-        self.log.drop(before=kept.segment, keep_bytes=feed_bytes)
+        self.first_segment = pending.segment
+        self.log.drop(before=pending.segment, keep_bytes=feed_bytes)
 
     # --- the housekeeping thread --------------------------------------------------------------------------------------
 
-    def seal(self, start: int, tally: Tally, through: int) -> Sealed:
+    def seal(self, start: int, tally: IntervalCounts, through: int) -> SealedFile:
         """Write the interval's next version; raises ``OSError``."""
         return self.sealed.write(start, tally, through, self.admission.dictionary)
 
-    def write(self, kept: Kept) -> None:
+    def write_checkpoint(self, pending: PendingCheckpoint) -> None:
         """Write a checkpoint, and delete the one before it; raises ``OSError``."""
-        names = self._folder / kept.snapshot.names
+        names = self._folder / pending.snapshot.names
         if not names.exists():
-            replace_durably(names, checkpoint.names_file(kept.snapshot))
-        state = self._folder / f"state-{kept.segment:010d}.bin"
-        replace_durably(state, checkpoint.state_file(kept.snapshot, kept.segment))
+            replace_durably(names, checkpoint.encode_names_file(pending.snapshot))
+        state = self._folder / f"state-{pending.segment:010d}.bin"
+        replace_durably(state, checkpoint.encode_state_file(pending.snapshot, pending.segment))
         for pattern, current in (("state-*.bin", state), ("names-*.bin", names)):
             for path in self._folder.glob(pattern):
                 if path != current:

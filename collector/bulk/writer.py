@@ -9,12 +9,12 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
-from collector.bulk.admission import OPEN_INTERVALS_MAX, Decision, Limits
-from collector.bulk.refusals import BulkRefusal, BulkRefusedError
+from collector.bulk.admission import OPEN_INTERVALS_MAX, AdmissionLimits, Decision
+from collector.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.bulk.store import CounterStore
-from collector.ledger.age import Age
 from collector.ledger.file import LedgerError
-from collector.ledger.write_thread import WriteFigures, WriteThread
+from collector.ledger.retention_clock import RetentionClock
+from collector.ledger.write_thread import WriterStatus, WriteThread
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 logger = logging.getLogger("collector")
@@ -44,14 +44,14 @@ class CounterSettings:
 
 
 @dataclass(slots=True)
-class CounterFigures(WriteFigures):
+class CounterWriterStatus(WriterStatus):
     """The status of the counters' writer; ``on_sealed`` is called on the loop with each newly sealed version number."""
 
     on_sealed: Callable[[int], None] = field(default=lambda _version: None)
 
 
 @dataclass(slots=True)
-class _Job:
+class _CounterJob:
     future: asyncio.Future[Any]
     body: bytes | None = None
     work: Callable[[CounterStore], Any] | None = None
@@ -69,16 +69,16 @@ class CounterWriter:
         self, store: CounterStore, settings: CounterSettings, *, clock: Callable[[], float] = time.time
     ) -> None:
         self.store = store
-        self.figures = CounterFigures(newest=store.admission.cursor)
+        self.status = CounterWriterStatus(newest=store.admission.cursor)
         self._settings = settings
         self._clock = clock
         self._waiting_bytes = 0
         self._broken = False
-        self._age = Age(store.admission.received_at)
+        self._retention_clock = RetentionClock(store.admission.received_at)
         self._resealed_at = 0.0
         self._forgot_at = 0.0
-        self._thread = WriteThread[_Job](
-            "counters", self.figures, self._carry_out, group_max=GROUP_MAX, bytes_max=GROUP_BYTES_MAX
+        self._thread = WriteThread[_CounterJob](
+            "counters", self.status, self._run_jobs, group_max=GROUP_MAX, bytes_max=GROUP_BYTES_MAX
         )
 
     @classmethod
@@ -86,26 +86,26 @@ class CounterWriter:
         cls, folder: Path, settings: CounterSettings, *, clock: Callable[[], float] = time.time
     ) -> "CounterWriter":
         """Open a writer on ``folder``; raises :class:`LedgerError` if its contents are damaged."""
-        limits = Limits(series_max=settings.series_max, late_seconds=settings.late_seconds)
+        limits = AdmissionLimits(series_max=settings.series_max, late_seconds=settings.late_seconds)
         return cls(await asyncio.to_thread(CounterStore, folder, limits), settings, clock=clock)
 
     async def submit(self, body: bytes) -> Decision:
-        """Ingest one frame, durable on return; raises :class:`BulkRefusedError`."""
+        """Ingest one frame, durable on return; raises :class:`BulkRejectedError`."""
         if self._waiting_bytes + len(body) > WAITING_BYTES_MAX:
-            raise BulkRefusedError(BulkRefusal.BUSY, "too much is waiting to be written: send it again")
+            raise BulkRejectedError(BulkRejectionReason.BUSY, "too much is waiting to be written: send it again")
         self._waiting_bytes += len(body)
         try:
-            return cast("Decision", await self._thread.put(_Job(self._thread.loop.create_future(), body=body)))
+            return cast("Decision", await self._thread.put(_CounterJob(self._thread.loop.create_future(), body=body)))
         finally:
             self._waiting_bytes -= len(body)
 
     async def work(self, work: Callable[[CounterStore], T]) -> T:
         """Run ``work`` between two groups, on the writer's thread."""
-        return cast("T", await self._thread.put(_Job(self._thread.loop.create_future(), work=work)))
+        return cast("T", await self._thread.put(_CounterJob(self._thread.loop.create_future(), work=work)))
 
-    async def grown(self, after: int) -> None:
+    async def wait_for_entry(self, after: int) -> None:
         """Return as soon as the feed has an entry after the cursor ``after``."""
-        await self._thread.grown(after)
+        await self._thread.wait_for_entry(after)
 
     async def close(self) -> None:
         """Finish the pending writes, then stop the thread and close the files."""
@@ -114,25 +114,25 @@ class CounterWriter:
 
     # --- on the writer's thread -----------------------------------------------------------------------------------------------------
 
-    def _carry_out(self, jobs: list[_Job]) -> None:
+    def _run_jobs(self, jobs: list[_CounterJob]) -> None:
         bodies = [job for job in jobs if job.body is not None]
         if bodies:
-            self._take(bodies)
+            self._ingest(bodies)
         for job in jobs:
             if job.work is not None:
-                self._tell([job], [self._attempt(partial(job.work, self.store))])
+                self._report_results([job], [self._attempt(partial(job.work, self.store))])
 
-    def _take(self, jobs: list[_Job]) -> None:
+    def _ingest(self, jobs: list[_CounterJob]) -> None:
         begin = time.perf_counter()
         bodies = [cast("bytes", job.body) for job in jobs]
         results = self._attempt(lambda: self.store.apply(bodies, at=self._clock()))
-        if isinstance(results, BulkRefusedError) or (isinstance(results, Exception) and len(jobs) == 1):
-            self._tell(jobs, [results] * len(jobs))
+        if isinstance(results, BulkRejectedError) or (isinstance(results, Exception) and len(jobs) == 1):
+            self._report_results(jobs, [results] * len(jobs))
         elif isinstance(results, Exception):
             for job in jobs:  # one of them is faulty: retry each alone, so that only that one fails
-                self._take([job])
+                self._ingest([job])
         else:
-            self._tell(jobs, results, seconds=time.perf_counter() - begin)
+            self._report_results(jobs, results, seconds=time.perf_counter() - begin)
 
     def _attempt(self, work: Callable[[], Any]) -> Any:
         """Run ``work`` and return its result or exception.
@@ -146,34 +146,40 @@ class CounterWriter:
             return work()
         except (OSError, LedgerError) as error:
             self._broken = True
-            return BulkRefusedError(BulkRefusal.STORAGE_UNAVAILABLE, f"nothing was kept, send it again: {error}")
+            return BulkRejectedError(
+                BulkRejectionReason.STORAGE_UNAVAILABLE, f"nothing was kept, send it again: {error}"
+            )
         except Exception as error:
             self._broken = True
             logger.exception("counters: a body could not be taken")
             return error
 
-    def _tell(self, jobs: list[_Job], results: list[Any], *, seconds: float | None = None) -> None:
+    def _report_results(self, jobs: list[_CounterJob], results: list[Any], *, seconds: float | None = None) -> None:
         self._thread.loop.call_soon_threadsafe(self._resolve, jobs, results, seconds, self.store.admission.cursor)
 
     # --- on the loop ----------------------------------------------------------------------------------------------------------------
 
-    def _resolve(self, jobs: list[_Job], results: list[Any], seconds: float | None, newest: int) -> None:
+    def _resolve(self, jobs: list[_CounterJob], results: list[Any], seconds: float | None, newest: int) -> None:
         self._thread.resolve(jobs, results, lambda _error: True)
-        failed = [r for r in results if isinstance(r, BulkRefusedError) and r.reason is BulkRefusal.STORAGE_UNAVAILABLE]
+        failed = [
+            r
+            for r in results
+            if isinstance(r, BulkRejectedError) and r.reason is BulkRejectionReason.STORAGE_UNAVAILABLE
+        ]
         if failed or seconds is not None:
-            self._thread.note(failed[0].detail if failed else "")
+            self._thread.record_health(failed[0].detail if failed else "")
         if seconds is not None:
-            self.figures.on_commit(seconds, len(jobs))
+            self.status.on_commit(seconds, len(jobs))
         self._thread.wake(newest)
 
     # --- housekeeping: sealing and checkpoints ------------------------------------------------------------------------
 
-    async def keep(self) -> None:
+    async def run_housekeeping(self) -> None:
         """Run a housekeeping round every two seconds until cancelled; a failed step is retried in the next round."""
         while True:
             try:
-                await self.round(self._clock())
-            except BulkRefusedError as error:
+                await self.run_round(self._clock())
+            except BulkRejectedError as error:
                 logger.warning("counters: %s", error.detail)
             except OSError as error:
                 logger.error("counters: nothing was sealed: %s", error)  # noqa: TRY400 (a full disk needs no traceback)
@@ -181,9 +187,9 @@ class CounterWriter:
                 logger.exception("counters: housekeeping failed; counters are taken all the same")
             await asyncio.sleep(ROUND_SECONDS)
 
-    async def round(self, at: float) -> None:
+    async def run_round(self, at: float) -> None:
         """Seal the intervals due at ``at`` (UTC), checkpoint if any were or the log is long, and delete old files."""
-        due, retention_time = self._due(at), self._age.now(at, time.monotonic())
+        due, retention_time = self._find_due(at), self._retention_clock.now(at, time.monotonic())
         for start in due:
             await self._seal(start)
         if due or self.store.log.size_since(self.store.first_segment) > CHECKPOINT_BYTES:
@@ -194,9 +200,9 @@ class CounterWriter:
                 self.store.sealed.forget, retention_time - self._settings.interval_retention_seconds
             )
 
-    def _due(self, at: float) -> list[int]:
+    def _find_due(self, at: float) -> list[int]:
         """Return the finished intervals to seal: new ones at once, reopened ones each minute or near the limit."""
-        open_starts = list(self.store.admission.tallies)
+        open_starts = list(self.store.admission.open_intervals)
         finished = sorted(s for s in open_starts if s + INTERVAL_SECONDS + self._settings.seal_after_seconds <= at)
         reseal = at - self._resealed_at >= RESEAL_SECONDS or len(open_starts) >= OPEN_INTERVALS_MAX - 2
         if reseal:
@@ -204,17 +210,19 @@ class CounterWriter:
         return [start for start in finished if reseal or start not in self.store.sealed.newest]
 
     async def _seal(self, start: int) -> None:
-        counts, through = await self.work(lambda store: store.take_out(start))
+        counts, through = await self.work(lambda store: store.begin_sealing(start))
         try:
             sealed = await asyncio.to_thread(self.store.seal, start, counts, through)
         except BaseException:
-            await asyncio.shield(self.work(lambda store: store.put_back(start, counts)))
+            await asyncio.shield(self.work(lambda store: store.abort_sealing(start, counts)))
             raise
-        await self.work(lambda store: store.has_sealed(sealed))
+        await self.work(lambda store: store.finish_sealing(sealed))
         logger.info("counters: interval %d sealed as version %d", start, sealed.version)
-        self.figures.on_sealed(sealed.version)
+        self.status.on_sealed(sealed.version)
 
     async def _checkpoint(self, at: float) -> None:
-        pending = await self.work(lambda store: store.keep(forget_before=at - 2 * self._settings.late_seconds))
-        await asyncio.to_thread(self.store.write, pending)
-        await self.work(lambda store: store.has_kept(pending, feed_bytes=self._settings.feed_bytes))
+        pending = await self.work(
+            lambda store: store.begin_checkpoint(forget_before=at - 2 * self._settings.late_seconds)
+        )
+        await asyncio.to_thread(self.store.write_checkpoint, pending)
+        await self.work(lambda store: store.finish_checkpoint(pending, feed_bytes=self._settings.feed_bytes))

@@ -112,14 +112,14 @@ class CollectorConfig(BaseModel):
     @property
     def scraped(self) -> tuple[ScrapeTarget, ...]:
         """The bundled store's servers that this collector scrapes."""
-        return tuple(filter(self.reads, self.scrape))
+        return tuple(filter(self.should_scrape, self.scrape))
 
-    def reads(self, target: ScrapeTarget) -> bool:
+    def should_scrape(self, target: ScrapeTarget) -> bool:
         """Return whether this collector, rather than another one, scrapes ``target``."""
-        return self.scrape_share is None or self.scrape_share.has(target.name)
+        return self.scrape_share is None or self.scrape_share.includes(target.name)
 
     @model_validator(mode="after")
-    def _servers_have_names_of_their_own(self) -> Self:
+    def _check_unique_target_names(self) -> Self:
         names = [
             target.name
             for target in (
@@ -134,7 +134,7 @@ class CollectorConfig(BaseModel):
         return self
 
     @model_validator(mode="after")
-    def _doors_are_whole(self) -> Self:
+    def _check_access_and_receivers(self) -> Self:
         if (self.tls_certificate_file is None) != (self.tls_key_file is None):
             raise ValueError("tls_certificate_file and tls_key_file belong together")
         if self.client_ca_file is not None and self.tls_certificate_file is None:

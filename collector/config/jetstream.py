@@ -21,7 +21,7 @@ class JetStreamIntakeConfig(NatsAccess):
     )
 
     @model_validator(mode="after")
-    def _mine_are_shards(self) -> Self:
+    def _check_shards(self) -> Self:
         if not self.mine or len(set(self.mine)) != len(self.mine) or not set(self.mine) <= set(range(self.shards)):
             raise ValueError(f"mine: shards are numbered 0 to {self.shards - 1}, name at least one, each once")
         return self

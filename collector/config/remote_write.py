@@ -60,7 +60,7 @@ class RemoteWriteConfig(BaseModel):
 
     @field_validator("url")
     @classmethod
-    def _is_http(cls, url: str) -> str:
+    def _check_url(cls, url: str) -> str:
         parsed = _URL.validate_python(url)
         if parsed.username or parsed.password:
             raise ValueError("no password in the URL: use username and password_file")
@@ -68,7 +68,7 @@ class RemoteWriteConfig(BaseModel):
 
     @field_validator("labels")
     @classmethod
-    def _are_labels(cls, labels: dict[str, str]) -> dict[str, str]:
+    def _check_labels(cls, labels: dict[str, str]) -> dict[str, str]:
         for name in labels:
             if not (name.isascii() and name.isidentifier()) or name.startswith("__"):
                 raise ValueError(f"{name!r} is not the name of a label")
@@ -76,7 +76,7 @@ class RemoteWriteConfig(BaseModel):
 
     @field_validator("headers")
     @classmethod
-    def _are_headers(cls, headers: dict[str, str]) -> dict[str, str]:
+    def _check_headers(cls, headers: dict[str, str]) -> dict[str, str]:
         for name, value in headers.items():
             if not re.fullmatch(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+", name) or not (value.isascii() and value.isprintable()):
                 raise ValueError(f"{name!r} is not the name of a header, or its value is no printable ASCII text")
@@ -87,7 +87,7 @@ class RemoteWriteConfig(BaseModel):
         return headers
 
     @model_validator(mode="after")
-    def _one_way_in(self) -> Self:
+    def _check_credentials(self) -> Self:
         if (self.username is None) != (self.password_file is None):
             raise ValueError("username and password_file belong together")
         if self.username is not None and self.bearer_token_file is not None:

@@ -5,41 +5,41 @@ from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 
-from collector.config.selector import matchers, selector
+from collector.config.selector import parse_matchers, parse_selector
 
 
-def _selector(text: str) -> str:
-    selector(text)
+def _validate_selector(text: str) -> str:
+    parse_selector(text)
     return text
 
 
-def _matchers(text: str) -> str:
-    if not matchers(text):
+def _validate_matchers(text: str) -> str:
+    if not parse_matchers(text):
         raise ValueError('say which requests are meant, such as code=~"5.."')
     return text
 
 
-def _histogram(text: str) -> str:
-    name, label_matchers = selector(text)
+def _validate_histogram_name(text: str) -> str:
+    name, label_matchers = parse_selector(text)
     if label_matchers:
         raise ValueError("write the histogram's name alone, such as shop_request_seconds")
     return name.removesuffix("_bucket")
 
 
-def _metric(text: str) -> str:
-    name, label_matchers = selector(text)
+def _validate_metric_name(text: str) -> str:
+    name, label_matchers = parse_selector(text)
     if label_matchers:
         raise ValueError("write the metric's name alone, such as shop_build_info")
     return name
 
 
-def _label(text: str) -> str:
+def _validate_label_name(text: str) -> str:
     if not (text.isascii() and text.isidentifier()):
         raise ValueError(f"{text!r} is not the name of a label, such as route")
     return text
 
 
-Matching = Annotated[str, AfterValidator(_matchers)]
+Matching = Annotated[str, AfterValidator(_validate_matchers)]
 
 
 class ScrapeTarget(BaseModel):
@@ -62,12 +62,12 @@ class ScrapeShare(BaseModel):
     mine: int = Field(ge=0, description="this collector's number, from 0")
 
     @model_validator(mode="after")
-    def _is_one_of_them(self) -> Self:
+    def _check_index(self) -> Self:
         if self.mine >= self.of:
             raise ValueError(f"mine is {self.mine}, but the {self.of} collectors are numbered 0 to {self.of - 1}")
         return self
 
-    def has(self, name: str) -> bool:
+    def includes(self, name: str) -> bool:
         """Return whether this collector scrapes the named server, by the name's CRC32: the same on every machine."""
         return zlib.crc32(name.encode()) % self.of == self.mine
 
@@ -77,24 +77,24 @@ class CountedRequests(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    total: Annotated[str, AfterValidator(_selector)] = Field(
+    total: Annotated[str, AfterValidator(_validate_selector)] = Field(
         description='the counter of all requests, such as shop_requests_total or shop_requests_total{method!="OPTIONS"}'
     )
     bad: Matching = Field(description='the labels of requests that the service failed, such as code=~"5.."')
     excluded: Matching | None = Field(
         None, description='the labels of requests that are neither good nor bad, such as code=~"4.."'
     )
-    part: Annotated[str, AfterValidator(_label)] | None = Field(
+    part: Annotated[str, AfterValidator(_validate_label_name)] | None = Field(
         None,
         description="the label that names a part of the service, such as route; none: it is counted as a whole",
     )
-    duration: Annotated[str, AfterValidator(_histogram)] | None = Field(
+    duration: Annotated[str, AfterValidator(_validate_histogram_name)] | None = Field(
         None, description="the histogram of the requests' durations, such as shop_request_seconds"
     )
-    build_info: Annotated[str, AfterValidator(_metric)] | None = Field(
+    build_info: Annotated[str, AfterValidator(_validate_metric_name)] | None = Field(
         None, description="the metric whose label names the server's version, such as shop_build_info"
     )
-    version_label: Annotated[str, AfterValidator(_label)] | None = Field(
+    version_label: Annotated[str, AfterValidator(_validate_label_name)] | None = Field(
         None, description="the label that names the version: of build_info (none: version), or else of the counter"
     )
 

@@ -25,7 +25,7 @@ class Matcher(NamedTuple):
     sign: str
     value: str
 
-    def holds(self, labels: Mapping[str, str]) -> bool:
+    def matches(self, labels: Mapping[str, str]) -> bool:
         """Return whether ``labels`` satisfy the condition."""
         actual = labels.get(self.label, "")
         same = actual == self.value if "~" not in self.sign else re.fullmatch(self.value, actual) is not None
@@ -36,7 +36,7 @@ Matchers = tuple[Matcher, ...]
 
 
 @lru_cache(maxsize=1024)
-def matchers(text: str) -> Matchers:
+def parse_matchers(text: str) -> Matchers:
     """Parse ``code=~"5..", method!="OPTIONS"``, with or without braces; raises ``ValueError`` with a hint."""
     inside = text.strip()
     if inside.startswith("{") and inside.endswith("}"):
@@ -50,41 +50,41 @@ def matchers(text: str) -> Matchers:
                 'such as code=~"5.."'
             )
         label, sign, quoted = match.groups()
-        parsed.append(Matcher(label, sign, _pattern(_plain(quoted)) if "~" in sign else _plain(quoted)))
+        parsed.append(Matcher(label, sign, _validate_pattern(_unquote(quoted)) if "~" in sign else _unquote(quoted)))
         position = match.end()
     return tuple(parsed)
 
 
 @lru_cache(maxsize=1024)
-def selector(text: str) -> tuple[str, Matchers]:
+def parse_selector(text: str) -> tuple[str, Matchers]:
     """Parse a selector into its metric name and label matchers; raises ``ValueError`` with a hint."""
     match = _SELECTOR.fullmatch(text)
     if match is None:
         raise ValueError(
             f'{text!r} does not name a counter; write shop_requests_total, or shop_requests_total{{method!="OPTIONS"}}'
         )
-    return match[1], matchers(match[2] or "")
+    return match[1], parse_matchers(match[2] or "")
 
 
-def written(found: Matchers) -> str:
+def format_matchers(label_matchers: Matchers) -> str:
     """Format matchers in PromQL syntax, without braces."""
     return ",".join(
-        f"{matcher.label}{matcher.sign}{json.dumps(matcher.value, ensure_ascii=False)}" for matcher in found
+        f"{matcher.label}{matcher.sign}{json.dumps(matcher.value, ensure_ascii=False)}" for matcher in label_matchers
     )
 
 
-def hold(found: Matchers, labels: Mapping[str, str]) -> bool:
+def match_all(label_matchers: Matchers, labels: Mapping[str, str]) -> bool:
     """Return whether ``labels`` satisfy all the matchers."""
-    return all(matcher.holds(labels) for matcher in found)
+    return all(matcher.matches(labels) for matcher in label_matchers)
 
 
-def _plain(quoted: str) -> str:
+def _unquote(quoted: str) -> str:
     """Remove quotes and escapes; a backslash that escapes nothing is kept, because users write patterns that way."""
     inside = quoted[1:-1]
     return inside if quoted[0] == "`" else _ESCAPE.sub(lambda match: _ESCAPED.get(match[1], match[1]), inside)
 
 
-def _pattern(text: str) -> str:
+def _validate_pattern(text: str) -> str:
     if "[[:" in text:  # Python would misread a POSIX character class
         raise ValueError(f"{text!r}: write \\d, \\w or [a-z] in place of [[:…:]]")
     try:

@@ -12,23 +12,23 @@ import logging
 import time
 from typing import Any
 
-from collector.customers.recorder import Key, Recorder
+from collector.customers.recorder import CountKey, Recorder
 from collector.customers.vocabulary import operation_of, outcome_of, table_of
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome, Phase
 
 logger = logging.getLogger("fivenines.customer")
 
-_OURS = "fivenines_call"
+_CONTEXT_KEY = "fivenines_call"
 
 
-class _Call:
+class _CallState:
     """One SDK call in progress. ``status``, ``code`` and ``exception`` describe its latest finished attempt."""
 
     __slots__ = ("at", "attempt_at", "attempt_began", "began", "code", "exception", "operation", "status", "table")
 
     def __init__(self, api: str, params: dict[str, Any]) -> None:
-        self.table = table_in(params)
-        self.operation = operation_of(api, strong=strong_in(params))
+        self.table = request_table(params)
+        self.operation = operation_of(api, strong=is_consistent_read(params))
         self.at = self.attempt_at = time.time()
         self.began = self.attempt_began = time.monotonic()
         self.status: int | None = None
@@ -36,7 +36,7 @@ class _Call:
         self.exception: str | None = None
 
 
-class Hook:
+class BotocoreHook:
     """Botocore event handlers that count into a :class:`Recorder`. Their errors never reach the program."""
 
     def __init__(self, recorder: Recorder, endpoint: str | None = None) -> None:
@@ -46,24 +46,24 @@ class Hook:
     def register(self, events: Any) -> None:
         """Subscribe to the DynamoDB events of a client or session."""
         handlers = {
-            "before-parameter-build.dynamodb": self._begin,
-            "request-created.dynamodb": self._attempt_begins,
-            "response-received.dynamodb": self._attempt_ends,
-            "after-call.dynamodb": self._end,
-            "after-call-error.dynamodb": self._end,
+            "before-parameter-build.dynamodb": self._on_call_start,
+            "request-created.dynamodb": self._on_attempt_start,
+            "response-received.dynamodb": self._on_attempt_end,
+            "after-call.dynamodb": self._on_call_end,
+            "after-call-error.dynamodb": self._on_call_end,
         }
         for name, handler in handlers.items():
-            events.register_last(name, _careful(handler), unique_id=f"fivenines-{name}")
+            events.register_last(name, _guard_handler(handler), unique_id=f"fivenines-{name}")
 
-    def _begin(self, params: Any, model: Any, context: Any, **_: Any) -> None:
-        context[_OURS] = _Call(model.name, params if isinstance(params, dict) else {})
+    def _on_call_start(self, params: Any, model: Any, context: Any, **_: Any) -> None:
+        context[_CONTEXT_KEY] = _CallState(model.name, params if isinstance(params, dict) else {})
 
-    def _attempt_begins(self, request: Any, **_: Any) -> None:
-        call: _Call = request.context[_OURS]
+    def _on_attempt_start(self, request: Any, **_: Any) -> None:
+        call: _CallState = request.context[_CONTEXT_KEY]
         call.attempt_at, call.attempt_began = time.time(), time.monotonic()
 
-    def _attempt_ends(self, parsed_response: Any, context: Any, exception: Any, **_: Any) -> None:
-        call: _Call = context[_OURS]
+    def _on_attempt_end(self, parsed_response: Any, context: Any, exception: Any, **_: Any) -> None:
+        call: _CallState = context[_CONTEXT_KEY]
         response = parsed_response or {}
         metadata, error = response.get("ResponseMetadata", {}), response.get("Error", {})
         call.status = metadata.get("HTTPStatusCode")
@@ -74,24 +74,24 @@ class Hook:
         failure = None
         if outcome is not Outcome.SUCCESS:
             detail = error.get("Message") or (str(exception) if exception is not None else None)
-            failure = self._failure(
+            failure = self._build_failure(
                 call, (outcome, reason), latency, request_id=metadata.get("RequestId"), detail=detail
             )
         self._recorder.count(self._key(call, Level.ATTEMPT), call.attempt_at, outcome, latency, failure)
 
-    def _end(self, context: Any, **_: Any) -> None:
+    def _on_call_end(self, context: Any, **_: Any) -> None:
         """Count a finished call with the outcome of its last attempt. One that was never sent is a customer fault."""
-        call: _Call = context.pop(_OURS)
+        call: _CallState = context.pop(_CONTEXT_KEY)
         outcome, _reason = outcome_of(call.status, call.code, call.exception)
         self._recorder.count(self._key(call, Level.CALL), call.at, outcome, (time.monotonic() - call.began) * 1000)
 
-    def _key(self, call: _Call, level: Level) -> Key:
-        return Key(call.operation, call.table, level, self._endpoint)
+    def _key(self, call: _CallState, level: Level) -> CountKey:
+        return CountKey(call.operation, call.table, level, self._endpoint)
 
-    def _failure(
+    def _build_failure(
         self,
-        call: _Call,
-        what: tuple[Outcome, str],
+        call: _CallState,
+        outcome_and_reason: tuple[Outcome, str],
         latency: float,
         *,
         request_id: str | None,
@@ -103,8 +103,8 @@ class Hook:
             connection=Connection.POOLED,
             operation=call.operation,
             table=call.table,
-            outcome=what[0],
-            reason=what[1][:255],
+            outcome=outcome_and_reason[0],
+            reason=outcome_and_reason[1][:255],
             phase=Phase.WAIT if call.status is None else Phase.HTTP,
             status=call.status,
             request_id=None if request_id is None else request_id[:255],
@@ -128,20 +128,20 @@ def watch(
     in statistics, if it should be counted separately. Raises ``ValueError`` if ``collector`` is not a URL.
     """
     recorder = Recorder(customer, collector, token=token, zone=zone)
-    Hook(recorder, endpoint).register(_events_of(client_or_session))
+    BotocoreHook(recorder, endpoint).register(_event_emitter_of(client_or_session))
     return recorder
 
 
-def _events_of(one: Any) -> Any:
-    if hasattr(one, "get_component"):
-        return one.get_component("event_emitter")
-    if hasattr(one, "events"):
-        return one.events
-    meta = one.meta
+def _event_emitter_of(client_or_session: Any) -> Any:
+    if hasattr(client_or_session, "get_component"):
+        return client_or_session.get_component("event_emitter")
+    if hasattr(client_or_session, "events"):
+        return client_or_session.events
+    meta = client_or_session.meta
     return (meta.client.meta if hasattr(meta, "client") else meta).events
 
 
-def table_in(params: dict[str, Any]) -> str:
+def request_table(params: dict[str, Any]) -> str:
     """Return the table that a request addresses, or "" if it addresses none or several."""
     name = params.get("TableName")
     if isinstance(name, str):
@@ -155,12 +155,12 @@ def table_in(params: dict[str, Any]) -> str:
     return names.pop() if len(names) == 1 else ""
 
 
-def strong_in(params: dict[str, Any]) -> bool:
+def is_consistent_read(params: dict[str, Any]) -> bool:
     """Return True if the request asks for a strongly consistent read."""
     return params.get("ConsistentRead") is True
 
 
-def _careful(handler: Any) -> Any:
+def _guard_handler(handler: Any) -> Any:
     """Wrap a handler so that it never raises and returns nothing, since a return value would change the call."""
 
     def handle(**event: Any) -> None:

@@ -7,22 +7,22 @@ second.
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from collector.customers.directory import Who
+from collector.customers.directory import CustomerIdentity
 from collector.ingest.submission import LastPoint
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series, Unobserved
 
-FAILURES_KEPT = 200
+MAX_FAILURE_DETAILS = 200
 """The number of failures per customer and flush that keep their details. Further ones are still counted."""
-METRICS = "metrics"
+METRICS_ENDPOINT = "metrics"
 """The endpoint name under which the metric receivers report unobserved requests."""
 READINGS_MAX = 5_000
 """The maximum number of readings in one customer's batch. Further readings go into another batch."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Meaning:
+class PointDimensions:
     """The customer, table, operation and outcome that a metric point counts. ``outcome`` is None if unrecognised."""
 
     customer: str
@@ -35,7 +35,7 @@ class Meaning:
 
 
 @dataclass(slots=True)
-class _Cell:
+class _SecondCounts:
     counts: dict[Outcome, int] = field(default_factory=dict)
     unclear: int = 0
     latency: list[int] | None = None
@@ -43,7 +43,7 @@ class _Cell:
     points: list[LastPoint] = field(default_factory=list)
 
 
-class Portion(NamedTuple):
+class CustomerBatch(NamedTuple):
     """One customer's readings and unobserved counts for one batch, with the last points of their metric streams."""
 
     customer: str
@@ -53,25 +53,27 @@ class Portion(NamedTuple):
     points: tuple[LastPoint, ...] = ()
 
 
-def series_of(who: Who, operation: OperationClass, level: Level, endpoint: str | None = None) -> Series:
+def customer_series(
+    customer: CustomerIdentity, operation: OperationClass, level: Level, endpoint: str | None = None
+) -> Series:
     """Return the ledger series for a customer's counts."""
     return Series(
         vantage=Vantage.CUSTOMER,
-        host=who.name,
-        zone=who.zone,
+        host=customer.name,
+        zone=customer.zone,
         operation=operation,
-        table=who.table,
+        table=customer.table,
         endpoint=endpoint,
         level=level,
     )
 
 
-class Counting:
+class CountBuffer:
     """The counts received since the last :meth:`drain`. ``unkept`` counts failures whose details were dropped."""
 
     def __init__(self) -> None:
-        self._cells: dict[tuple[Series, int], _Cell] = {}
-        self._kept: dict[str, int] = {}
+        self._cells: dict[tuple[Series, int], _SecondCounts] = {}
+        self._details_by_host: dict[str, int] = {}
         self.unkept = 0
 
     def add(
@@ -87,55 +89,55 @@ class Counting:
         """Count requests. ``bucket`` is a success's latency bucket, and ``failure`` the details of a failed attempt."""
         cell = self._cells.get((series, at))
         if cell is None:
-            cell = self._cells[series, at] = _Cell()
+            cell = self._cells[series, at] = _SecondCounts()
         cell.counts[outcome] = cell.counts.get(outcome, 0) + count
         if bucket is not None:
-            self.measure(series, at, bucket, count)
+            self.add_latency(series, at, bucket, count)
         if failure is not None:
-            self._keep(cell, series.host, failure)
+            self._keep_failure(cell, series.host, failure)
 
-    def measure(self, series: Series, at: int, bucket: int, count: int) -> None:
+    def add_latency(self, series: Series, at: int, bucket: int, count: int) -> None:
         """Add ``count`` successes to a latency bucket."""
-        cell = self._cells.setdefault((series, at), _Cell())
+        cell = self._cells.setdefault((series, at), _SecondCounts())
         if cell.latency is None:
             cell.latency = [0] * BUCKETS
         cell.latency[bucket] += count
 
-    def miss(self, series: Series, at: int, count: int) -> None:
+    def add_unobserved(self, series: Series, at: int, count: int) -> None:
         """Count requests with an unknown outcome as unobserved, which is neither good nor bad."""
-        self._cells.setdefault((series, at), _Cell()).unclear += count
+        self._cells.setdefault((series, at), _SecondCounts()).unclear += count
 
-    def remember(self, series: Series, at: int, point: LastPoint) -> None:
+    def attach_point(self, series: Series, at: int, point: LastPoint) -> None:
         """Attach a metric stream's point to the counts that it produced. Do nothing if it produced none."""
         cell = self._cells.get((series, at))
         if cell is not None:
             cell.points.append(point)
 
-    def _keep(self, cell: _Cell, host: str, failure: Observation) -> None:
-        detail_count = self._kept.get(host, 0)
-        if detail_count >= FAILURES_KEPT:
+    def _keep_failure(self, cell: _SecondCounts, host: str, failure: Observation) -> None:
+        detail_count = self._details_by_host.get(host, 0)
+        if detail_count >= MAX_FAILURE_DETAILS:
             self.unkept += 1
             return
-        self._kept[host] = detail_count + 1
+        self._details_by_host[host] = detail_count + 1
         cell.failures.append(failure)
 
     def __len__(self) -> int:
         return len(self._cells)
 
-    def drain(self) -> list[Portion]:
+    def drain(self) -> list[CustomerBatch]:
         """Return all buffered counts as batches, and clear the buffer."""
-        by_customer: dict[tuple[str, str], list[tuple[Series, int, _Cell]]] = {}
+        by_customer: dict[tuple[str, str], list[tuple[Series, int, _SecondCounts]]] = {}
         for (series, at), cell in self._cells.items():
             by_customer.setdefault((series.host, series.zone), []).append((series, at, cell))
-        self._cells, self._kept = {}, {}
+        self._cells, self._details_by_host = {}, {}
         return [
-            _portion(customer_and_zone, counted[start : start + READINGS_MAX])
+            _build_batch(customer_and_zone, counted[start : start + READINGS_MAX])
             for customer_and_zone, counted in by_customer.items()
             for start in range(0, len(counted), READINGS_MAX)
         ]
 
 
-def _portion(who: tuple[str, str], counted: list[tuple[Series, int, _Cell]]) -> Portion:
+def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series, int, _SecondCounts]]) -> CustomerBatch:
     readings = tuple(
         Reading(
             series=series,
@@ -148,7 +150,7 @@ def _portion(who: tuple[str, str], counted: list[tuple[Series, int, _Cell]]) -> 
     )
     unobserved = tuple(
         Unobserved(
-            endpoint=METRICS,
+            endpoint=METRICS_ENDPOINT,
             connection=Connection.POOLED,
             operation=series.operation,
             at=at,
@@ -158,4 +160,6 @@ def _portion(who: tuple[str, str], counted: list[tuple[Series, int, _Cell]]) -> 
         for series, at, cell in counted
         if cell.unclear
     )
-    return Portion(*who, readings, unobserved, tuple(point for _, _, cell in counted for point in cell.points))
+    return CustomerBatch(
+        *customer_and_zone, readings, unobserved, tuple(point for _, _, cell in counted for point in cell.points)
+    )

@@ -20,7 +20,7 @@ DATAGRAM_BYTES_MAX = 8 * 1024
 """The largest datagram that SDKs send."""
 
 
-class Ignored(StrEnum):
+class IgnoreReason(StrEnum):
     """The reason for not counting an event. The set is closed, because the values are also metric labels."""
 
     OVERSIZED = "oversized"
@@ -37,12 +37,12 @@ class Ignored(StrEnum):
 class IgnoredError(ValueError):
     """Raised for an event that is not counted."""
 
-    def __init__(self, reason: Ignored) -> None:
+    def __init__(self, reason: IgnoreReason) -> None:
         super().__init__(reason.value)
         self.reason = reason
 
 
-class _Event(msgspec.Struct, frozen=True):
+class _RawEvent(msgspec.Struct, frozen=True):
     """An event's JSON. The .NET SDK writes ``AWSException`` (``CSMUtilities.cs``), all others ``AwsException``."""
 
     Version: int
@@ -69,7 +69,7 @@ class _Event(msgspec.Struct, frozen=True):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Event:
+class SdkEvent:
     """An SDK's report of one attempt or call. ``at`` is its start in epoch seconds, ``host`` the server it went to."""
 
     client_id: str
@@ -110,37 +110,39 @@ class Event:
         )
 
 
-_DECODER = msgspec.json.Decoder(_Event, strict=False)
+_DECODER = msgspec.json.Decoder(_RawEvent, strict=False)
 
 
-def read(datagram: bytes, *, at: float, services: frozenset[str], late_seconds: float = LATE_SECONDS) -> Event:
+def parse_event(
+    datagram: bytes, *, at: float, services: frozenset[str], late_seconds: float = LATE_SECONDS
+) -> SdkEvent:
     """Parse a datagram that arrived at time ``at``. Raise :class:`IgnoredError` if it is not to be counted."""
     if len(datagram) > DATAGRAM_BYTES_MAX:
-        raise IgnoredError(Ignored.OVERSIZED)
+        raise IgnoredError(IgnoreReason.OVERSIZED)
     try:
         event = _DECODER.decode(datagram)
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
-        raise IgnoredError(Ignored.MALFORMED) from error
+        raise IgnoredError(IgnoreReason.MALFORMED) from error
     if event.Version != 1:
-        raise IgnoredError(Ignored.VERSION)
+        raise IgnoredError(IgnoreReason.VERSION)
     if event.Type not in ("ApiCall", "ApiCallAttempt"):
-        raise IgnoredError(Ignored.OTHER_TYPE)
+        raise IgnoredError(IgnoreReason.OTHER_TYPE)
     if event.Service not in services:
-        raise IgnoredError(Ignored.OTHER_SERVICE)
+        raise IgnoredError(IgnoreReason.OTHER_SERVICE)
     _check_time(event.Timestamp / 1000, at, late_seconds)
-    return _call(event) if event.Type == "ApiCall" else _attempt(event)
+    return _call_event(event) if event.Type == "ApiCall" else _attempt_event(event)
 
 
 def _check_time(value: float, at: float, late_seconds: float) -> None:
     if not isfinite(value) or value < at - late_seconds:
-        raise IgnoredError(Ignored.TOO_OLD)
+        raise IgnoredError(IgnoreReason.TOO_OLD)
     if value > at + FUTURE_SECONDS:
-        raise IgnoredError(Ignored.FROM_THE_FUTURE)
+        raise IgnoredError(IgnoreReason.FROM_THE_FUTURE)
 
 
-def _attempt(event: _Event) -> Event:
+def _attempt_event(event: _RawEvent) -> SdkEvent:
     outcome, reason = outcome_of(event.HttpStatusCode, event.AwsException or event.AWSException, event.SdkException)
-    return Event(
+    return SdkEvent(
         client_id=event.ClientId,
         level=Level.ATTEMPT,
         at=event.Timestamp / 1000,
@@ -149,17 +151,17 @@ def _attempt(event: _Event) -> Event:
         host=event.Fqdn[:255],
         outcome=outcome,
         reason=reason,
-        latency_ms=_latency(event.AttemptLatency),
+        latency_ms=_valid_latency(event.AttemptLatency),
         status=event.HttpStatusCode,
         request_id=event.XAmznRequestId,
         detail=event.AwsExceptionMessage or event.AWSExceptionMessage or event.SdkExceptionMessage,
     )
 
 
-def _call(event: _Event) -> Event:
+def _call_event(event: _RawEvent) -> SdkEvent:
     code = event.FinalAwsException or event.FinalAWSException
     outcome, reason = outcome_of(event.FinalHttpStatusCode, code, event.FinalSdkException)
-    return Event(
+    return SdkEvent(
         client_id=event.ClientId,
         level=Level.CALL,
         at=event.Timestamp / 1000,
@@ -168,10 +170,10 @@ def _call(event: _Event) -> Event:
         host="",
         outcome=outcome,
         reason=reason,
-        latency_ms=_latency(event.Latency),
+        latency_ms=_valid_latency(event.Latency),
         status=event.FinalHttpStatusCode,
     )
 
 
-def _latency(value: float | None) -> float | None:
+def _valid_latency(value: float | None) -> float | None:
     return value if value is not None and isfinite(value) and value >= 0 else None

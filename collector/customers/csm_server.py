@@ -14,13 +14,13 @@ import sys
 
 from collector.config.customers import CustomersConfig
 from collector.customers import csm
-from collector.customers.counting import Counting, Portion, series_of
-from collector.customers.csm import Event, Ignored, IgnoredError
-from collector.customers.directory import OTHER, NobodyError
-from collector.customers.outlet import Outlet
-from collector.customers.reception import Reception
-from collector.ingest.batch import RefusedError
-from collector.ingest.unheard import Heard, UnheardTime
+from collector.customers.batch_submitter import BatchSubmitter
+from collector.customers.context import ReceiverContext
+from collector.customers.counting import CountBuffer, CustomerBatch, customer_series
+from collector.customers.csm import IgnoredError, IgnoreReason, SdkEvent
+from collector.customers.directory import OTHER, UnknownCustomerError
+from collector.ingest.batch import RejectedError
+from collector.ingest.downtime import DowntimeReporter, LastActivity
 from collector.ledger.writer import BusyError, StorageUnavailableError
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Vantage
 from fivenines_core.wire.series import Reading, Series, Unobserved
@@ -28,7 +28,7 @@ from fivenines_core.wire.series import Reading, Series, Unobserved
 logger = logging.getLogger("collector")
 
 FLUSH_SECONDS = 1.0
-AT_ONCE = 512
+DATAGRAMS_PER_READ = 512
 """The number of datagrams read before yielding to the event loop."""
 PENDING_MAX = 5_000
 """Batches held while the ledger is unwritable. Beyond this the oldest is dropped and reported as unobserved."""
@@ -45,28 +45,28 @@ _DROPS = 8
 class CsmServer:
     """The UDP server for SDK events."""
 
-    def __init__(self, reception: Reception, outlet: Outlet, before: Heard | None = None) -> None:
+    def __init__(self, reception: ReceiverContext, outlet: BatchSubmitter, before: LastActivity | None = None) -> None:
         """Create the server. ``before`` says which customers an earlier process run received from, and until when."""
         self._reception = reception
         self._config = reception.config
-        self._figures = reception.figures
+        self._metrics = reception.figures
         self._outlet = outlet
-        self._before = before or Heard()
-        self._unheard = UnheardTime(Heard(), 0.0, late_seconds=0.0)
+        self._previous_run = before or LastActivity()
+        self._downtime = DowntimeReporter(LastActivity(), 0.0, late_seconds=0.0)
         self._services = frozenset(self._config.csm_services)
-        self._counting = Counting()
+        self._buffer = CountBuffer()
         self._series: dict[tuple[str, OperationClass, Level, str], Series] = {}
         self._events = dict.fromkeys(Level, 0)
-        self._pending: list[Portion] = []
-        self._unkept_told = 0
-        self._dropped_told = 0
+        self._pending: list[CustomerBatch] = []
+        self._unkept_reported = 0
+        self._dropped_reported = 0
         self._missing: dict[str, int] = {}
         self.port: int | None = None
 
     async def run(self) -> None:
         """Listen until cancelled, then flush. If the address cannot be bound, log an error and return."""
         try:
-            sock = _socket(self._config)
+            sock = _open_socket(self._config)
         except OSError as error:
             logger.error(  # noqa: TRY400 (no traceback is needed)
                 "SDK events are not heard: %s:%s (UDP): %s. Set collector.customers.csm_port to a free port, or to 0",
@@ -74,12 +74,14 @@ class CsmServer:
                 self._config.csm_port,
                 error.strerror,
             )
-            self._figures.listening.set(0)
+            self._metrics.listening.set(0)
             return
         loop = asyncio.get_running_loop()
         self.port = sock.getsockname()[1]
-        self._figures.listening.set(1)
-        self._unheard = UnheardTime(self._before, self._reception.clock(), late_seconds=self._reception.late_seconds)
+        self._metrics.listening.set(1)
+        self._downtime = DowntimeReporter(
+            self._previous_run, self._reception.clock(), late_seconds=self._reception.late_seconds
+        )
         loop.add_reader(sock.fileno(), self._receive, sock)
         logger.info("SDK events are heard at %s:%d (UDP)", self._config.csm_host, self.port)
         try:
@@ -93,42 +95,44 @@ class CsmServer:
                 async with asyncio.timeout(2.0):
                     await self.flush(sock)
             sock.close()
-            self._figures.listening.set(0)
+            self._metrics.listening.set(0)
 
     # --- receiving ---
 
     def _receive(self, sock: socket.socket) -> None:
         now = self._reception.clock()
-        for _ in range(AT_ONCE):
+        for _ in range(DATAGRAMS_PER_READ):
             try:
                 datagram = sock.recv(csm.DATAGRAM_BYTES_MAX + 1)
             except (BlockingIOError, InterruptedError):
                 return
             except OSError:
                 continue  # an ICMP error from a peer that has gone; irrelevant here
-            self.take(datagram, now)
+            self.ingest(datagram, now)
 
-    def take(self, datagram: bytes, at: float) -> None:
+    def ingest(self, datagram: bytes, at: float) -> None:
         """Count one datagram that arrived at time ``at``, or count the reason for ignoring it."""
         try:
-            self._count(csm.read(datagram, at=at, services=self._services, late_seconds=self._reception.late_seconds))
+            self._count(
+                csm.parse_event(datagram, at=at, services=self._services, late_seconds=self._reception.late_seconds)
+            )
         except IgnoredError as ignored:
-            self._figures.ignored.labels(ignored.reason.value).inc()
-        except NobodyError as unknown:
-            self._figures.ignored.labels(Ignored(str(unknown)).value).inc()
+            self._metrics.ignored.labels(ignored.reason.value).inc()
+        except UnknownCustomerError as unknown:
+            self._metrics.ignored.labels(IgnoreReason(str(unknown)).value).inc()
 
-    def _count(self, event: Event) -> None:
+    def _count(self, event: SdkEvent) -> None:
         key = (event.client_id, event.operation, event.level, event.host)
-        series = self._series.get(key) or self._learn(key)
+        series = self._series.get(key) or self._resolve_series(key)
         failure = event.failure(series.table, series.endpoint or event.host)
-        self._counting.add(series, int(event.at), event.outcome, bucket=event.bucket, failure=failure)
+        self._buffer.add(series, int(event.at), event.outcome, bucket=event.bucket, failure=failure)
         self._events[event.level] += 1
 
-    def _learn(self, key: tuple[str, OperationClass, Level, str]) -> Series:
+    def _resolve_series(self, key: tuple[str, OperationClass, Level, str]) -> Series:
         """Return the series for an event's dimensions, and cache it."""
         client_id, operation, level, host = key
-        customer = self._reception.directory.of_client_id(client_id)
-        series = series_of(customer, operation, level, self._endpoint(host))
+        customer = self._reception.directory.resolve_client_id(client_id)
+        series = customer_series(customer, operation, level, self._endpoint(host))
         if OTHER not in (customer.name, customer.table):  # not cached, so that every overflow is counted
             if len(self._series) >= SERIES_MAX:
                 self._series.clear()
@@ -144,38 +148,40 @@ class CsmServer:
     async def flush(self, sock: socket.socket | None = None) -> None:
         """Write the counts since the last flush to the ledger. If ``sock`` is given, also report its kernel drops."""
         if sock is not None:
-            self._note_drops(sock)
+            self._record_drops(sock)
         for level, count in self._events.items():
-            self._figures.events.labels(level.value).inc(count)
+            self._metrics.events.labels(level.value).inc(count)
         self._events = dict.fromkeys(Level, 0)
-        self._pending += self._counting.drain()
-        self._bound()
+        self._pending += self._buffer.drain()
+        self._enforce_pending_limit()
         todo, self._pending = self._pending, []
-        missing = self._unobserved()
+        missing = self._loss_batch()
         if missing:
             todo.append(missing)
-        results = await asyncio.gather(*(self._hand_on(batch) for batch in todo), return_exceptions=True)
+        results = await asyncio.gather(*(self._submit(batch) for batch in todo), return_exceptions=True)
         self._pending = [batch for batch, result in zip(todo, results, strict=True) if result is False] + self._pending
-        self._figures.other.set(self._reception.directory.overflowed)
+        self._metrics.other.set(self._reception.directory.overflowed)
 
-    async def _hand_on(self, one: Portion) -> bool:
-        customer, zone, readings, *_ = one
-        downtime = unobserved = self._unheard.told_by(customer, self._reception.clock())
+    async def _submit(self, batch: CustomerBatch) -> bool:
+        customer, zone, readings, *_ = batch
+        downtime = unobserved = self._downtime.pop_unobserved(customer, self._reception.clock())
         if customer == RECEIVER and self._missing:
-            unobserved = tuple(_unobserved(reason, count, readings[0].at) for reason, count in self._missing.items())
+            unobserved = tuple(
+                _build_unobserved(reason, count, readings[0].at) for reason, count in self._missing.items()
+            )
         try:
             await self._outlet.deliver(customer, zone, readings, unobserved)
         except (BusyError, StorageUnavailableError):
             if downtime:
-                self._unheard.give_back(customer)
+                self._downtime.requeue(customer)
             return customer == RECEIVER  # its counts stay in self._missing
-        except RefusedError as refused:
+        except RejectedError as refused:
             logger.error("counts of %s were refused: %s", customer, refused)  # noqa: TRY400 (not a bug in this code)
         if customer == RECEIVER:
             self._missing = {}
         return True
 
-    def _unobserved(self) -> Portion | None:
+    def _loss_batch(self) -> CustomerBatch | None:
         """Return a batch with one empty reading to carry the counts of lost events, or None if none were lost."""
         if not self._missing:
             return None
@@ -187,29 +193,29 @@ class CsmServer:
             table="",
             level=Level.ATTEMPT,
         )
-        return Portion(RECEIVER, "", (Reading(series=series, at=int(self._reception.clock()), counts={}),))
+        return CustomerBatch(RECEIVER, "", (Reading(series=series, at=int(self._reception.clock()), counts={}),))
 
-    def _bound(self) -> None:
-        unkept = self._counting.unkept - self._unkept_told
-        self._unkept_told += unkept
-        self._figures.unkept.inc(unkept)
+    def _enforce_pending_limit(self) -> None:
+        unkept = self._buffer.unkept - self._unkept_reported
+        self._unkept_reported += unkept
+        self._metrics.unkept.inc(unkept)
         while len(self._pending) > PENDING_MAX:
             readings = self._pending.pop(0).readings
-            self._figures.lost.inc(len(readings))
+            self._metrics.lost.inc(len(readings))
             lost = sum(sum(reading.counts.values()) for reading in readings)
             self._missing["csm_lost"] = self._missing.get("csm_lost", 0) + lost
 
-    def _note_drops(self, sock: socket.socket) -> None:
-        dropped = drops_of(sock)
-        new = dropped - self._dropped_told
+    def _record_drops(self, sock: socket.socket) -> None:
+        dropped = kernel_drop_count(sock)
+        new = dropped - self._dropped_reported
         if new > 0:
-            self._dropped_told = dropped
-            self._figures.dropped.inc(new)
+            self._dropped_reported = dropped
+            self._metrics.dropped.inc(new)
             self._missing["csm_dropped"] = self._missing.get("csm_dropped", 0) + new
             logger.warning("the kernel dropped %d SDK events: raise collector.customers.csm_buffer_bytes", new)
 
 
-def _unobserved(reason: str, count: int, at: int) -> Unobserved:
+def _build_unobserved(reason: str, count: int, at: int) -> Unobserved:
     return Unobserved(
         endpoint=RECEIVER,
         connection=Connection.POOLED,
@@ -220,7 +226,7 @@ def _unobserved(reason: str, count: int, at: int) -> Unobserved:
     )
 
 
-def drops_of(sock: socket.socket) -> int:
+def kernel_drop_count(sock: socket.socket) -> int:
     """Return the number of datagrams that the kernel dropped from a full buffer, or 0 if it does not report that."""
     if sys.platform != "linux":
         return 0
@@ -231,10 +237,10 @@ def drops_of(sock: socket.socket) -> int:
     return int(_MEMINFO.unpack(meminfo)[_DROPS]) if len(meminfo) == _MEMINFO.size else 0
 
 
-def _socket(config: CustomersConfig) -> socket.socket:
+def _open_socket(config: CustomersConfig) -> socket.socket:
     sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     try:
-        _enlarge(sock, config.csm_buffer_bytes)
+        _enlarge_buffer(sock, config.csm_buffer_bytes)
         sock.setblocking(False)
         sock.bind((config.csm_host, config.csm_port or 0))
     except BaseException:
@@ -243,7 +249,7 @@ def _socket(config: CustomersConfig) -> socket.socket:
     return sock
 
 
-def _enlarge(sock: socket.socket, size: int) -> None:
+def _enlarge_buffer(sock: socket.socket, size: int) -> None:
     """Set the receive buffer's size: with ``SO_RCVBUFFORCE`` if permitted, else up to ``net.core.rmem_max``."""
     force = getattr(socket, "SO_RCVBUFFORCE", 33) if sys.platform == "linux" else None
     for option in (force, socket.SO_RCVBUF):

@@ -12,7 +12,7 @@ NAME_LENGTH_MAX = 255
 
 
 @dataclass(frozen=True, slots=True)
-class Who:
+class CustomerIdentity:
     """A customer's name, zone and table. Unknown values are empty strings."""
 
     name: str
@@ -20,31 +20,31 @@ class Who:
     table: str
 
 
-class NobodyError(ValueError):
+class UnknownCustomerError(ValueError):
     """The identity is not an accepted customer. The message is a code: ``unknown_customer`` or ``bad_name``."""
 
 
-class Directory:
+class CustomerDirectory:
     """Resolves identities and learns new names up to the limits. ``overflowed`` counts uses of :data:`OTHER`."""
 
     def __init__(self, config: CustomersConfig) -> None:
         self._config = config
         self._known = {alias: customer for customer in config.known for alias in (customer.name, *customer.ids)}
         self._tables: dict[str, set[str]] = {customer.name: {customer.table} for customer in config.known}
-        self._cache: dict[tuple[str, str, str], Who] = {}
+        self._cache: dict[tuple[str, str, str], CustomerIdentity] = {}
         self.overflowed = 0
 
-    def of_client_id(self, client_id: str) -> Who:
+    def resolve_client_id(self, client_id: str) -> CustomerIdentity:
         """Resolve an SDK monitoring client id, which may include a table: ``orders-service/orders``.
 
-        Surrounding quotes are stripped, because ``docker run --env-file`` leaves them in. See :meth:`who`.
+        Surrounding quotes are stripped, because ``docker run --env-file`` leaves them in. See :meth:`resolve`.
         """
         identity = client_id.strip().strip("\"'")
         name, slash, table = identity.rpartition("/")
-        return self.who(name, table) if slash and identity not in self._known else self.who(identity)
+        return self.resolve(name, table) if slash and identity not in self._known else self.resolve(identity)
 
-    def who(self, identity: str, table: str = "", zone: str = "") -> Who:
-        """Return the customer for ``identity``, which may contain slashes. Raises :class:`NobodyError`."""
+    def resolve(self, identity: str, table: str = "", zone: str = "") -> CustomerIdentity:
+        """Return the customer for ``identity``, which may contain slashes. Raises :class:`UnknownCustomerError`."""
         key = (identity, table, zone)
         customer = self._cache.get(key)
         if customer is None:
@@ -53,22 +53,22 @@ class Directory:
                 self._cache[key] = customer
         return customer
 
-    def _find(self, identity: str, table: str, zone: str) -> Who:
-        _check(identity, table, zone)
+    def _find(self, identity: str, table: str, zone: str) -> CustomerIdentity:
+        _check_names(identity, table, zone)
         known = self._known.get(identity)
         if known is not None:
-            return Who(known.name, zone or known.zone, self._table(known.name, table or known.table))
+            return CustomerIdentity(known.name, zone or known.zone, self._admit_table(known.name, table or known.table))
         if not self._config.others:
-            raise NobodyError("unknown_customer")
+            raise UnknownCustomerError("unknown_customer")
         name = identity or UNNAMED
         if name not in self._tables:
             if len(self._tables) >= self._config.customers_max + len(self._config.known):
                 self.overflowed += 1
-                return Who(OTHER, "", "")
+                return CustomerIdentity(OTHER, "", "")
             self._tables[name] = set()
-        return Who(name, zone, self._table(name, table))
+        return CustomerIdentity(name, zone, self._admit_table(name, table))
 
-    def _table(self, name: str, table: str) -> str:
+    def _admit_table(self, name: str, table: str) -> str:
         tables = self._tables[name]
         if table in tables or not table:
             return table
@@ -79,7 +79,7 @@ class Directory:
         return table
 
 
-def _check(*words: str) -> None:
-    for name in words:
+def _check_names(*names: str) -> None:
+    for name in names:
         if len(name) > NAME_LENGTH_MAX or not name.isprintable():
-            raise NobodyError("bad_name")
+            raise UnknownCustomerError("bad_name")

@@ -2,22 +2,22 @@
 
 The accepted metrics are the client durations of OpenTelemetry's semantic conventions and two fivenines counters; see
 ``docs/dynamodb/customers.md``. Both decoders (:mod:`collector.customers.otlp_protobuf` and
-:mod:`collector.customers.otlp_json`) produce this module's :class:`Metric`.
+:mod:`collector.customers.otlp_json`) produce this module's :class:`OtlpMetric`.
 """
 
 from collections.abc import Hashable, Iterable, Mapping
 from dataclasses import dataclass
 
 from collector.config.customers import CustomersConfig
-from collector.customers.counting import Meaning
-from collector.customers.streams import Point, Values
+from collector.customers.counting import PointDimensions
+from collector.customers.streams import StreamPoint, Values
 from collector.customers.vocabulary import (
     bucket_of,
     operation_of_label,
     outcome_of,
     outcome_of_code,
     outcome_of_error,
-    status_of,
+    parse_status,
     table_of,
 )
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
@@ -51,10 +51,10 @@ COUNTERS: dict[str, Level] = {
     "fivenines.customer.calls": Level.CALL,
 }
 
-_STORE = frozenset({"aws.dynamodb", "dynamodb"})
+_DYNAMODB_SYSTEMS = frozenset({"aws.dynamodb", "dynamodb"})
 """The current and the former ``db.system.name`` of DynamoDB."""
 _STATUS = ("http.response.status_code", "http.status_code", "db.response.status_code")
-_ASKED = (
+_REQUEST_ATTRIBUTE_PREFIXES = (
     "aws.",
     "db.",
     "error.",
@@ -88,7 +88,7 @@ class DataPoint:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Metric:
+class OtlpMetric:
     """One metric of one resource. ``scope`` names the instrumentation; ``temporality`` is DELTA or CUMULATIVE."""
 
     resource: Attributes
@@ -98,57 +98,57 @@ class Metric:
     points: tuple[DataPoint, ...]
 
 
-def counts(*values: float | None) -> tuple[int, ...]:
+def to_counts(*values: float | None) -> tuple[int, ...]:
     """Round a point's values to integers. Return an empty tuple if any is not a valid count."""
     if all(value is not None and 0 <= value < 2**64 for value in values):
         return tuple(round(value) for value in values if value is not None)
     return ()
 
 
-def meaning_of(metric: Metric, point: DataPoint, config: CustomersConfig) -> Meaning | str:
+def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig) -> PointDimensions | str:
     """Return the dimensions that a point counts, or the reason to skip it: ``other_metric`` or ``other_service``."""
     level, unit = DURATIONS.get(metric.name, (COUNTERS.get(metric.name), 0.0))
     if level is None:
         return "other_metric"
     attributes = point.attributes
     endpoint = _endpoint(attributes, config)
-    if unit and not _is_ours(attributes, endpoint, config):
+    if unit and not _is_store_request(attributes, endpoint, config):
         return "other_service"
-    return Meaning(
-        customer=_text(metric.resource, "service.name"),
-        zone=_text(metric.resource, "cloud.availability_zone"),
+    return PointDimensions(
+        customer=_first_text(metric.resource, "service.name"),
+        zone=_first_text(metric.resource, "cloud.availability_zone"),
         table=_table(attributes),
         operation=_operation(attributes),
         level=level,
         endpoint=endpoint,
-        outcome=_outcome(attributes) if unit else _said_outcome(attributes),
+        outcome=_infer_outcome(attributes) if unit else _reported_outcome(attributes),
     )
 
 
-def told_twice(metrics: Iterable[Metric]) -> list[Metric]:
+def duplicate_metrics(metrics: Iterable[OtlpMetric]) -> list[OtlpMetric]:
     """Return the duration metrics that the same instrumentation also sent under a preferred name."""
-    best: dict[Hashable, Metric] = {}
+    best: dict[Hashable, OtlpMetric] = {}
     duplicates = []
     order = list(DURATIONS)
     for metric in sorted(
         (candidate for candidate in metrics if candidate.name in DURATIONS),
         key=lambda candidate: order.index(candidate.name),
     ):
-        key = (_pairs(metric.resource), metric.scope, DURATIONS[metric.name][0])
+        key = (_sorted_pairs(metric.resource), metric.scope, DURATIONS[metric.name][0])
         if best.setdefault(key, metric).name != metric.name:
             duplicates.append(metric)
     return duplicates
 
 
-def point_of(metric: Metric, point: DataPoint) -> Point:
+def to_stream_point(metric: OtlpMetric, point: DataPoint) -> StreamPoint:
     """Convert a data point to a point of its stream.
 
     Resource, scope, name and attributes identify the stream. Replicas that share all of these differ in start time.
     """
-    resource, attributes = _pairs(metric.resource), _pairs(point.attributes)
+    resource, attributes = _sorted_pairs(metric.resource), _sorted_pairs(point.attributes)
     sequence = "delta" if metric.temporality == DELTA else point.start_ns
-    others = tuple(pair for pair in attributes if not pair[0].startswith(_ASKED))
-    return Point(
+    others = tuple(pair for pair in attributes if not pair[0].startswith(_REQUEST_ATTRIBUTE_PREFIXES))
+    return StreamPoint(
         stream=(resource, metric.scope, metric.name, attributes, sequence),
         source=(resource, metric.scope, metric.name, others, sequence),
         at_ns=point.at_ns,
@@ -161,7 +161,7 @@ def point_of(metric: Metric, point: DataPoint) -> Point:
     )
 
 
-def latencies(metric: Metric, point: DataPoint, increase: Values) -> dict[int, int]:
+def latency_buckets(metric: OtlpMetric, point: DataPoint, increase: Values) -> dict[int, int]:
     """Map a histogram's increase to the ledger's latency buckets, as counts by bucket index.
 
     A bucket that spans several ledger buckets goes to the slowest, so latency is never understated. The result is empty
@@ -178,11 +178,11 @@ def latencies(metric: Metric, point: DataPoint, increase: Values) -> dict[int, i
     return by_bucket
 
 
-def _pairs(attributes: Attributes) -> tuple[tuple[str, str], ...]:
+def _sorted_pairs(attributes: Attributes) -> tuple[tuple[str, str], ...]:
     return tuple(sorted((key, str(value)) for key, value in attributes.items()))
 
 
-def _text(attributes: Attributes, *names: str) -> str:
+def _first_text(attributes: Attributes, *names: str) -> str:
     for name in names:
         value = attributes.get(name)
         if isinstance(value, str) and value.strip():
@@ -191,15 +191,18 @@ def _text(attributes: Attributes, *names: str) -> str:
 
 
 def _endpoint(attributes: Attributes, config: CustomersConfig) -> str | None:
-    host = _text(attributes, "server.address", "net.peer.name")
+    host = _first_text(attributes, "server.address", "net.peer.name")
     port = attributes.get("server.port", attributes.get("net.peer.port"))
     return config.endpoints.get(f"{host}:{port}") or config.endpoints.get(host)
 
 
-def _is_ours(attributes: Attributes, endpoint: str | None, config: CustomersConfig) -> bool:
+def _is_store_request(attributes: Attributes, endpoint: str | None, config: CustomersConfig) -> bool:
     """Return True if the endpoint, service, database system or table names show that a request went to the store."""
-    service = _text(attributes, "rpc.service") or _text(attributes, "rpc.method").partition("/")[0]
-    is_store = _text(attributes, "db.system.name", "db.system") in _STORE or "aws.dynamodb.table_names" in attributes
+    service = _first_text(attributes, "rpc.service") or _first_text(attributes, "rpc.method").partition("/")[0]
+    is_store = (
+        _first_text(attributes, "db.system.name", "db.system") in _DYNAMODB_SYSTEMS
+        or "aws.dynamodb.table_names" in attributes
+    )
     return endpoint is not None or service in config.csm_services or is_store
 
 
@@ -209,24 +212,24 @@ def _table(attributes: Attributes) -> str:
         return table_of(names)
     if isinstance(names, tuple):
         return table_of(str(names[0])) if len(set(names)) == 1 else ""
-    return table_of(_text(attributes, "table", "db.collection.name"))
+    return table_of(_first_text(attributes, "table", "db.collection.name"))
 
 
 def _operation(attributes: Attributes) -> OperationClass:
-    name = _text(attributes, "operation", "rpc.method", "db.operation.name").rpartition("/")[2]
+    name = _first_text(attributes, "operation", "rpc.method", "db.operation.name").rpartition("/")[2]
     return operation_of_label(name)
 
 
-def _said_outcome(attributes: Attributes) -> Outcome | None:
-    name = _text(attributes, "outcome")
+def _reported_outcome(attributes: Attributes) -> Outcome | None:
+    name = _first_text(attributes, "outcome")
     return Outcome(name) if name in frozenset(Outcome) else None
 
 
-def _outcome(attributes: Attributes) -> Outcome | None:
+def _infer_outcome(attributes: Attributes) -> Outcome | None:
     """Infer a request's outcome from its status and error attributes. A request with neither counts as a success."""
     reported_status = next((attributes[name] for name in _STATUS if name in attributes), None)
-    error = _text(attributes, "error.type")
-    status = status_of(error) or status_of(reported_status)
+    error = _first_text(attributes, "error.type")
+    status = parse_status(error) or parse_status(reported_status)
     if outcome_of_code(error) is Outcome.THROTTLED:
         return Outcome.THROTTLED
     if status is not None and (status >= 400 or not error):

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 import msgspec
 
-from collector.customers.otlp import CUMULATIVE, DELTA, NO_VALUE, Attributes, DataPoint, Metric, Value, counts
+from collector.customers.otlp import CUMULATIVE, DELTA, NO_VALUE, Attributes, DataPoint, OtlpMetric, Value, to_counts
 
 
 class _AnyValue(msgspec.Struct, frozen=True, rename="camel"):
@@ -19,27 +19,27 @@ class _AnyValue(msgspec.Struct, frozen=True, rename="camel"):
     double_value: float | None = None
     array_value: "_Array | None" = None
 
-    def plain(self) -> Value | None:
+    def unwrap(self) -> Value | None:
         """Return the Python value of whichever field is set."""
         for value in (self.string_value, self.bool_value, self.int_value, self.double_value):
             if value is not None:
                 return value
         if self.array_value is None:
             return None
-        return tuple(unwrapped for element in self.array_value.values if (unwrapped := element.plain()) is not None)
+        return tuple(unwrapped for element in self.array_value.values if (unwrapped := element.unwrap()) is not None)
 
 
 class _Array(msgspec.Struct, frozen=True):
     values: list[_AnyValue] = []
 
 
-class _Pair(msgspec.Struct, frozen=True):
+class _KeyValue(msgspec.Struct, frozen=True):
     key: str
     value: _AnyValue = _AnyValue()
 
 
-class _Point(msgspec.Struct, frozen=True, rename="camel"):
-    attributes: list[_Pair] = []
+class _JsonDataPoint(msgspec.Struct, frozen=True, rename="camel"):
+    attributes: list[_KeyValue] = []
     start_time_unix_nano: int = 0
     time_unix_nano: int = 0
     as_int: int | None = None
@@ -49,12 +49,12 @@ class _Point(msgspec.Struct, frozen=True, rename="camel"):
     explicit_bounds: list[float] = []
     flags: int = 0
 
-    def data(self, *, is_sum: bool) -> DataPoint:
+    def to_data_point(self, *, is_sum: bool) -> DataPoint:
         """Convert to a :class:`collector.customers.otlp.DataPoint`."""
         value = self.as_int if self.as_int is not None else self.as_double
-        values = counts(value) if is_sum else counts(self.count or 0, *self.bucket_counts)
+        values = to_counts(value) if is_sum else to_counts(self.count or 0, *self.bucket_counts)
         return DataPoint(
-            attributes=_plain(self.attributes),
+            attributes=_to_attributes(self.attributes),
             start_ns=self.start_time_unix_nano,
             at_ns=self.time_unix_nano,
             values=() if self.flags & NO_VALUE else values,
@@ -62,17 +62,17 @@ class _Point(msgspec.Struct, frozen=True, rename="camel"):
         )
 
 
-class _Data(msgspec.Struct, frozen=True, rename="camel"):
-    data_points: list[_Point] = []
+class _MetricData(msgspec.Struct, frozen=True, rename="camel"):
+    data_points: list[_JsonDataPoint] = []
     aggregation_temporality: int | str = 0
     is_monotonic: bool = False
 
 
-class _Metric(msgspec.Struct, frozen=True, rename="camel"):
+class _JsonMetric(msgspec.Struct, frozen=True, rename="camel"):
     name: str = ""
-    sum: _Data | None = None
-    histogram: _Data | None = None
-    exponential_histogram: _Data | None = None
+    sum: _MetricData | None = None
+    histogram: _MetricData | None = None
+    exponential_histogram: _MetricData | None = None
 
 
 class _Instrumentation(msgspec.Struct, frozen=True):
@@ -80,26 +80,26 @@ class _Instrumentation(msgspec.Struct, frozen=True):
     version: str = ""
 
 
-class _Scope(msgspec.Struct, frozen=True, rename="camel"):
+class _ScopeMetrics(msgspec.Struct, frozen=True, rename="camel"):
     scope: _Instrumentation = _Instrumentation()
-    metrics: list[_Metric] = []
+    metrics: list[_JsonMetric] = []
 
 
 class _Resource(msgspec.Struct, frozen=True):
-    attributes: list[_Pair] = []
+    attributes: list[_KeyValue] = []
 
 
 class _ResourceMetrics(msgspec.Struct, frozen=True, rename="camel"):
     resource: _Resource = _Resource()
-    scope_metrics: list[_Scope] = []
+    scope_metrics: list[_ScopeMetrics] = []
 
 
-class _Request(msgspec.Struct, frozen=True, rename="camel"):
+class _ExportRequest(msgspec.Struct, frozen=True, rename="camel"):
     resource_metrics: list[_ResourceMetrics] = []
 
 
-_DECODER = msgspec.json.Decoder(_Request, strict=False)
-_WORDS = {
+_DECODER = msgspec.json.Decoder(_ExportRequest, strict=False)
+_TEMPORALITIES = {
     "1": DELTA,
     "2": CUMULATIVE,
     "AGGREGATION_TEMPORALITY_DELTA": DELTA,
@@ -107,28 +107,28 @@ _WORDS = {
 }
 
 
-def read(body: bytes) -> Iterator[Metric]:
+def read(body: bytes) -> Iterator[OtlpMetric]:
     """Yield the monotonic sums and the histograms in a request. Raises ``ValueError`` if it is malformed."""
     try:
         request = _DECODER.decode(body.removeprefix(BOM_UTF8))
     except (msgspec.MsgspecError, UnicodeDecodeError, RecursionError) as error:
         raise ValueError(str(error)) from error
     for resource_metrics in request.resource_metrics:
-        resource = _plain(resource_metrics.resource.attributes)
+        resource = _to_attributes(resource_metrics.resource.attributes)
         for scope in resource_metrics.scope_metrics:
             for metric in scope.metrics:
-                yield from _metric(resource, f"{scope.scope.name} {scope.scope.version}", metric)
+                yield from _convert_metric(resource, f"{scope.scope.name} {scope.scope.version}", metric)
 
 
-def _metric(resource: Attributes, scope: str, metric: _Metric) -> Iterator[Metric]:
+def _convert_metric(resource: Attributes, scope: str, metric: _JsonMetric) -> Iterator[OtlpMetric]:
     data = metric.sum or metric.histogram or metric.exponential_histogram
     if data is None or (metric.sum is not None and not data.is_monotonic):
         return
-    temporality = _WORDS.get(str(data.aggregation_temporality))
+    temporality = _TEMPORALITIES.get(str(data.aggregation_temporality))
     if temporality is not None:
-        points = tuple(point.data(is_sum=metric.sum is not None) for point in data.data_points)
-        yield Metric(resource=resource, scope=scope, name=metric.name, temporality=temporality, points=points)
+        points = tuple(point.to_data_point(is_sum=metric.sum is not None) for point in data.data_points)
+        yield OtlpMetric(resource=resource, scope=scope, name=metric.name, temporality=temporality, points=points)
 
 
-def _plain(pairs: list[_Pair]) -> Attributes:
-    return {pair.key: value for pair in pairs[:128] if (value := pair.value.plain()) is not None}
+def _to_attributes(pairs: list[_KeyValue]) -> Attributes:
+    return {pair.key: value for pair in pairs[:128] if (value := pair.value.unwrap()) is not None}

@@ -5,7 +5,7 @@ The field numbers come from opentelemetry-proto, ``metrics/v1/metrics.proto``.
 
 from collections.abc import Iterator
 
-from collector.customers.otlp import NO_VALUE, POINTS_MAX, Attributes, DataPoint, Metric, Value, counts
+from collector.customers.otlp import NO_VALUE, POINTS_MAX, Attributes, DataPoint, OtlpMetric, Value, to_counts
 from collector.customers.protobuf import (
     ProtobufError,
     double,
@@ -25,23 +25,23 @@ BUCKETS_MAX = 1000
 _SUM, _HISTOGRAM, _EXPONENTIAL = 7, 9, 10
 
 
-def read(body: bytes) -> Iterator[Metric]:
+def read(body: bytes) -> Iterator[OtlpMetric]:
     """Yield the monotonic sums and the histograms in a request. Raises :class:`ProtobufError`."""
     for field, resource_metrics in fields(memoryview(body)):
         if field == 1:
-            yield from _resource_metrics(message(resource_metrics))
+            yield from _read_resource_metrics(message(resource_metrics))
 
 
-def answer(rejected: int, detail: str) -> bytes:
+def encode_response(rejected: int, detail: str) -> bytes:
     """Encode an ``ExportMetricsServiceResponse``: empty, or a partial success if points were rejected."""
     if not rejected:
         return b""
     error_message = detail.encode()[:100]
-    partial = b"\x08" + _varint(rejected) + b"\x12" + bytes([len(error_message)]) + error_message
+    partial = b"\x08" + _encode_varint(rejected) + b"\x12" + bytes([len(error_message)]) + error_message
     return b"\x0a" + bytes([len(partial)]) + partial
 
 
-def _varint(value: int) -> bytes:
+def _encode_varint(value: int) -> bytes:
     out = bytearray()
     while value > 0x7F:
         out.append(value & 0x7F | 0x80)
@@ -49,28 +49,28 @@ def _varint(value: int) -> bytes:
     return bytes([*out, value])
 
 
-def _resource_metrics(data: memoryview) -> Iterator[Metric]:
+def _read_resource_metrics(data: memoryview) -> Iterator[OtlpMetric]:
     resource: Attributes = {}
     scopes = []
     for field, value in fields(data):
         if field == 1:
-            resource = _attributes(message(value), 1)
+            resource = _read_attributes(message(value), 1)
         elif field == 2:
             scopes.append(message(value))
     for scope in scopes:
-        name = next((_instrumentation(message(value)) for field, value in fields(scope) if field == 1), " ")
+        name = next((_read_instrumentation(message(value)) for field, value in fields(scope) if field == 1), " ")
         for field, value in fields(scope):
             if field == 2:
-                yield from _metric(resource, name, message(value))
+                yield from _read_metric(resource, name, message(value))
 
 
-def _instrumentation(data: memoryview) -> str:
+def _read_instrumentation(data: memoryview) -> str:
     """Return the name and version of an instrumentation scope."""
     strings = {field: text(value) for field, value in fields(data) if field in (1, 2)}
     return f"{strings.get(1, '')} {strings.get(2, '')}"
 
 
-def _metric(resource: Attributes, scope: str, data: memoryview) -> Iterator[Metric]:
+def _read_metric(resource: Attributes, scope: str, data: memoryview) -> Iterator[OtlpMetric]:
     name, kind, body = "", 0, None
     for field, value in fields(data):
         if field == 1:
@@ -82,7 +82,7 @@ def _metric(resource: Attributes, scope: str, data: memoryview) -> Iterator[Metr
     temporality, monotonic, points = 0, kind != _SUM, []
     for field, value in fields(body):
         if field == 1:
-            points.append(_POINTS[kind](message(value)))
+            points.append(_POINT_READERS[kind](message(value)))
             if len(points) > POINTS_MAX:
                 raise ProtobufError(f"more than {POINTS_MAX} points")
         elif field == 2:
@@ -90,10 +90,10 @@ def _metric(resource: Attributes, scope: str, data: memoryview) -> Iterator[Metr
         elif field == 3 and kind == _SUM:
             monotonic = bool(number(value))
     if monotonic and temporality:
-        yield Metric(resource=resource, scope=scope, name=name, temporality=temporality, points=tuple(points))
+        yield OtlpMetric(resource=resource, scope=scope, name=name, temporality=temporality, points=tuple(points))
 
 
-def _counter(data: memoryview) -> DataPoint:
+def _read_counter_point(data: memoryview) -> DataPoint:
     start = at = flags = 0
     value: float | None = None
     for field, content in fields(data):
@@ -107,11 +107,11 @@ def _counter(data: memoryview) -> DataPoint:
             value = sfixed64(content)
         elif field == 8:
             flags = number(content)
-    values = () if flags & NO_VALUE else counts(value)
-    return DataPoint(attributes=_attributes(data, 7), start_ns=start, at_ns=at, values=values)
+    values = () if flags & NO_VALUE else to_counts(value)
+    return DataPoint(attributes=_read_attributes(data, 7), start_ns=start, at_ns=at, values=values)
 
 
-def _histogram(data: memoryview) -> DataPoint:
+def _read_histogram_point(data: memoryview) -> DataPoint:
     start = at = count = flags = 0
     buckets: tuple[float, ...] = ()
     bounds: tuple[float, ...] = ()
@@ -130,11 +130,11 @@ def _histogram(data: memoryview) -> DataPoint:
             flags = number(content)
     if len(buckets) > BUCKETS_MAX or len(bounds) > BUCKETS_MAX:
         raise ProtobufError(f"more than {BUCKETS_MAX} buckets")
-    values = () if flags & NO_VALUE else counts(count, *buckets)
-    return DataPoint(attributes=_attributes(data, 9), start_ns=start, at_ns=at, values=values, bounds=bounds)
+    values = () if flags & NO_VALUE else to_counts(count, *buckets)
+    return DataPoint(attributes=_read_attributes(data, 9), start_ns=start, at_ns=at, values=values, bounds=bounds)
 
 
-def _exponential(data: memoryview) -> DataPoint:
+def _read_exponential_point(data: memoryview) -> DataPoint:
     """Read only the count of an exponential histogram, since its buckets do not match the ledger's."""
     start = at = count = flags = 0
     for field, content in fields(data):
@@ -146,30 +146,30 @@ def _exponential(data: memoryview) -> DataPoint:
             count = fixed64(content)
         elif field == 10:
             flags = number(content)
-    values = () if flags & NO_VALUE else counts(count)
-    return DataPoint(attributes=_attributes(data, 1), start_ns=start, at_ns=at, values=values)
+    values = () if flags & NO_VALUE else to_counts(count)
+    return DataPoint(attributes=_read_attributes(data, 1), start_ns=start, at_ns=at, values=values)
 
 
-_POINTS = {_SUM: _counter, _HISTOGRAM: _histogram, _EXPONENTIAL: _exponential}
+_POINT_READERS = {_SUM: _read_counter_point, _HISTOGRAM: _read_histogram_point, _EXPONENTIAL: _read_exponential_point}
 
 
-def _attributes(data: memoryview, wanted: int) -> Attributes:
+def _read_attributes(data: memoryview, field_number: int) -> Attributes:
     attributes: dict[str, Value] = {}
     for field, pair in fields(data):
-        if field != wanted:
+        if field != field_number:
             continue
         key, value = "", None
         for pair_field, content in fields(message(pair)):
             if pair_field == 1:
                 key = text(content)
             elif pair_field == 2:
-                value = _value(message(content), DEPTH_MAX)
+                value = _read_any_value(message(content), DEPTH_MAX)
         if value is not None and len(attributes) < ATTRIBUTES_MAX:
             attributes[key] = value
     return attributes
 
 
-def _value(data: memoryview, depth: int) -> Value | None:
+def _read_any_value(data: memoryview, depth: int) -> Value | None:
     for field, content in fields(data):
         if field == 1:
             return text(content)
@@ -181,7 +181,9 @@ def _value(data: memoryview, depth: int) -> Value | None:
             return double(content)
         if field == 5 and depth:
             elements = (
-                _value(message(item), depth - 1) for array_field, item in fields(message(content)) if array_field == 1
+                _read_any_value(message(item), depth - 1)
+                for array_field, item in fields(message(content))
+                if array_field == 1
             )
             return tuple(value for value in elements if value is not None)
     return None

@@ -13,10 +13,10 @@ JSON_BYTES_MAX = 1024 * 1024
 VERSION_1 = "prometheus.WriteRequest"
 PROTOBUF, JSON = "application/x-protobuf", "application/json"
 
-Series = tuple[remote_write.Labels, tuple[remote_write.Sample, ...]]
+Series = tuple[remote_write.Labels, tuple[remote_write.RemoteSample, ...]]
 
 
-class NotTakenError(Exception):
+class RequestRejectedError(Exception):
     """A rejected request, with its HTTP status, a short reason code and a human-readable detail."""
 
     def __init__(self, status: int, reason: str, detail: str) -> None:
@@ -24,26 +24,26 @@ class NotTakenError(Exception):
         self.status, self.reason, self.detail = status, reason, detail
 
 
-def read_otlp(body: bytes, kind: str, encoding: str) -> list[otlp.Metric]:
-    """Parse the metrics of an OTLP request. Raises :class:`NotTakenError`."""
+def read_otlp(body: bytes, kind: str, encoding: str) -> list[otlp.OtlpMetric]:
+    """Parse the metrics of an OTLP request. Raises :class:`RequestRejectedError`."""
     plain = inflate(body, encoding)
     if kind == JSON and len(plain) > JSON_BYTES_MAX:
-        raise NotTakenError(413, "oversized", f"JSON: at most {JSON_BYTES_MAX} bytes; send protobuf")
+        raise RequestRejectedError(413, "oversized", f"JSON: at most {JSON_BYTES_MAX} bytes; send protobuf")
     metrics, points = [], 0
     try:
         for metric in otlp_json.read(plain) if kind == JSON else otlp_protobuf.read(plain):
             points += len(metric.points)
             if points > otlp.POINTS_MAX:
-                raise NotTakenError(413, "too_many_points", f"at most {otlp.POINTS_MAX} points")
+                raise RequestRejectedError(413, "too_many_points", f"at most {otlp.POINTS_MAX} points")
             if metric.points:
                 metrics.append(metric)
     except (ValueError, OverflowError) as error:
-        raise NotTakenError(400, "malformed", str(error)[:200]) from error
+        raise RequestRejectedError(400, "malformed", str(error)[:200]) from error
     return metrics
 
 
 def check_version_1(content_type: str, encoding: str) -> None:
-    """Raise :class:`NotTakenError` unless the headers indicate remote write 1.0 with snappy.
+    """Raise :class:`RequestRejectedError` unless the headers indicate remote write 1.0 with snappy.
 
     Version 2.0 numbers its fields differently, and would parse as an empty 1.0 request. Source: Remote-Write 2.0,
     "Protocol": ``proto=`` names the message, and a receiver that does not know it responds with 415.
@@ -51,25 +51,25 @@ def check_version_1(content_type: str, encoding: str) -> None:
     message = Message()
     message["Content-Type"] = content_type
     if message.get_param("proto", VERSION_1) != VERSION_1:
-        raise NotTakenError(415, "content_type", f"remote write 1.0 only: protobuf_message: {VERSION_1}")
+        raise RequestRejectedError(415, "content_type", f"remote write 1.0 only: protobuf_message: {VERSION_1}")
     if encoding.lower() != "snappy":
-        raise NotTakenError(415, "content_encoding", "Content-Encoding: snappy")
+        raise RequestRejectedError(415, "content_encoding", "Content-Encoding: snappy")
 
 
 def read_series(body: bytes) -> list[Series]:
-    """Parse the series of a remote-write request. Raises :class:`NotTakenError`."""
+    """Parse the series of a remote-write request. Raises :class:`RequestRejectedError`."""
     try:
-        return list(_bounded(remote_write.read(unsnap(body))))
+        return list(_limit_samples(remote_write.read(decompress_snappy(body))))
     except (ValueError, OverflowError) as error:
-        raise NotTakenError(400, "malformed", str(error)[:200]) from error
+        raise RequestRejectedError(400, "malformed", str(error)[:200]) from error
 
 
-def _bounded(series: Iterator[Series]) -> Iterator[Series]:
+def _limit_samples(series: Iterator[Series]) -> Iterator[Series]:
     count = 0
     for time_series in series:
         count += len(time_series[1])
         if count > otlp.POINTS_MAX:
-            raise NotTakenError(413, "too_many_points", f"at most {otlp.POINTS_MAX} samples")
+            raise RequestRejectedError(413, "too_many_points", f"at most {otlp.POINTS_MAX} samples")
         yield time_series
 
 
@@ -78,30 +78,30 @@ def inflate(body: bytes, encoding: str) -> bytes:
     if encoding == "identity":
         return body
     if encoding != "gzip":
-        raise NotTakenError(415, "content_encoding", "Content-Encoding: gzip or identity")
+        raise RequestRejectedError(415, "content_encoding", "Content-Encoding: gzip or identity")
     inflater = zlib.decompressobj(wbits=31)
     try:
         inflated = inflater.decompress(body, INFLATED_BYTES_MAX)
     except zlib.error as error:
-        raise NotTakenError(400, "malformed", f"not gzip: {error}") from error
+        raise RequestRejectedError(400, "malformed", f"not gzip: {error}") from error
     if inflater.unconsumed_tail:
-        raise NotTakenError(413, "oversized", f"inflated, at most {INFLATED_BYTES_MAX} bytes")
+        raise RequestRejectedError(413, "oversized", f"inflated, at most {INFLATED_BYTES_MAX} bytes")
     if not inflater.eof:
-        raise NotTakenError(400, "malformed", "gzip ends too early")
+        raise RequestRejectedError(400, "malformed", "gzip ends too early")
     return inflated
 
 
-def unsnap(body: bytes) -> bytes:
+def decompress_snappy(body: bytes) -> bytes:
     """Decompress a snappy block, after checking the uncompressed size in its header."""
     import pyarrow as pa  # noqa: PLC0415 (30 MB that few collectors need)
 
     try:
         size, _ = varint(memoryview(body), 0)
         if size > INFLATED_BYTES_MAX:
-            raise NotTakenError(413, "oversized", f"uncompressed, at most {INFLATED_BYTES_MAX} bytes")
+            raise RequestRejectedError(413, "oversized", f"uncompressed, at most {INFLATED_BYTES_MAX} bytes")
         if size == 0:
             return b""
         plain: bytes = pa.decompress(body, decompressed_size=size, codec="snappy", asbytes=True)
     except (OSError, ValueError) as error:
-        raise NotTakenError(400, "malformed", f"not a snappy block: {error}") from error
+        raise RequestRejectedError(400, "malformed", f"not a snappy block: {error}") from error
     return plain

@@ -7,13 +7,13 @@ from aiohttp import web
 from prometheus_client import CollectorRegistry
 
 from collector.config import CollectorConfig
+from collector.customers.batch_submitter import BatchSubmitter
+from collector.customers.context import ReceiverContext
 from collector.customers.csm_server import CsmServer
 from collector.customers.metric_receivers import MetricReceivers
-from collector.customers.outlet import Outlet
-from collector.customers.reception import Reception
-from collector.ingest.unheard import CSM
+from collector.ingest.downtime import CSM
 from collector.ledger.ledger import Ledger
-from collector.ledger.writer import Writer
+from collector.ledger.writer import LedgerWriter
 
 
 class CustomerReceivers:
@@ -26,20 +26,20 @@ class CustomerReceivers:
     def __init__(
         self,
         config: CollectorConfig,
-        writer: Writer,
+        writer: LedgerWriter,
         registry: CollectorRegistry,
         ledger: Ledger,
         *,
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._config = config.customers
-        reception = Reception.of(config.customers, registry, late_seconds=config.late_seconds, clock=clock)
-        self.csm = CsmServer(reception, Outlet(writer, CSM, clock=clock), ledger.heard(CSM))
+        reception = ReceiverContext.of(config.customers, registry, late_seconds=config.late_seconds, clock=clock)
+        self.csm = CsmServer(reception, BatchSubmitter(writer, CSM, clock=clock), ledger.read_last_activity(CSM))
         self.metrics = MetricReceivers(
             reception,
-            Outlet(writer, "metrics", clock=clock),
+            BatchSubmitter(writer, "metrics", clock=clock),
             body_seconds=config.request_seconds,
-            known=ledger.last_points(2 * config.customers.streams_max),  # streams and their sources
+            known=ledger.read_last_points(2 * config.customers.streams_max),  # streams and their sources
         )
 
     def add_routes(self, router: web.UrlDispatcher) -> None:

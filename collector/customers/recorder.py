@@ -34,7 +34,7 @@ _REFUSED_STATUS = frozenset({400, 413, 415, 422})
 
 
 @dataclass(frozen=True, slots=True)
-class Key:
+class CountKey:
     """The dimensions by which requests are counted. ``endpoint`` is the name configured for the endpoint, if any."""
 
     operation: OperationClass
@@ -43,7 +43,7 @@ class Key:
     endpoint: str | None = None
 
 
-class _Cell:
+class _BufferedCounts:
     __slots__ = ("counts", "failures", "latency")
 
     def __init__(self) -> None:
@@ -68,17 +68,17 @@ class Recorder:
         if self._url.scheme not in ("http", "https") or not self._url.hostname:
             raise ValueError(f"collector: {collector!r} is not a base URL such as http://127.0.0.1:8081")
         self._headers = {"Content-Type": "application/json", **({"Authorization": f"Bearer {token}"} if token else {})}
-        self._begin()
+        self._reset()
         atexit.register(self.close)
         if hasattr(os, "register_at_fork"):
             weak_self = weakref.ref(self)
-            os.register_at_fork(after_in_child=lambda: _begin_again(weak_self()))
+            os.register_at_fork(after_in_child=lambda: _reset_after_fork(weak_self()))
 
-    def _begin(self) -> None:
+    def _reset(self) -> None:
         """Start with empty counts, a new boot id and no thread."""
         self._lock = threading.Lock()
         self._wake = threading.Event()
-        self._cells: dict[tuple[int, Key], _Cell] = {}
+        self._cells: dict[tuple[int, CountKey], _BufferedCounts] = {}
         self._failures = 0
         self._lost: dict[OperationClass, int] = {}
         self._boot, self._sequence = uuid.uuid4().hex, 0
@@ -90,7 +90,12 @@ class Recorder:
     # --- in the program's threads -----------------------------------------------------------------------------------------
 
     def count(
-        self, key: Key, at: float, outcome: Outcome, latency_ms: float | None = None, failure: Observation | None = None
+        self,
+        key: CountKey,
+        at: float,
+        outcome: Outcome,
+        latency_ms: float | None = None,
+        failure: Observation | None = None,
     ) -> None:
         """Count one attempt or call that began at ``at`` (UTC epoch seconds)."""
         with self._lock:
@@ -99,7 +104,7 @@ class Recorder:
                 if len(self._cells) >= CELLS_MAX:
                     self._lost[key.operation] = self._lost.get(key.operation, 0) + 1
                     return
-                cell = self._cells[int(at), key] = _Cell()
+                cell = self._cells[int(at), key] = _BufferedCounts()
             cell.counts[outcome] = cell.counts.get(outcome, 0) + 1
             if outcome is Outcome.SUCCESS and latency_ms is not None:
                 cell.latency = cell.latency or [0] * (len(LATENCY_BOUNDS_MS) + 1)
@@ -129,12 +134,12 @@ class Recorder:
             except Exception:
                 logger.debug("counts were not sent", exc_info=True)
                 done = False
-            if is_closing and (done or self._idle()):
+            if is_closing and (done or self._is_idle()):
                 return
             if is_closing:
                 time.sleep(0.05)
 
-    def _idle(self) -> bool:
+    def _is_idle(self) -> bool:
         with self._lock:
             return not self._cells and self._in_flight is None
 
@@ -142,14 +147,14 @@ class Recorder:
         """Send everything counted so far. Return False if a batch has to be retried."""
         while True:
             if self._in_flight is None:
-                self._in_flight = self._pack()
+                self._in_flight = self._encode_next_batch()
             if self._in_flight is None:
                 return True
             if not self._post(self._in_flight):
                 return False
             self._in_flight = None
 
-    def _pack(self) -> bytes | None:
+    def _encode_next_batch(self) -> bytes | None:
         with self._lock:
             cells, lost = self._cells, self._lost
             if not cells:
@@ -157,7 +162,7 @@ class Recorder:
             self._cells, self._lost, self._failures = {}, {}, 0
         self._sequence += 1
         now = time.time()
-        readings = [self._reading(at, key, cell) for (at, key), cell in cells.items()]
+        readings = [self._encode_reading(at, key, cell) for (at, key), cell in cells.items()]
         batch = {
             "host": self._customer,
             "zone": self._zone,
@@ -165,11 +170,11 @@ class Recorder:
             "sequence": self._sequence,
             "sent_at": now,
             "readings": readings,
-            "unobserved": [_unobserved(operation, count, int(now)) for operation, count in lost.items()],
+            "unobserved": [_encode_unobserved(operation, count, int(now)) for operation, count in lost.items()],
         }
         return json.dumps(batch, separators=(",", ":")).encode()
 
-    def _reading(self, at: int, key: Key, cell: _Cell) -> dict[str, Any]:
+    def _encode_reading(self, at: int, key: CountKey, cell: _BufferedCounts) -> dict[str, Any]:
         series = {
             "vantage": "customer",
             "host": self._customer,
@@ -179,7 +184,7 @@ class Recorder:
             "endpoint": key.endpoint,
             "level": key.level,
         }
-        failures = [_known(failure) for failure in cell.failures]
+        failures = [_encode_failure(failure) for failure in cell.failures]
         return {"series": series, "at": at, "counts": cell.counts, "latency": cell.latency, "failures": failures}
 
     def _post(self, body: bytes) -> bool:
@@ -200,13 +205,13 @@ class Recorder:
         return response.status == 200 or response.status in _REFUSED_STATUS
 
 
-def _begin_again(recorder: Recorder | None) -> None:
+def _reset_after_fork(recorder: Recorder | None) -> None:
     """Reset the recorder in a forked child, since the parent reports the counts from before the fork."""
     if recorder is not None:
-        recorder._begin()
+        recorder._reset()
 
 
-def _unobserved(operation: OperationClass, count: int, at: int) -> dict[str, Any]:
+def _encode_unobserved(operation: OperationClass, count: int, at: int) -> dict[str, Any]:
     return {
         "endpoint": "hook",
         "connection": "pooled",
@@ -217,5 +222,5 @@ def _unobserved(operation: OperationClass, count: int, at: int) -> dict[str, Any
     }
 
 
-def _known(failure: Observation) -> dict[str, Any]:
+def _encode_failure(failure: Observation) -> dict[str, Any]:
     return {name: value for name in failure.__slots__ if (value := getattr(failure, name)) is not None}

@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from math import isfinite
 
 from collector.config.customers import CounterRule, CustomersConfig
-from collector.customers.counting import Meaning
+from collector.customers.counting import PointDimensions
 from collector.customers.protobuf import ProtobufError, double, fields, message, signed, text
-from collector.customers.streams import Point
-from collector.customers.vocabulary import operation_of_label, outcome_of, outcome_of_code, status_of, table_of
+from collector.customers.streams import StreamPoint
+from collector.customers.vocabulary import operation_of_label, outcome_of, outcome_of_code, parse_status, table_of
 from fivenines_core.wire.observation import Level, Outcome
 
 SERIES_MAX = 50_000
@@ -44,14 +44,14 @@ Target = tuple[tuple[str, str], ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Sample:
+class RemoteSample:
     """One sample of a series. ``value`` is None for a staleness marker, which ends the series."""
 
     at_ms: int
     value: float | None
 
 
-def read(body: bytes) -> Iterator[tuple[Labels, tuple[Sample, ...]]]:
+def read(body: bytes) -> Iterator[tuple[Labels, tuple[RemoteSample, ...]]]:
     """Yield the series of an uncompressed ``WriteRequest``. Raises :class:`ProtobufError`.
 
     Metadata that declares a gauge is yielded as a series without samples, with the label :data:`TYPE`.
@@ -62,14 +62,14 @@ def read(body: bytes) -> Iterator[tuple[Labels, tuple[Sample, ...]]]:
             count += 1
             if count > SERIES_MAX:
                 raise ProtobufError(f"more than {SERIES_MAX} series")
-            yield _series(message(value))
+            yield _read_series(message(value))
         elif field == 3:
             metadata = dict(fields(message(value)))
             if metadata.get(1) == GAUGE:
                 yield {"__name__": text(metadata.get(2, memoryview(b""))), TYPE: "gauge"}, ()
 
 
-def _series(data: memoryview) -> tuple[Labels, tuple[Sample, ...]]:
+def _read_series(data: memoryview) -> tuple[Labels, tuple[RemoteSample, ...]]:
     labels: dict[str, str] = {}
     samples = []
     for field, value in fields(data):
@@ -81,29 +81,29 @@ def _series(data: memoryview) -> tuple[Labels, tuple[Sample, ...]]:
             if len(labels) > LABELS_MAX:
                 raise ProtobufError(f"more than {LABELS_MAX} labels")
         elif field == 2:
-            samples.append(_sample(message(value)))
+            samples.append(_read_sample(message(value)))
             if len(samples) > SAMPLES_MAX:
                 raise ProtobufError(f"more than {SAMPLES_MAX} samples of a series")
     return labels, tuple(samples)
 
 
-def _sample(data: memoryview) -> Sample:
+def _read_sample(data: memoryview) -> RemoteSample:
     at, value, ended = 0, 0.0, False
     for field, content in fields(data):
         if field == 1:
             value, ended = double(content), bytes(message(content)) == STALE
         elif field == 2:
             at = signed(content)
-    return Sample(at, None if ended else value)
+    return RemoteSample(at, None if ended else value)
 
 
-class Rules:
+class CounterMapper:
     """Applies the configured counter rules to incoming series, and tracks the start times of their programs."""
 
     def __init__(self, config: CustomersConfig) -> None:
         self._rules = {rule.metric: rule for rule in config.counters}
         self._replica_labels = frozenset(config.replica_labels)
-        self._asked = {
+        self._varying_labels = {
             rule.metric: self._replica_labels | {rule.table_label, rule.operation_label, rule.outcome_label}
             for rule in config.counters
         }
@@ -111,23 +111,23 @@ class Rules:
         self._starts: dict[tuple[str, str], dict[Target, int]] = {}
         self._gauges: set[str] = set()
 
-    def meaning_of(self, labels: Labels) -> Meaning | str:
+    def dimensions_of(self, labels: Labels) -> PointDimensions | str:
         """Return the dimensions that a series counts, or the reason to skip it: ``other_metric``, ``not_a_counter``."""
         rule = self._rules.get(labels.get("__name__", ""))
         if rule is None:
             return "other_metric"
         if rule.metric in self._gauges:
             return "not_a_counter"
-        return Meaning(
+        return PointDimensions(
             customer=labels.get(rule.customer_label, ""),
             zone=labels.get(rule.zone_label, ""),
             table=table_of(labels.get(rule.table_label, "")),
             operation=operation_of_label(labels.get(rule.operation_label, "")),
             level=Level(rule.level),
-            outcome=_outcome(labels.get(rule.outcome_label, ""), rule),
+            outcome=_outcome_of_label(labels.get(rule.outcome_label, ""), rule),
         )
 
-    def learn(self, labels: Labels, samples: tuple[Sample, ...]) -> None:
+    def learn(self, labels: Labels, samples: tuple[RemoteSample, ...]) -> None:
         """Record a program's start time, or that a metric is a gauge, if this series carries that information."""
         if labels.get(TYPE) == "gauge" and labels.get("__name__") in self._rules:
             self._gauges.add(labels["__name__"])
@@ -137,11 +137,11 @@ class Rules:
             starts = self._starts.setdefault(_instance_of(labels), {})
             if len(starts) >= TARGETS_MAX:
                 starts.clear()
-            starts[_pairs(labels, self._replica_labels | {"__name__"})] = int(
+            starts[_sorted_pairs(labels, self._replica_labels | {"__name__"})] = int(
                 max(0.0, min(samples[-1].value, 2**33)) * 1e9
             )
 
-    def point_of(self, labels: Labels, sample: Sample) -> Point | str:
+    def to_stream_point(self, labels: Labels, sample: RemoteSample) -> StreamPoint | str:
         """Convert a sample to a point of its stream, or return the reason to skip it: ``stale``, ``not_a_count``."""
         if sample.value is None:
             return "stale"
@@ -150,9 +150,9 @@ class Rules:
         name = labels["__name__"]
         starts = self._starts.get(_instance_of(labels), {})
         targets = (target for target in starts if all(labels.get(label) == value for label, value in target))
-        return Point(
-            stream=_pairs(labels, self._replica_labels),
-            source=_pairs(labels, self._asked[name]),
+        return StreamPoint(
+            stream=_sorted_pairs(labels, self._replica_labels),
+            source=_sorted_pairs(labels, self._varying_labels[name]),
             start_ns=starts.get(max(targets, key=len, default=()), 0),
             at_ns=sample.at_ms * 1_000_000,
             values=(round(sample.value),),
@@ -161,7 +161,7 @@ class Rules:
         )
 
 
-def _pairs(labels: Labels, without: frozenset[str]) -> Target:
+def _sorted_pairs(labels: Labels, without: frozenset[str]) -> Target:
     return tuple(sorted(pair for pair in labels.items() if pair[0] not in without))
 
 
@@ -169,10 +169,10 @@ def _instance_of(labels: Labels) -> tuple[str, str]:
     return labels.get("job", ""), labels.get("instance", "")
 
 
-def _outcome(label_value: str, rule: CounterRule) -> Outcome | None:
+def _outcome_of_label(label_value: str, rule: CounterRule) -> Outcome | None:
     if label_value in rule.outcomes:
         return rule.outcomes[label_value]
     if label_value in frozenset(Outcome):
         return Outcome(label_value)
-    status = status_of(label_value)
+    status = parse_status(label_value)
     return outcome_of_code(label_value) if status is None else outcome_of(status, None, None)[0]

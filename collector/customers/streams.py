@@ -2,7 +2,7 @@
 
 A stream is one combination of metric name and labels. Points can be resent or late, so a point that is no newer than
 the last counted one is ``repeated``. Each stream's last point is committed in the same transaction as its counts
-(:class:`collector.ingest.submission.Counted`), so a restarted collector resumes where its ledger ends.
+(:class:`collector.ingest.submission.CustomerSubmission`), so a restarted collector resumes where its ledger ends.
 
 A stream's first value is ambiguous: it may be the history of a long-running program, or the first failure of a program
 that is already known. It is counted only if all of it accrued while the collector was watching; otherwise it is a
@@ -22,22 +22,22 @@ Values = tuple[int, ...]
 SECOND_NS = 10**9
 FORGET_NS = 3_600 * SECOND_NS
 """A stream that has been silent this long may be evicted to make room for another."""
-KEPT_NS = 86_400 * SECOND_NS
+RESUME_MAX_AGE_NS = 86_400 * SECOND_NS
 """Streams silent for longer are not resumed after a restart, since their increase cannot be assigned to a time."""
-YOUNG_NS = 600 * SECOND_NS
+FIRST_REPORT_NS = 600 * SECOND_NS
 """The time after its start within which a program first reports, since it exports or is scraped every few minutes."""
 REPLICA_SILENT_NS = 60 * SECOND_NS
 """If the replica being followed is silent this long, another replica takes over."""
-LOWER_NS = 60 * SECOND_NS
+DIP_GRACE_NS = 60 * SECOND_NS
 """The time that a counter which has dropped slightly is given to recover."""
-FEW = 10
+SMALL_COUNTER = 10
 """Below this value any drop of a counter is treated as a restart, so that a first failure is counted."""
-WRITTEN_NS = 3_600 * SECOND_NS
+PERSIST_INTERVAL_NS = 3_600 * SECOND_NS
 """A last point is stored this often even without an increase, so that the ledger does not see its stream as silent."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Point:
+class StreamPoint:
     """The ``values`` of a stream at ``at_ns`` (epoch nanoseconds). They are counts that only grow until a reset.
 
     * ``start_ns``: the time from which they count, or 0 if not given.
@@ -72,21 +72,21 @@ def _digest_of_source(source: Hashable) -> bytes:
     return digest_of(("source", source))
 
 
-class Streams:
+class StreamTracker:
     """Tracks the last point of each stream, and the time since which each source has been known.
 
     ``known`` holds the points of an earlier process run, oldest first. ``unwritten`` collects points that must be
     stored although they produced no counts; the caller clears it after storing them.
     """
 
-    def __init__(self, most: int, *, born_ns: int, known: Iterable[LastPoint] = ()) -> None:
-        known = [point for point in known if point.at_ns > born_ns - KEPT_NS]
-        self._most = most
+    def __init__(self, max_streams: int, *, born_ns: int, known: Iterable[LastPoint] = ()) -> None:
+        known = [point for point in known if point.at_ns > born_ns - RESUME_MAX_AGE_NS]
+        self._max_streams = max_streams
         self._last = {point.stream: point for point in known if point.values}
         self._sources = {point.stream: point for point in known if not point.values}
         """Stored as points without values, whose start is the time after which new streams begin at zero."""
         self._born_ns = born_ns
-        self._away_ns = known[-1].at_ns if known else born_ns
+        self._offline_since_ns = known[-1].at_ns if known else born_ns
         """No collector was listening between this time and the start of this process."""
         self._first_ns = known[0].at_ns if known else born_ns
         self._followed: dict[bytes, str] = {}
@@ -95,17 +95,17 @@ class Streams:
     def __len__(self) -> int:
         return len(self._last)
 
-    def grown(self, point: Point) -> Values | str:
+    def apply(self, point: StreamPoint) -> Values | str:
         """Record a point and return its increase, or a code: ``repeated``, ``baseline``, ``too_many_streams``."""
         stream = digest_of(point.stream)
-        last = self._last.pop(stream, None) or self._inherited(
+        last = self._last.pop(stream, None) or self._pop_legacy_point(
             point
         )  # reinserted last, so the order is by latest point
-        if last is None and not self._has_room(point.at_ns):
+        if last is None and not self._make_room(point.at_ns):
             return "too_many_streams"
-        settled_ns = 0 if point.delta else self._settled(point)
+        settled_ns = 0 if point.delta else self._source_settled_ns(point)
         if last is None:
-            growth = point.values if point.delta or self._is_news(point, settled_ns) else None
+            growth = point.values if point.delta or self._counts_from_zero(point, settled_ns) else None
         elif point.at_ns <= last.at_ns or not self._is_followed(stream, point, last):
             growth = None
         else:
@@ -116,7 +116,9 @@ class Streams:
         accepted = self._last[stream] = LastPoint(stream, point.at_ns, point.start_ns, point.values)
         if point.replica:
             self._followed[stream] = point.replica
-        if growth is None or (last is not None and last.at_ns // WRITTEN_NS != point.at_ns // WRITTEN_NS):
+        if growth is None or (
+            last is not None and last.at_ns // PERSIST_INTERVAL_NS != point.at_ns // PERSIST_INTERVAL_NS
+        ):
             self.unwritten.append(accepted)
         return "baseline" if growth is None else growth
 
@@ -124,30 +126,30 @@ class Streams:
         """Return the most recently accepted point, which is to be stored with its increase."""
         return next(reversed(self._last.values()))
 
-    def _is_news(self, point: Point, settled_ns: int) -> bool:
+    def _counts_from_zero(self, point: StreamPoint, settled_ns: int) -> bool:
         """Return True if everything that a new stream has counted accrued while the collector was watching."""
         if point.start_ns == point.at_ns:
             return False  # in OpenTelemetry this marks a resumed sequence with an unknown start
         if point.at_ns > settled_ns:
             return True
         self._first_ns = min(self._first_ns, point.at_ns)
-        began_ns = self._born_ns if self._away_ns < point.start_ns < self._born_ns else point.start_ns
-        return point.start_ns > self._first_ns and point.at_ns - began_ns <= YOUNG_NS
+        began_ns = self._born_ns if self._offline_since_ns < point.start_ns < self._born_ns else point.start_ns
+        return point.start_ns > self._first_ns and point.at_ns - began_ns <= FIRST_REPORT_NS
 
-    def _settled(self, point: Point) -> int:
+    def _source_settled_ns(self, point: StreamPoint) -> int:
         """Return the time after which a new stream of the point's source is known to begin at zero."""
         source = _digest_of_source(point.source)
         known = self._sources.get(source)
-        if known is None or known.at_ns // WRITTEN_NS < point.at_ns // WRITTEN_NS:
+        if known is None or known.at_ns // PERSIST_INTERVAL_NS < point.at_ns // PERSIST_INTERVAL_NS:
             settled_ns = point.at_ns + point.settles_ns if known is None else known.start_ns
             self._sources.pop(source, None)
-            if len(self._sources) >= self._most:
+            if len(self._sources) >= self._max_streams:
                 del self._sources[next(iter(self._sources))]
             known = self._sources[source] = LastPoint(source, point.at_ns, settled_ns, ())
             self.unwritten.append(known)
         return known.start_ns
 
-    def _is_followed(self, stream: bytes, point: Point, last: LastPoint) -> bool:
+    def _is_followed(self, stream: bytes, point: StreamPoint, last: LastPoint) -> bool:
         """Return True if the point comes from the replica being followed, or that replica has gone silent.
 
         Two replicas read a counter at slightly different times, so their interleaved values would go up and down.
@@ -155,7 +157,7 @@ class Streams:
         is_followed = not point.replica or self._followed.get(stream) == point.replica
         return is_followed or point.at_ns > last.at_ns + REPLICA_SILENT_NS
 
-    def _inherited(self, point: Point) -> LastPoint | None:
+    def _pop_legacy_point(self, point: StreamPoint) -> LastPoint | None:
         """Remove and return the last point of the same sequence that is stored under its identity in older ledgers."""
         former = digest_of(point.former) if point.former else b""
         legacy = self._last.get(former)
@@ -163,8 +165,8 @@ class Streams:
             return None
         return self._last.pop(former)
 
-    def _has_room(self, at_ns: int) -> bool:
-        if len(self._last) < self._most:
+    def _make_room(self, at_ns: int) -> bool:
+        if len(self._last) < self._max_streams:
             return True
         oldest = next(iter(self._last))
         if self._last[oldest].at_ns >= at_ns - FORGET_NS:
@@ -174,7 +176,7 @@ class Streams:
         return True
 
 
-def _difference(last: LastPoint, point: Point) -> Values | None:
+def _difference(last: LastPoint, point: StreamPoint) -> Values | None:
     """Return the increase since ``last``, or None if the counter dropped. After a restart, the full values count."""
     if not point.is_unbroken and _has_restarted(last, point):
         return point.values
@@ -185,16 +187,16 @@ def _difference(last: LastPoint, point: Point) -> Values | None:
     return increase if buckets_consistent else increase[:1]
 
 
-def _has_restarted(last: LastPoint, point: Point) -> bool:
+def _has_restarted(last: LastPoint, point: StreamPoint) -> bool:
     """Return True if a newer start time or a large drop shows that the counter restarted.
 
     A drop by half or less is attributed to rounding, or to a sum that lost one of its terms. The program's clock may
     run ahead, so a start time in the future counts as a restart only once.
     """
     before, now = last.values[0], point.values[0]
-    return point.start_ns > max(last.at_ns, last.start_ns) or now < (before if before < FEW else before / 2)
+    return point.start_ns > max(last.at_ns, last.start_ns) or now < (before if before < SMALL_COUNTER else before / 2)
 
 
-def _stays_lower(last: LastPoint, point: Point) -> bool:
+def _stays_lower(last: LastPoint, point: StreamPoint) -> bool:
     """Return True if a counter has stayed below its last value long enough for the lower value to be the baseline."""
-    return not point.is_unbroken and point.at_ns > last.at_ns + LOWER_NS
+    return not point.is_unbroken and point.at_ns > last.at_ns + DIP_GRACE_NS

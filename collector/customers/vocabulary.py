@@ -50,7 +50,7 @@ THROTTLES = frozenset(
     }
 )
 
-_FAULTS: dict[str, Outcome] = {
+_OUTCOME_BY_CODE: dict[str, Outcome] = {
     **dict.fromkeys(THROTTLES, Outcome.THROTTLED),
     **dict.fromkeys(
         (
@@ -83,13 +83,13 @@ _FAULTS: dict[str, Outcome] = {
     **dict.fromkeys(("InternalFailure", "InternalServerError", "ServiceUnavailable"), Outcome.SERVER_FAULT),
 }
 """The outcome that an error code implies when there is no HTTP status."""
-_ANSWERED = frozenset(
+_GENERIC_SERVICE_ERRORS = frozenset(
     {"AmazonDynamoDBException", "AmazonServiceException", "AwsServiceException", "ClientError", "DynamoDbException"}
 )
 """The SDKs' catch-all classes for error responses. They do not show which side is at fault."""
 
-_WRONG = ("checksum", "responseparser", "crc")
-_NEVER_SENT = (
+_CORRUPT_RESPONSE_HINTS = ("checksum", "responseparser", "crc")
+_NEVER_SENT_HINTS = (
     "paramvalidation",
     "credential",
     "unknownservice",
@@ -119,11 +119,11 @@ def outcome_of(status: int | None, code: str | None, exception: str | None) -> t
     ``status`` is the HTTP status, ``code`` the service's error code, and ``exception`` the class name of the SDK's own
     error. If all three are missing, the client gave up before sending anything.
     """
-    code = code and name_of(code)
+    code = code and unqualified_name(code)
     if code in THROTTLES or status == 429:
         return Outcome.THROTTLED, code or "http_429"
     if exception:
-        return _of_exception(exception)
+        return _classify_exception(exception)
     if not status:
         return Outcome.CUSTOMER_FAULT, code or "not_sent"
     if status < 400 and not code:
@@ -135,38 +135,38 @@ def outcome_of(status: int | None, code: str | None, exception: str | None) -> t
     return Outcome.SERVER_FAULT, f"http_{status}" if status >= 500 else (code or "error")
 
 
-def name_of(error: str) -> str:
+def unqualified_name(error: str) -> str:
     """Strip the package or namespace from an error name: ``…dynamodb.model.X``, ``…v20120810#X``, ``Errors::X``."""
     return re.split(r"[.#:$/\\]", error)[-1]
 
 
 def outcome_of_code(code: str) -> Outcome | None:
     """Return the outcome for a service error code, or a class named after one with ``Exception`` added, if known."""
-    name = name_of(code)
-    return _FAULTS.get(name) or _FAULTS.get(name.removesuffix("Exception"))
+    name = unqualified_name(code)
+    return _OUTCOME_BY_CODE.get(name) or _OUTCOME_BY_CODE.get(name.removesuffix("Exception"))
 
 
 def outcome_of_error(error: str) -> Outcome | None:
     """Return the outcome for an error code or class name, or None for an error response of unknown kind."""
-    if name_of(error) in _ANSWERED:
+    if unqualified_name(error) in _GENERIC_SERVICE_ERRORS:
         return None
-    return outcome_of_code(error) or _of_exception(error)[0]
+    return outcome_of_code(error) or _classify_exception(error)[0]
 
 
-def status_of(value: object) -> int | None:
+def parse_status(value: object) -> int | None:
     """Parse an HTTP status from a number, text or a class such as ``5xx``. Return None if it is not a status."""
     digits = str(value).lower().replace("xx", "00")
     return int(digits) if re.fullmatch("[1-5][0-9][0-9]", digits) else None
 
 
-def _of_exception(name: str) -> tuple[Outcome, str]:
-    lowered = name_of(name).lower()
-    reason = name_of(name)[:64]
+def _classify_exception(name: str) -> tuple[Outcome, str]:
+    lowered = unqualified_name(name).lower()
+    reason = unqualified_name(name)[:64]
     if "timeout" in lowered or "timedout" in lowered or "deadline" in lowered:
         return Outcome.TIMEOUT, reason
-    if any(hint in lowered for hint in _WRONG):
+    if any(hint in lowered for hint in _CORRUPT_RESPONSE_HINTS):
         return Outcome.WRONG_ANSWER, reason
-    if any(hint in lowered for hint in _NEVER_SENT):
+    if any(hint in lowered for hint in _NEVER_SENT_HINTS):
         return Outcome.CUSTOMER_FAULT, reason
     return Outcome.UNREACHABLE, reason
 

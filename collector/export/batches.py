@@ -9,11 +9,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from collector.export import message
-from collector.export.totals import Changed, Sample, Totals, missed_sample, samples
+from collector.export.totals import ChangedKeys, ExportTotals, Sample, cell_samples, missed_sample
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry
 
-FULL_MS = 60_000
+FULL_FRAME_INTERVAL_MS = 60_000
 """All series are sent this often, changed or not, since Prometheus treats five minutes without a sample as stale."""
 
 
@@ -26,15 +26,15 @@ class Frame:
 
 
 @dataclass(frozen=True, slots=True)
-class Heard:
+class EntryArrival:
     """The cursor and arrival time of a feed entry."""
 
     cursor: int
     received_ms: int
 
 
-def plan(
-    before: Frame, heard: Sequence[Heard], *, now_ms: int, step_ms: int, more: bool, most: int = 1000
+def plan_frames(
+    before: Frame, arrivals: Sequence[EntryArrival], *, now_ms: int, step_ms: int, more: bool, max_frames: int = 1000
 ) -> tuple[Frame, ...]:
     """Return the frames that are complete, at most ``max_frames``.
 
@@ -44,40 +44,40 @@ def plan(
     """
     frames: list[Frame] = []
     last = before
-    reached = max([now_ms, *(arrival.received_ms for arrival in heard)])
-    for i, arrival in enumerate(heard):
+    reached = max([now_ms, *(arrival.received_ms for arrival in arrivals)])
+    for i, arrival in enumerate(arrivals):
         at_ms = max(_slot_end(arrival.received_ms, step_ms), last.at_ms + step_ms)
-        following = heard[i + 1] if i + 1 < len(heard) else None
+        following = arrivals[i + 1] if i + 1 < len(arrivals) else None
         if following is not None and _slot_end(following.received_ms, step_ms) <= at_ms:
             continue
         if following is None and (more or at_ms > reached):
             break
         last = Frame(arrival.cursor, at_ms)
         frames.append(last)
-        if len(frames) == most:
+        if len(frames) == max_frames:
             return tuple(frames)
-    if not heard and not more:
+    if not arrivals and not more:
         quiet = _slot_end(now_ms, step_ms) - step_ms
-        if before.at_ms and quiet - before.at_ms >= FULL_MS:
+        if before.at_ms and quiet - before.at_ms >= FULL_FRAME_INTERVAL_MS:
             frames.append(Frame(before.cursor, quiet))
     return tuple(frames)
 
 
 def is_full(before: Frame, frame: Frame) -> bool:
     """Return True if this frame includes every series, changed or not."""
-    return before.at_ms // FULL_MS != frame.at_ms // FULL_MS
+    return before.at_ms // FULL_FRAME_INTERVAL_MS != frame.at_ms // FULL_FRAME_INTERVAL_MS
 
 
 def _slot_end(at_ms: int, step_ms: int) -> int:
     return -(-at_ms // step_ms) * step_ms
 
 
-Key = tuple[str, tuple[tuple[str, str], ...]]
+SeriesKey = tuple[str, tuple[tuple[str, str], ...]]
 """The name and labels of a series."""
 
 
 @dataclass(frozen=True, slots=True)
-class Parcel:
+class WriteBatch:
     """The series of one request, each with all its points, so that requests can be sent concurrently in any order."""
 
     series: tuple[tuple[bytes, tuple[tuple[int, float], ...]], ...]
@@ -91,92 +91,96 @@ class Parcel:
         """Encode the batch as an uncompressed ``WriteRequest``."""
         return message.request(message.series(labels, points) for labels, points in self.series)
 
-    def by_time(self) -> "list[Parcel]":
+    def split_by_time(self) -> "list[WriteBatch]":
         """Split into one batch per timestamp, in order, so that one rejected timestamp does not lose the others."""
         times = sorted({at for _, points in self.series for at, _ in points})
         return [
-            Parcel(tuple((labels, chosen) for labels, points in self.series if (chosen := _at(points, time))))
+            WriteBatch(
+                tuple((labels, chosen) for labels, points in self.series if (chosen := _points_at(points, time)))
+            )
             for time in times
         ]
 
 
-def _at(points: Sequence[tuple[int, float]], time: int) -> tuple[tuple[int, float], ...]:
+def _points_at(points: Sequence[tuple[int, float]], time: int) -> tuple[tuple[int, float], ...]:
     return tuple(point for point in points if point[0] == time)
 
 
-class Packer:
+class SamplePacker:
     """Adds feed entries to ``totals``, and packs the resulting samples into requests."""
 
-    def __init__(self, totals: Totals, *, external: Iterable[tuple[str, str]], step_ms: int, samples_max: int) -> None:
+    def __init__(
+        self, totals: ExportTotals, *, external: Iterable[tuple[str, str]], step_ms: int, samples_max: int
+    ) -> None:
         self.totals = totals
         self._external = tuple(external)
         self._step_ms = step_ms
         self._samples_max = samples_max
-        self._encoded: dict[Key, bytes] = {}
-        self._told = {(name, labels) for name, labels, _ in self._samples(self._everything())}
+        self._encoded: dict[SeriesKey, bytes] = {}
+        self._exported = {(name, labels) for name, labels, _ in self._samples(self._all_keys())}
 
     def pack(
         self, before: Frame, frames: Sequence[Frame], entries: Sequence[FeedEntry]
-    ) -> tuple[list[Parcel], Changed]:
+    ) -> tuple[list[WriteBatch], ChangedKeys]:
         """Return the batches for ``frames`` and the changed totals. ``entries`` are all after ``before``, in order."""
-        points: dict[Key, list[tuple[int, float]]] = {}
-        all_changed = Changed()
+        points: dict[SeriesKey, list[tuple[int, float]]] = {}
+        all_changed = ChangedKeys()
         waiting = iter(entries)
         entry = next(waiting, None)
         for frame in frames:
-            changed = Changed()
+            changed = ChangedKeys()
             while entry is not None and entry.cursor <= frame.cursor:
-                self._fold(entry, changed)
+                self._add_entry(entry, changed)
                 entry = next(waiting, None)
             all_changed.cells |= changed.cells
             all_changed.missed |= changed.missed
-            self._tell(frame.at_ms, self._everything() if is_full(before, frame) else changed, points)
+            self._append_points(frame.at_ms, self._all_keys() if is_full(before, frame) else changed, points)
             before = frame
-        return list(self._parcels(points)), all_changed
+        return list(self._split_into_batches(points)), all_changed
 
-    def endings(self, at_ms: int) -> list[Parcel]:
+    def stale_markers(self, at_ms: int) -> list[WriteBatch]:
         """Return batches with a staleness marker for every series that has been exported."""
-        return list(self._parcels({key: [(at_ms, message.ENDED)] for key in sorted(self._told)}))
+        return list(self._split_into_batches({key: [(at_ms, message.STALE_MARKER)] for key in sorted(self._exported)}))
 
-    def _everything(self) -> Changed:
-        return Changed(set(self.totals.cells), set(self.totals.missed))
+    def _all_keys(self) -> ChangedKeys:
+        return ChangedKeys(set(self.totals.cells), set(self.totals.missed))
 
-    def _fold(self, entry: FeedEntry, changed: Changed) -> None:
+    def _add_entry(self, entry: FeedEntry, changed: ChangedKeys) -> None:
         recused = False
         if entry.vantage is not Vantage.SERVER:
-            recused = self.totals.hear(entry.host, entry.health, entry.received_at)
-        self.totals.fold(entry.readings, recused=recused, changed=changed)
-        self.totals.miss(entry.zone, entry.unobserved, changed)
+            recused = self.totals.update_health(entry.host, entry.health, entry.received_at)
+        self.totals.add_readings(entry.readings, recused=recused, changed=changed)
+        self.totals.add_unobserved(entry.zone, entry.unobserved, changed)
 
-    def _samples(self, keys: Changed) -> Iterator[Sample]:
+    def _samples(self, keys: ChangedKeys) -> Iterator[Sample]:
         for cell in sorted(keys.cells):
-            yield from samples(cell, self.totals.cells[cell])
+            yield from cell_samples(cell, self.totals.cells[cell])
         for key in sorted(keys.missed):
             yield missed_sample(key, self.totals.missed[key])
 
-    def _tell(self, at_ms: int, keys: Changed, points: dict[Key, list[tuple[int, float]]]) -> None:
+    def _append_points(self, at_ms: int, keys: ChangedKeys, points: dict[SeriesKey, list[tuple[int, float]]]) -> None:
         """Append the current values to ``points``. A new series gets a zero one step earlier, for ``increase()``."""
         for name, labels, value in self._samples(keys):
             key = (name, labels)
             series_points = points.setdefault(key, [])
-            if key not in self._told:
-                self._told.add(key)
+            if key not in self._exported:
+                self._exported.add(key)
                 series_points.append((at_ms - self._step_ms, 0.0))
             series_points.append((at_ms, float(value)))
 
-    def _parcels(self, points: dict[Key, list[tuple[int, float]]]) -> Iterator[Parcel]:
+    def _split_into_batches(self, points: dict[SeriesKey, list[tuple[int, float]]]) -> Iterator[WriteBatch]:
         batch: list[tuple[bytes, tuple[tuple[int, float], ...]]] = []
         size = 0
         for key, series_points in points.items():
             if batch and size + len(series_points) > self._samples_max:
-                yield Parcel(tuple(batch))
+                yield WriteBatch(tuple(batch))
                 batch, size = [], 0
-            batch.append((self._labels(key), tuple(series_points)))
+            batch.append((self._encode_labels(key), tuple(series_points)))
             size += len(series_points)
         if batch:
-            yield Parcel(tuple(batch))
+            yield WriteBatch(tuple(batch))
 
-    def _labels(self, key: Key) -> bytes:
+    def _encode_labels(self, key: SeriesKey) -> bytes:
         encoded = self._encoded.get(key)
         if encoded is None:
             name, labels = key

@@ -17,7 +17,7 @@ HEADERS = {
     "X-Prometheus-Remote-Write-Version": "0.1.0",
 }
 _VALUE = struct.Struct("<d")
-ENDED: float = _VALUE.unpack(bytes.fromhex("02000000 0000f07f"))[0]
+STALE_MARKER: float = _VALUE.unpack(bytes.fromhex("02000000 0000f07f"))[0]
 """The NaN that ends a series at once, not after five minutes. Source: Remote-Write 1.0, "Stale Markers"."""
 
 

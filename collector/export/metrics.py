@@ -3,7 +3,7 @@
 from prometheus_client import CollectorRegistry, Counter, Gauge
 
 
-class RemoteWriteFigures:
+class RemoteWriteMetrics:
     """The senders' metrics, labelled with each receiver's configured name."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
@@ -24,9 +24,11 @@ class RemoteWriteFigures:
         self.failures = counter("failures", "Rounds that failed here, not at the receiver; the log says why.")
         self.up = gauge("up", "1 when the last request was answered with success or a refusal.")
         self.behind = gauge("behind_entries", "Feed entries that the receiver has not taken yet.")
-        self.told = gauge("told_timestamp_seconds", "Time of the newest samples that the receiver has taken.")
+        self.last_sent_timestamp = gauge(
+            "told_timestamp_seconds", "Time of the newest samples that the receiver has taken."
+        )
 
-    def known(self, receiver: str) -> None:
+    def init_receiver(self, receiver: str) -> None:
         """Create the receiver's counters at zero, so that they are visible from the start."""
         for result in ("sent", "refused", "repeated"):
             self.samples.labels(receiver, result)

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from prometheus_client.core import CounterMetricFamily, Exemplar, HistogramMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from collector.export.totals import BOUNDS, CELL_LABELS, MISSED, MISSED_LABELS, NAMES, Cell, Totals, cell_of
-from collector.ingest.submission import Scraped, Submission
+from collector.export.totals import BOUNDS, CELL_LABELS, MISSED, MISSED_LABELS, NAMES, Cell, ExportTotals, cell_of
+from collector.ingest.submission import ScrapeSubmission, Submission
 from fivenines_core.wire.counts import OUTCOMES
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import Reading
@@ -19,26 +19,28 @@ _ID_MAX = 100
 """The maximum length of a request id. An exemplar's labels may have 128 characters in total."""
 
 
-class MergedPage(Collector):
+class TotalsCollector(Collector):
     """A Prometheus collector for the totals of stored submissions. Pass it each submission exactly once."""
 
-    def __init__(self, totals: Totals | None = None) -> None:
-        self.totals = totals or Totals()
+    def __init__(self, totals: ExportTotals | None = None) -> None:
+        self.totals = totals or ExportTotals()
         self._exemplars: dict[tuple[Cell, Outcome], Exemplar] = {}
 
-    def stored(self, one: Submission, at: float) -> None:
+    def record(self, submission: Submission, at: float) -> None:
         """Count a submission that has been stored durably. ``at`` is its arrival time in epoch seconds."""
-        if isinstance(one, Scraped):
-            self.totals.fold(one.readings, recused=False)
+        if isinstance(submission, ScrapeSubmission):
+            self.totals.add_readings(submission.readings, recused=False)
             return
-        recused = self.totals.hear(one.host, () if one.health is None else (one.health,), at)
-        self.totals.fold(one.readings, recused=recused)
-        self.totals.miss(one.zone, one.unobserved)
-        for reading in one.readings:
+        recused = self.totals.update_health(
+            submission.host, () if submission.health is None else (submission.health,), at
+        )
+        self.totals.add_readings(submission.readings, recused=recused)
+        self.totals.add_unobserved(submission.zone, submission.unobserved)
+        for reading in submission.readings:
             if reading.failures:
-                self._remember(reading, recused=recused)
+                self._keep_exemplars(reading, recused=recused)
 
-    def _remember(self, reading: Reading, *, recused: bool) -> None:
+    def _keep_exemplars(self, reading: Reading, *, recused: bool) -> None:
         cell = cell_of(reading.series, recused=recused)
         if cell not in self.totals.cells:
             return  # too many label sets: it was counted under ``_other``
@@ -57,10 +59,10 @@ class MergedPage(Collector):
         for (vantage, level), (counter, histogram) in NAMES.items():
             family_cells = {cell: counts for cell, counts in cells.items() if (cell[1], cell[0]) == (vantage, level)}
             if family_cells:
-                yield self._counter(
+                yield self._counter_family(
                     f"{counter}", f"{Vantage(vantage).value} vantage, {level}s by outcome", family_cells
                 )
-                yield _histogram(histogram, f"{Vantage(vantage).value} vantage, good {level}s", family_cells)
+                yield _histogram_family(histogram, f"{Vantage(vantage).value} vantage, good {level}s", family_cells)
         missed = CounterMetricFamily(MISSED, "Intended probes that say nothing.", labels=MISSED_LABELS)
         for key, count in dict(self.totals.missed).items():
             missed.add_metric(list(key), count)
@@ -69,12 +71,12 @@ class MergedPage(Collector):
             "collector_merged_overflow", "Readings counted under _other: too many labels.", value=self.totals.overflow
         )
 
-    def _counter(self, name: str, about: str, cells: dict[Cell, tuple[int, ...]]) -> Metric:
+    def _counter_family(self, name: str, description: str, cells: dict[Cell, tuple[int, ...]]) -> Metric:
         """Build a counter family that includes outcomes still at zero, so that their first occurrence is an increase.
 
         See https://prometheus.io/docs/practices/instrumentation.
         """
-        family = CounterMetricFamily(name, about, labels=(*CELL_LABELS, "outcome"))
+        family = CounterMetricFamily(name, description, labels=(*CELL_LABELS, "outcome"))
         for cell, counts in cells.items():
             for outcome, count in zip(OUTCOMES, counts, strict=False):
                 exemplar = self._exemplars.get((cell, outcome))
@@ -82,9 +84,9 @@ class MergedPage(Collector):
         return family
 
 
-def _histogram(name: str, about: str, cells: dict[Cell, tuple[int, ...]]) -> Metric:
+def _histogram_family(name: str, description: str, cells: dict[Cell, tuple[int, ...]]) -> Metric:
     """Build a histogram family of buckets only. The ledger has no latency sum, and OpenMetrics forbids a lone count."""
-    family = HistogramMetricFamily(name, about, labels=CELL_LABELS)
+    family = HistogramMetricFamily(name, description, labels=CELL_LABELS)
     for cell, counts in cells.items():
         latency = counts[len(OUTCOMES) :]
         if any(latency):

@@ -13,20 +13,20 @@ from pathlib import Path
 import msgspec
 
 from collector.export.batches import Frame
-from collector.export.totals import Changed, Totals
+from collector.export.totals import ChangedKeys, ExportTotals
 from fivenines_core.io.durable_files import make_folder
 
 _TABLES = (
     "CREATE TABLE IF NOT EXISTS position (id INTEGER PRIMARY KEY CHECK (id = 1), body TEXT NOT NULL)",
     "CREATE TABLE IF NOT EXISTS totals (kind TEXT, key TEXT, numbers TEXT NOT NULL, PRIMARY KEY (kind, key)) WITHOUT ROWID",
 )
-_KEEP = "INSERT OR REPLACE INTO totals VALUES (?, ?, ?)"
+_UPSERT_TOTAL = "INSERT OR REPLACE INTO totals VALUES (?, ?, ?)"
 
 
-class Position(msgspec.Struct, frozen=True, kw_only=True):
+class ExportPosition(msgspec.Struct, frozen=True, kw_only=True):
     """A receiver's progress.
 
-    ``told`` is the last frame that it accepted, ``sending`` the frames in flight, and ``hosts`` as in :class:`Totals`.
+    ``told`` is the last frame that it accepted, ``sending`` the frames in flight, and ``hosts`` as in :class:`ExportTotals`.
     """
 
     told: Frame
@@ -45,7 +45,9 @@ class PositionFile:
             self._database.execute(statement)
         row = self._database.execute("SELECT body FROM position").fetchone()
         self.is_new = row is None
-        self.position = msgspec.json.decode(row[0], type=Position) if row else Position(told=Frame(start, 0))
+        self.position = (
+            msgspec.json.decode(row[0], type=ExportPosition) if row else ExportPosition(told=Frame(start, 0))
+        )
         if row is None:
             self._write(self.position)
 
@@ -53,9 +55,9 @@ class PositionFile:
         """Close the database."""
         self._database.close()
 
-    def totals(self, cells_max: int) -> Totals:
+    def load_totals(self, cells_max: int) -> ExportTotals:
         """Load the totals as of :attr:`position`."""
-        totals = Totals(hosts=dict(self.position.hosts), cells_max=cells_max)
+        totals = ExportTotals(hosts=dict(self.position.hosts), cells_max=cells_max)
         for kind, key, numbers in self._database.execute("SELECT kind, key, numbers FROM totals"):
             if kind == "cell":
                 totals.cells[tuple(json.loads(key))] = tuple(json.loads(numbers))
@@ -63,25 +65,25 @@ class PositionFile:
                 totals.missed[tuple(json.loads(key))] = int(numbers)
         return totals
 
-    def intend(self, frames: tuple[Frame, ...]) -> None:
+    def mark_sending(self, frames: tuple[Frame, ...]) -> None:
         """Record the frames that are about to be sent."""
         self._write(msgspec.structs.replace(self.position, sending=frames))
 
-    def jump(self, cursor: int) -> None:
+    def skip_to(self, cursor: int) -> None:
         """Continue after ``cursor``, abandoning any frames in flight."""
         self._write(msgspec.structs.replace(self.position, told=Frame(cursor, self.position.told.at_ms), sending=()))
 
-    def told(self, frame: Frame, totals: Totals, changed: Changed) -> None:
+    def mark_sent(self, frame: Frame, totals: ExportTotals, changed: ChangedKeys) -> None:
         """Record that everything up to ``frame`` was accepted or permanently rejected, and save the changed totals."""
-        after = Position(told=frame, hosts=totals.hosts)
+        after = ExportPosition(told=frame, hosts=totals.hosts)
         rows = [("cell", json.dumps(cell), json.dumps(totals.cells[cell])) for cell in changed.cells]
         rows += [("missed", json.dumps(key), str(totals.missed[key])) for key in changed.missed]
         self._write(after, rows)
 
-    def _write(self, position: Position, rows: Iterable[tuple[str, str, str]] = ()) -> None:
+    def _write(self, position: ExportPosition, rows: Iterable[tuple[str, str, str]] = ()) -> None:
         self._database.execute("BEGIN IMMEDIATE")
         try:
-            self._database.executemany(_KEEP, rows)
+            self._database.executemany(_UPSERT_TOTAL, rows)
             self._database.execute(
                 "INSERT OR REPLACE INTO position VALUES (1, ?)", (msgspec.json.encode(position).decode(),)
             )

@@ -19,16 +19,16 @@ import aiohttp
 import msgspec
 
 from collector.config.remote_write import RemoteWriteConfig
-from collector.export.answer import Verdict, verdict, wait_seconds
-from collector.export.batches import Frame, Heard, Packer, Parcel, plan
+from collector.export.batches import EntryArrival, Frame, SamplePacker, WriteBatch, plan_frames
 from collector.export.message import HEADERS
-from collector.export.metrics import RemoteWriteFigures
+from collector.export.metrics import RemoteWriteMetrics
 from collector.export.position import PositionFile
-from collector.export.totals import CELLS_MAX, Changed
-from collector.ledger.writer import Writer
-from collector.queries.ledger import Reader
+from collector.export.retry import SendResult, classify_status, wait_seconds
+from collector.export.totals import CELLS_MAX, ChangedKeys
+from collector.ledger.writer import LedgerWriter
+from collector.queries.ledger import LedgerReader
 from fivenines_core.io.client_tls import client_tls
-from fivenines_core.io.secret_file import secret_in, token_in
+from fivenines_core.io.secret_file import read_secret, read_token
 from fivenines_core.wire.series import FeedEntry
 
 logger = logging.getLogger("collector")
@@ -36,16 +36,16 @@ logger = logging.getLogger("collector")
 ENTRIES_MAX = 500
 SAMPLES_MAX = 200_000
 """The approximate number of samples in one round, which bounds the memory used per receiver."""
-END_SECONDS = 1.0
+SHUTDOWN_TIMEOUT_SECONDS = 1.0
 """The time allowed for sending staleness markers when the collector stops."""
-TOLD_AGAIN_SECONDS = 60.0
+WARN_INTERVAL_SECONDS = 60.0
 """The minimum time between log warnings about a failing receiver."""
-_TOLD_MAX = 300
+_ERROR_BODY_BYTES_MAX = 300
 """The number of bytes of an error response that are read for the log."""
 
 
 @dataclass(frozen=True, slots=True)
-class Reply:
+class ReceiverResponse:
     """A receiver's response. ``status`` is None if there was none, and ``detail`` then gives the reason."""
 
     status: int | None
@@ -53,7 +53,7 @@ class Reply:
     retry_after: str | None = None
 
 
-class Receiver:
+class RemoteWriteClient:
     """The HTTP client for one receiver. Credential files are read for each request, so tokens can be rotated."""
 
     def __init__(self, config: RemoteWriteConfig) -> None:
@@ -74,7 +74,7 @@ class Receiver:
         """Close all connections."""
         await self._session.close()
 
-    async def post(self, body: bytes) -> Reply:
+    async def post(self, body: bytes) -> ReceiverResponse:
         """Send one request, without retrying. Raises ``OSError`` if a credentials file cannot be read."""
         headers = {"User-Agent": "fivenines", **self._config.headers, **HEADERS, **self._credentials()}
         packed = self._compress(body, codec="snappy", asbytes=True)  # the block format, which remote write requires
@@ -82,28 +82,28 @@ class Receiver:
             async with self._session.post(
                 self._config.url, data=packed, headers=headers, allow_redirects=False
             ) as response:
-                error_body = b"" if response.status < 300 else await response.content.read(_TOLD_MAX)
+                error_body = b"" if response.status < 300 else await response.content.read(_ERROR_BODY_BYTES_MAX)
                 moved = (
                     f"moved to {response.headers['Location']}: change url. " if "Location" in response.headers else ""
                 )
                 detail = moved + error_body.decode("utf-8", "replace").strip()
-                return Reply(response.status, detail, response.headers.get("Retry-After"))
+                return ReceiverResponse(response.status, detail, response.headers.get("Retry-After"))
         except TimeoutError:
-            return Reply(None, "no answer in time")
+            return ReceiverResponse(None, "no answer in time")
         except (aiohttp.ClientError, OSError) as error:
-            return Reply(None, str(error) or type(error).__name__)
+            return ReceiverResponse(None, str(error) or type(error).__name__)
 
     def _credentials(self) -> dict[str, str]:
         config = self._config
         if config.bearer_token_file is not None:
-            return {"Authorization": f"Bearer {token_in(config.bearer_token_file)}"}
+            return {"Authorization": f"Bearer {read_token(config.bearer_token_file)}"}
         if config.username is not None and config.password_file is not None:
-            encoded = base64.b64encode(f"{config.username}:{secret_in(config.password_file)}".encode()).decode()
+            encoded = base64.b64encode(f"{config.username}:{read_secret(config.password_file)}".encode()).decode()
             return {"Authorization": f"Basic {encoded}"}
         return {}
 
 
-class Sender:
+class RemoteWriteSender:
     """Exports to one receiver. Its queue is the on-disk feed, kept for ``feed_retention_seconds`` across restarts."""
 
     def __init__(
@@ -112,56 +112,56 @@ class Sender:
         *,
         folder: Path,
         ledger: str,
-        reader: Reader,
-        writer: Writer,
-        figures: RemoteWriteFigures,
+        reader: LedgerReader,
+        writer: LedgerWriter,
+        figures: RemoteWriteMetrics,
         clock: Callable[[], float] = time.time,
     ) -> None:
         """Create the sender. ``ledger`` becomes a label, so that two collectors never send the same series."""
         self._labels = {"collector": ledger, **config.labels}
-        self._config, self._reader, self._writer, self._figures, self._clock = config, reader, writer, figures, clock
-        start = 0 if config.backfill else writer.figures.newest
+        self._config, self._reader, self._writer, self._metrics, self._clock = config, reader, writer, figures, clock
+        start = 0 if config.backfill else writer.status.newest
         self._file = PositionFile(folder / "remote_write" / f"{config.name}.db", start=start)
         self._packer = self._new_packer()
-        self._again = bool(self._file.position.sending)
+        self._is_resending = bool(self._file.position.sending)
         self._warned_at = 0.0
-        figures.known(config.name)
-        figures.behind.labels(config.name).set_function(self._behind)
+        figures.init_receiver(config.name)
+        figures.behind.labels(config.name).set_function(self._entries_behind)
 
     async def run(self) -> None:
         """Push until cancelled."""
-        receiver = Receiver(self._config)
+        receiver = RemoteWriteClient(self._config)
         try:
             while True:
                 try:
-                    busy = await self._round(receiver)
+                    busy = await self._run_round(receiver)
                 except Exception:
                     logger.exception("remote write to %s failed; it is tried again", self._config.name)
-                    self._figures.failures.labels(self._config.name).inc()
+                    self._metrics.failures.labels(self._config.name).inc()
                     self._packer = self._new_packer()
-                    self._again = bool(self._file.position.sending)
+                    self._is_resending = bool(self._file.position.sending)
                     busy = False
                 if not busy:
                     await self._pause()
         finally:
-            await self._end(receiver)
+            await self._send_stale_markers(receiver)
             await receiver.close()
             self._file.close()
 
-    async def _end(self, receiver: Receiver) -> None:
+    async def _send_stale_markers(self, receiver: RemoteWriteClient) -> None:
         """Mark all series as stale at shutdown, unless samples are still in flight. A restart resumes the series."""
         position = self._file.position
         if position.sending or not position.told.at_ms:
             return
-        batches = self._packer.endings(position.told.at_ms + 1)
+        batches = self._packer.stale_markers(position.told.at_ms + 1)
         with contextlib.suppress(TimeoutError, OSError):
-            async with asyncio.timeout(END_SECONDS):
+            async with asyncio.timeout(SHUTDOWN_TIMEOUT_SECONDS):
                 await asyncio.gather(*(receiver.post(batch.body()) for batch in batches))
 
-    def _new_packer(self) -> Packer:
+    def _new_packer(self) -> SamplePacker:
         config = self._config
-        return Packer(
-            self._file.totals(CELLS_MAX),
+        return SamplePacker(
+            self._file.load_totals(CELLS_MAX),
             external=self._labels.items(),
             step_ms=round(config.step_seconds * 1000),
             samples_max=config.samples_per_request,
@@ -172,7 +172,7 @@ class Sender:
         step = self._config.step_seconds
         await asyncio.sleep(step - self._clock() % step + 0.02)
 
-    async def _round(self, receiver: Receiver) -> bool:
+    async def _run_round(self, receiver: RemoteWriteClient) -> bool:
         """Read entries, plan frames, send them and record the progress. Return True if more entries are waiting."""
         entries, more = await self._read(self._file.position.told.cursor)
         position = self._file.position  # only now, as the read may have skipped a gap
@@ -184,56 +184,56 @@ class Sender:
             return False
         batches, changed = await asyncio.to_thread(self._prepare, position.told, frames, entries)
         await self._send_all(receiver, batches)
-        await asyncio.to_thread(self._file.told, frames[-1], self._packer.totals, changed)
-        self._again = False
-        self._figures.told.labels(self._config.name).set(frames[-1].at_ms / 1000)
+        await asyncio.to_thread(self._file.mark_sent, frames[-1], self._packer.totals, changed)
+        self._is_resending = False
+        self._metrics.last_sent_timestamp.labels(self._config.name).set(frames[-1].at_ms / 1000)
         return more
 
     async def _read(self, after: int) -> tuple[list[FeedEntry], bool]:
         """Return the entries after a cursor, and True if more follow. Skip entries that the feed no longer holds."""
-        newest = self._writer.figures.newest
+        newest = self._writer.status.newest
         oldest, bodies = await self._reader.feed(after, ENTRIES_MAX)
         if after > newest or (oldest is not None and after < oldest - 1):
-            await asyncio.to_thread(self._jump, after, 0 if oldest is None else oldest - 1)
+            await asyncio.to_thread(self._skip_gap, after, 0 if oldest is None else oldest - 1)
             return await self._read(self._file.position.told.cursor)
         entries = await asyncio.to_thread(lambda: [msgspec.json.decode(body, type=FeedEntry) for body in bodies])
         return entries, bool(entries) and entries[-1].cursor < newest
 
-    def _jump(self, after: int, cursor: int) -> None:
+    def _skip_gap(self, after: int, cursor: int) -> None:
         """Count and skip entries that expired from the feed. The totals continue without them."""
         lost = max(0, cursor - after)
         logger.error(
             "remote write to %s: %d feed entries were forgotten before they were sent", self._config.name, lost
         )
-        self._figures.gaps.labels(self._config.name).inc()
-        self._figures.gap_entries.labels(self._config.name).inc(lost)
-        self._file.jump(cursor)
-        self._again = False
+        self._metrics.gaps.labels(self._config.name).inc()
+        self._metrics.gap_entries.labels(self._config.name).inc(lost)
+        self._file.skip_to(cursor)
+        self._is_resending = False
 
-    def _plan(self, told: Frame, entries: list[FeedEntry], *, more: bool) -> tuple[Frame, ...]:
-        arrivals = [Heard(entry.cursor, math.ceil(entry.received_at * 1000)) for entry in entries]
-        return plan(
-            told,
+    def _plan(self, last_sent: Frame, entries: list[FeedEntry], *, more: bool) -> tuple[Frame, ...]:
+        arrivals = [EntryArrival(entry.cursor, math.ceil(entry.received_at * 1000)) for entry in entries]
+        return plan_frames(
+            last_sent,
             arrivals,
             now_ms=int(self._clock() * 1000),
             step_ms=round(self._config.step_seconds * 1000),
             more=more,
-            most=max(1, SAMPLES_MAX // (20 * len(self._packer.totals.cells) + 1)),
+            max_frames=max(1, SAMPLES_MAX // (20 * len(self._packer.totals.cells) + 1)),
         )
 
     def _prepare(
-        self, told: Frame, frames: tuple[Frame, ...], entries: list[FeedEntry]
-    ) -> tuple[list[Parcel], Changed]:
+        self, last_sent: Frame, frames: tuple[Frame, ...], entries: list[FeedEntry]
+    ) -> tuple[list[WriteBatch], ChangedKeys]:
         """Record the frames on disk before anything is sent, then pack them into batches."""
         if not self._file.position.sending:
-            self._file.intend(frames)
-        return self._packer.pack(told, frames, entries)
+            self._file.mark_sending(frames)
+        return self._packer.pack(last_sent, frames, entries)
 
-    async def _send_all(self, receiver: Receiver, batches: list[Parcel]) -> None:
+    async def _send_all(self, receiver: RemoteWriteClient, batches: list[WriteBatch]) -> None:
         """Send the batches, ``shards`` at a time. Each series is in only one batch, so the order does not matter."""
         slots = asyncio.Semaphore(self._config.shards)
 
-        async def send_in_slot(batch: Parcel) -> None:
+        async def send_in_slot(batch: WriteBatch) -> None:
             async with slots:
                 await self._send(receiver, batch)
 
@@ -241,38 +241,38 @@ class Sender:
             for batch in batches:
                 group.create_task(send_in_slot(batch))
 
-    async def _send(self, receiver: Receiver, batch: Parcel) -> None:
+    async def _send(self, receiver: RemoteWriteClient, batch: WriteBatch) -> None:
         """Send a batch until it is accepted or rejected. If it is rejected, send each timestamp separately."""
-        if await self._insist(receiver, batch):
+        if await self._post_with_retries(receiver, batch):
             return
-        by_timestamp = batch.by_time()
+        by_timestamp = batch.split_by_time()
         for single in by_timestamp:
-            if len(by_timestamp) == 1 or not await self._insist(receiver, single):
-                self._refused(single)
+            if len(by_timestamp) == 1 or not await self._post_with_retries(receiver, single):
+                self._count_rejected(single)
 
-    def _refused(self, batch: Parcel) -> None:
-        result = "repeated" if self._again else "refused"
-        self._figures.samples.labels(self._config.name, result).inc(batch.samples)
+    def _count_rejected(self, batch: WriteBatch) -> None:
+        result = "repeated" if self._is_resending else "refused"
+        self._metrics.samples.labels(self._config.name, result).inc(batch.samples)
 
-    async def _insist(self, receiver: Receiver, batch: Parcel) -> bool:
+    async def _post_with_retries(self, receiver: RemoteWriteClient, batch: WriteBatch) -> bool:
         """Post until the receiver decides. Return True if the batch was accepted, False if permanently rejected."""
         body = batch.body()
         attempt = 0
         while True:
             reply = await receiver.post(body)
-            result = verdict(reply.status)
-            self._figures.requests.labels(self._config.name, result.value).inc()
-            self._figures.up.labels(self._config.name).set(int(result is not Verdict.AGAIN))
-            if result is Verdict.SENT:
-                self._figures.samples.labels(self._config.name, "sent").inc(batch.samples)
+            result = classify_status(reply.status)
+            self._metrics.requests.labels(self._config.name, result.value).inc()
+            self._metrics.up.labels(self._config.name).set(int(result is not SendResult.AGAIN))
+            if result is SendResult.SENT:
+                self._metrics.samples.labels(self._config.name, "sent").inc(batch.samples)
                 return True
             self._warn(reply, result)
-            if result is Verdict.REFUSED:
+            if result is SendResult.REFUSED:
                 return False
             attempt += 1
-            await asyncio.sleep(self._wait(attempt, reply))
+            await asyncio.sleep(self._backoff_seconds(attempt, reply))
 
-    def _wait(self, attempt: int, reply: Reply) -> float:
+    def _backoff_seconds(self, attempt: int, reply: ReceiverResponse) -> float:
         return wait_seconds(
             attempt,
             first=self._config.first_wait_seconds,
@@ -282,13 +282,13 @@ class Sender:
             at=self._clock(),
         )
 
-    def _warn(self, reply: Reply, found: Verdict) -> None:
+    def _warn(self, reply: ReceiverResponse, result: SendResult) -> None:
         now = time.monotonic()
-        if now - self._warned_at >= TOLD_AGAIN_SECONDS or not self._warned_at:
+        if now - self._warned_at >= WARN_INTERVAL_SECONDS or not self._warned_at:
             self._warned_at = now
             logger.warning(
-                "remote write to %s: %s %s: %s", self._config.name, found.value, reply.status or "", reply.detail
+                "remote write to %s: %s %s: %s", self._config.name, result.value, reply.status or "", reply.detail
             )
 
-    def _behind(self) -> float:
-        return float(max(0, self._writer.figures.newest - self._file.position.told.cursor))
+    def _entries_behind(self) -> float:
+        return float(max(0, self._writer.status.newest - self._file.position.told.cursor))

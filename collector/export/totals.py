@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 
 from collector.ledger.health_spans import GAP_SECONDS
-from fivenines_core.wire.counts import BUCKETS, EMPTY, OUTCOMES, Tally, merge, tally_of
+from fivenines_core.wire.counts import BUCKETS, EMPTY, OUTCOMES, CountVector, count_vector_of, merge
 from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Health, Reading, Series, Unobserved
 
@@ -49,7 +49,7 @@ Sample = tuple[str, tuple[tuple[str, str], ...], int]
 
 
 @dataclass(slots=True)
-class Changed:
+class ChangedKeys:
     """The keys of the totals that an update has changed."""
 
     cells: set[Cell] = field(default_factory=set)
@@ -57,45 +57,48 @@ class Changed:
 
 
 @dataclass(slots=True)
-class Totals:
+class ExportTotals:
     """All exported totals.
 
     ``missed`` counts unobserved probes. ``overflow`` counts updates that exceeded the limit on label sets. ``hosts``
     holds each host's latest health report, as (is untrusted, time).
     """
 
-    cells: dict[Cell, Tally] = field(default_factory=dict)
+    cells: dict[Cell, CountVector] = field(default_factory=dict)
     missed: dict[Missed, int] = field(default_factory=dict)
     hosts: dict[str, tuple[bool, float]] = field(default_factory=dict)
     overflow: int = 0
     cells_max: int = CELLS_MAX
     _cell_of: dict[tuple[Series, bool], Cell] = field(default_factory=dict)
 
-    def hear(self, host: str, said: Iterable[Health], at: float) -> bool:
+    def update_health(self, host: str, reports: Iterable[Health], at: float) -> bool:
         """Record a host's health reports, and return True if the host is untrusted (``recused``).
 
         As in the ledger, its last report stays valid for a minute.
         """
         known = self.hosts.get(host)
-        for report in said:
+        for report in reports:
             if known is None or report.at >= known[1]:
                 known = self.hosts[host] = (report.recused, report.at)
             return report.recused
         return known is not None and known[0] and at <= known[1] + GAP_SECONDS
 
-    def fold(self, readings: Iterable[Reading], *, recused: bool, changed: Changed | None = None) -> None:
+    def add_readings(self, readings: Iterable[Reading], *, recused: bool, changed: ChangedKeys | None = None) -> None:
         """Add readings to their cells, noting the cells in ``changed`` if it is given."""
         for reading in readings:
             cell = self._cell(reading.series, recused)
-            self.cells[cell] = merge(self.cells.get(cell, EMPTY), tally_of(reading))
+            self.cells[cell] = merge(self.cells.get(cell, EMPTY), count_vector_of(reading))
             if changed is not None:
                 changed.cells.add(cell)
 
-    def miss(self, zone: str, unobserved: Iterable[Unobserved], changed: Changed | None = None) -> None:
+    def add_unobserved(self, zone: str, unobserved: Iterable[Unobserved], changed: ChangedKeys | None = None) -> None:
         """Add planned probes that gave no usable result."""
         for probes in unobserved:
             key = tuple(
-                map(_short, (Vantage.CANARY, zone, probes.endpoint, probes.operation, probes.connection, probes.reason))
+                map(
+                    _truncate,
+                    (Vantage.CANARY, zone, probes.endpoint, probes.operation, probes.connection, probes.reason),
+                )
             )
             if key not in self.missed and len(self.missed) >= self.cells_max:
                 self.overflow += 1
@@ -123,23 +126,23 @@ def cell_of(series: Series, *, recused: bool) -> Cell:
     return (
         series.level.value,
         series.vantage.value,
-        _short(series.zone),
-        _short(series.endpoint or ""),
+        _truncate(series.zone),
+        _truncate(series.endpoint or ""),
         series.operation.value,
         series.connection.value if series.connection else "",
-        _short(series.table),
+        _truncate(series.table),
         _flag(recused),
     )
 
 
-def samples(cell: Cell, tally: Tally) -> Iterator[Sample]:
+def cell_samples(cell: Cell, counts: CountVector) -> Iterator[Sample]:
     """Yield a cell's non-zero outcome counters and, if latency was measured, its cumulative buckets."""
     counter, histogram = NAMES[cell[1], cell[0]]
     labels = labels_of(CELL_LABELS, cell[1:])
-    for outcome, count in zip(OUTCOMES, tally, strict=False):
+    for outcome, count in zip(OUTCOMES, counts, strict=False):
         if count:
             yield f"{counter}_total", (*labels, ("outcome", outcome.value)), count
-    latency = tally[len(OUTCOMES) :]
+    latency = counts[len(OUTCOMES) :]
     if any(latency):
         cumulative = 0
         for i in range(BUCKETS):
@@ -161,5 +164,5 @@ def _flag(value: bool) -> str:
     return "true" if value else "false"
 
 
-def _short(text: str) -> str:
+def _truncate(text: str) -> str:
     return text if len(text) <= TEXT_MAX else f"{text[: TEXT_MAX - 1]}…"

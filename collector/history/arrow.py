@@ -27,15 +27,15 @@ ROLLUP_GROUP_ROWS = 8_192
 
 
 @dataclass(frozen=True, slots=True)
-class Slice:
-    """One version of one interval; the first column of ``table`` is a series id (:class:`Dimensions`)."""
+class IntervalSlice:
+    """One version of one interval; the first column of ``table`` is a series id (:class:`DimensionCodes`)."""
 
     start: int
     version: int
     table: Table
 
 
-class Dimensions:
+class DimensionCodes:
     """Integer codes for each dimension of every series, indexed by series id (from 1); grows with the ledger."""
 
     def __init__(self) -> None:
@@ -44,24 +44,24 @@ class Dimensions:
         self._values: dict[str, dict[object, int]] = {name: {} for name in (*DIMENSIONS, "zone", "at_node", *ROLLUPS)}
         self._groups: dict[str, list[Series]] = {name: [] for name in ROLLUPS}
         self._arrays: dict[str, Ints] = {}
-        self.learn(())
+        self.add_series(())
 
-    def learn(self, names: Iterable[Series]) -> None:
+    def add_series(self, names: Iterable[Series]) -> None:
         """Add more series, in order of their ids."""
         self._codes = self._codes or {name: [0] for name in self._values}
         for series in names:
             self._count += 1
             at_node = series.vantage is Vantage.SERVER and series.node is not None
             for name in (*DIMENSIONS, "zone"):
-                self._note(name, getattr(series, name))
-            self._note("at_node", at_node)
+                self._append_code(name, getattr(series, name))
+            self._append_code("at_node", at_node)
             for kind, by in ROLLUPS.items():
                 group = tuple(at_node if name == "at_node" else getattr(series, name) for name in by)
-                if self._note(kind, group):
+                if self._append_code(kind, group):
                     self._groups[kind].append(series)
         self._arrays = {}
 
-    def _note(self, name: str, value: object) -> bool:
+    def _append_code(self, name: str, value: object) -> bool:
         known = self._values[name]
         is_new = value not in known
         self._codes[name].append(known.setdefault(value, len(known)))
@@ -101,7 +101,8 @@ class Dimensions:
         if key not in self._arrays:
             names = DIMENSIONS if kind is None else ROLLUPS[kind]
             keys = [
-                self._order(name)[self.codes(name) if kind is None else self.group_codes(kind, name)] for name in names
+                self._rank_values(name)[self.codes(name) if kind is None else self.group_codes(kind, name)]
+                for name in names
             ]
             order = np.lexsort(keys[::-1])
             ranks = np.empty(len(order), dtype=np.int64)
@@ -109,7 +110,7 @@ class Dimensions:
             self._arrays[key] = ranks
         return self._arrays[key]
 
-    def _order(self, name: str) -> Ints:
+    def _rank_values(self, name: str) -> Ints:
         """Return the sort position of each value of a dimension, indexed by code."""
         values = ["" if value is None else str(value) for value in self._values[name]] or [""]
         positions = np.empty(len(values), dtype=np.int64)
@@ -128,35 +129,39 @@ class Dimensions:
         return pa.DictionaryArray.from_arrays(indices, pa.array(values, pa.string()))
 
 
-def interval_tables(dimensions: Dimensions, ledger: str, slices: Sequence[Slice]) -> dict[str, pa.Table]:
+def build_interval_tables(
+    dimensions: DimensionCodes, ledger: str, slices: Sequence[IntervalSlice]
+) -> dict[str, pa.Table]:
     """Return one table for each zone with the rows of all slices, sorted by dimensions, then time and version."""
     by_zone: dict[str, pa.Table] = {}
     for code, zone in enumerate(dimensions.zones()):
-        pieces = [_of_zone(dimensions, interval, code) for interval in slices]
+        pieces = [_select_zone(dimensions, interval, code) for interval in slices]
         if any(piece.table.shape[1] for piece in pieces):
-            by_zone[zone] = _interval_table(dimensions, ledger, pieces)
+            by_zone[zone] = _build_interval_table(dimensions, ledger, pieces)
     return by_zone
 
 
-def _of_zone(dimensions: Dimensions, one: Slice, code: int) -> Slice:
-    return Slice(one.start, one.version, one.table[:, dimensions.codes("zone")[one.table[0]] == code])
+def _select_zone(dimensions: DimensionCodes, interval: IntervalSlice, code: int) -> IntervalSlice:
+    return IntervalSlice(
+        interval.start, interval.version, interval.table[:, dimensions.codes("zone")[interval.table[0]] == code]
+    )
 
 
-def _interval_table(dimensions: Dimensions, ledger: str, slices: Sequence[Slice]) -> pa.Table:
-    rows = _joined(slices, dimensions.ranks())
+def _build_interval_table(dimensions: DimensionCodes, ledger: str, slices: Sequence[IntervalSlice]) -> pa.Table:
+    rows = _merge_slices(slices, dimensions.ranks())
     numbers = rows.table[0]
     arrays = {name: dimensions.column(name, dimensions.codes(name)[numbers]) for name in DIMENSIONS}
-    return _finished(arrays, ledger, rows, COUNT_COLUMNS)
+    return _assemble_table(arrays, ledger, rows, COUNT_COLUMNS)
 
 
-def rollup_table(dimensions: Dimensions, ledger: str, kind: str, slices: Sequence[Slice]) -> pa.Table:
+def build_rollup_table(dimensions: DimensionCodes, ledger: str, kind: str, slices: Sequence[IntervalSlice]) -> pa.Table:
     """Return the rows of all slices, summed by the roll-up's dimensions."""
     groups = dimensions.codes(kind)
     rolled = [
-        Slice(interval.start, interval.version, regroup(interval.table[: 2 + len(OUTCOME_COLUMNS)], groups))
+        IntervalSlice(interval.start, interval.version, regroup(interval.table[: 2 + len(OUTCOME_COLUMNS)], groups))
         for interval in slices
     ]
-    rows = _joined(rolled, dimensions.ranks(kind))
+    rows = _merge_slices(rolled, dimensions.ranks(kind))
     numbers = rows.table[0]
     arrays = {
         name: dimensions.column(name, dimensions.group_codes(kind, name)[numbers])
@@ -164,11 +169,11 @@ def rollup_table(dimensions: Dimensions, ledger: str, kind: str, slices: Sequenc
         if name != "at_node"
     }
     arrays["at_node"] = pa.array(dimensions.at_node(kind)[numbers])
-    return _finished(arrays, ledger, rows, OUTCOME_COLUMNS)
+    return _assemble_table(arrays, ledger, rows, OUTCOME_COLUMNS)
 
 
 @dataclass(frozen=True, slots=True)
-class _Rows:
+class _SortedRows:
     """The rows of several slices in a file's order, with the interval start and version of each row."""
 
     table: Table
@@ -176,7 +181,7 @@ class _Rows:
     versions: Ints
 
 
-def _joined(slices: Sequence[Slice], ranks: Ints) -> _Rows:
+def _merge_slices(slices: Sequence[IntervalSlice], ranks: Ints) -> _SortedRows:
     """Merge slices, which must be ordered by time and version, and sort by rank, time and version with one key."""
     slice_indices = np.repeat(np.arange(len(slices)), [interval.table.shape[1] for interval in slices])
     table = np.concatenate([interval.table for interval in slices], axis=1)
@@ -184,10 +189,10 @@ def _joined(slices: Sequence[Slice], ranks: Ints) -> _Rows:
     slots = slice_indices[order]
     starts = np.array([interval.start for interval in slices], dtype=np.int64)[slots]
     versions = np.array([interval.version for interval in slices], dtype=np.int64)[slots]
-    return _Rows(table[:, order], starts, versions)
+    return _SortedRows(table[:, order], starts, versions)
 
 
-def _finished(arrays: dict[str, pa.Array], ledger: str, rows: _Rows, counts: Sequence[str]) -> pa.Table:
+def _assemble_table(arrays: dict[str, pa.Array], ledger: str, rows: _SortedRows, counts: Sequence[str]) -> pa.Table:
     flags = rows.table[1]
     arrays["start"] = pa.array((rows.starts * 1000).astype("datetime64[ms]"), pa.timestamp("ms", "UTC"))
     arrays["version"] = pa.array(rows.versions.astype(np.int32))
@@ -205,12 +210,12 @@ def encode(table: pa.Table, *, group_rows: int) -> bytes:
     sink = pa.BufferOutputStream()
     with pq.ParquetWriter(sink, table.schema, compression="zstd", compression_level=1) as writer:
         for first in range(0, table.num_rows or 1, group_rows):
-            columns = [_own_dictionary(column, group_rows) for column in table.slice(first, group_rows).columns]
+            columns = [_shrink_dictionary(column, group_rows) for column in table.slice(first, group_rows).columns]
             writer.write_table(pa.Table.from_arrays(columns, schema=table.schema))
     return bytes(sink.getvalue())
 
 
-def _own_dictionary(column: pa.ChunkedArray, group_rows: int) -> pa.ChunkedArray:
+def _shrink_dictionary(column: pa.ChunkedArray, group_rows: int) -> pa.ChunkedArray:
     """Reduce a large dictionary to the values in use, because each row group stores its column's whole dictionary."""
     is_large = pa.types.is_dictionary(column.type) and any(
         len(chunk.dictionary) > group_rows for chunk in column.chunks
@@ -218,21 +223,21 @@ def _own_dictionary(column: pa.ChunkedArray, group_rows: int) -> pa.ChunkedArray
     return column.cast(pa.string()).dictionary_encode() if is_large else column
 
 
-def sums(table: pa.Table) -> dict[str, int]:
+def sum_count_columns(table: pa.Table) -> dict[str, int]:
     """Return the sum of each count column."""
     names = [name for name in COUNT_COLUMNS if name in table.column_names]
     return {name: int(table[name].to_numpy().sum(dtype=np.int64)) if table.num_rows else 0 for name in names}
 
 
-def numbers(column: pa.ChunkedArray | pa.Array) -> NDArray[Any]:
+def to_numpy(column: pa.ChunkedArray | pa.Array) -> NDArray[Any]:
     """Return a numeric or boolean column without nulls as a numpy array, read straight from its buffer.
 
     pyarrow's own ``to_numpy`` imports pandas on its first call, which would delay the first query by half a second.
     """
-    array = _one_piece(column)
+    array = _combine_chunks(column)
     data = array.buffers()[1]
     if pa.types.is_boolean(array.type):
-        return _bits(data, array)
+        return _unpack_bits(data, array)
     kind = np.dtype(np.int64 if pa.types.is_timestamp(array.type) else str(array.type))
     return (
         np.frombuffer(data, kind, count=len(array), offset=array.offset * kind.itemsize)
@@ -241,42 +246,42 @@ def numbers(column: pa.ChunkedArray | pa.Array) -> NDArray[Any]:
     )
 
 
-def codes_of(column: pa.ChunkedArray) -> tuple[Ints, list[str]]:
+def split_dictionary_column(column: pa.ChunkedArray) -> tuple[Ints, list[str]]:
     """Return a dictionary column's codes and values; null gets the code after the last value."""
-    array = _one_piece(column)
+    array = _combine_chunks(column)
     values: list[str] = array.dictionary.to_pylist()
     indices = array.indices
-    codes = numbers(indices).astype(np.int64)
+    codes = to_numpy(indices).astype(np.int64)
     if indices.null_count:
-        codes[~_bits(indices.buffers()[0], indices)] = len(values)
+        codes[~_unpack_bits(indices.buffers()[0], indices)] = len(values)
     return codes, values
 
 
-def pick(table: pa.Table, rows: NDArray[np.bool_]) -> pa.Table:
+def filter_rows(table: pa.Table, rows: NDArray[np.bool_]) -> pa.Table:
     """Return the rows that a boolean mask selects."""
     indices = np.flatnonzero(rows).astype(np.int64)
     return table.take(pa.Array.from_buffers(pa.int64(), len(indices), [None, pa.py_buffer(indices)]))
 
 
-def _one_piece(column: pa.ChunkedArray | pa.Array) -> pa.Array:
+def _combine_chunks(column: pa.ChunkedArray | pa.Array) -> pa.Array:
     array = column.combine_chunks() if isinstance(column, pa.ChunkedArray) else column
     return array.chunk(0) if isinstance(array, pa.ChunkedArray) else array
 
 
-def _bits(data: Any, whole: pa.Array) -> NDArray[np.bool_]:
-    if not len(whole):
+def _unpack_bits(data: Any, array: pa.Array) -> NDArray[np.bool_]:
+    if not len(array):
         return np.zeros(0, np.bool_)
     bits = np.unpackbits(np.frombuffer(data, np.uint8), bitorder="little")
-    return bits[whole.offset : whole.offset + len(whole)].astype(np.bool_)
+    return bits[array.offset : array.offset + len(array)].astype(np.bool_)
 
 
-def starts_of(table: pa.Table) -> Ints:
+def read_starts(table: pa.Table) -> Ints:
     """Return the ``start`` column as UTC epoch seconds."""
-    starts: Ints = numbers(table["start"]) // 1000
+    starts: Ints = to_numpy(table["start"]) // 1000
     return starts
 
 
-def series_and_table(tables: Mapping[str, pa.Table]) -> tuple[list[Series], Table]:
+def to_ledger_table(tables: Mapping[str, pa.Table]) -> tuple[list[Series], Table]:
     """Convert Arrow tables by zone to a list of series and a ledger table whose first column is an index into it."""
     import msgspec  # noqa: PLC0415
 
@@ -299,7 +304,7 @@ def series_and_table(tables: Mapping[str, pa.Table]) -> tuple[list[Series], Tabl
     return list(names), table
 
 
-def order_of(table: pa.Table, names: Sequence[str]) -> Ints:
+def argsort_rows(table: pa.Table, names: Sequence[str]) -> Ints:
     """Return the indices that sort a table by the columns ``names``, with strings alphabetical and null first."""
     keys: list[NDArray[np.int64]] = []
     for name in names:

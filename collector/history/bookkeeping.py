@@ -5,9 +5,9 @@ from collections.abc import Iterator
 
 from collector.history.layout import HOUR_SECONDS, hour_of
 from collector.history.manifest import Manifest
-from collector.history.writing import Place, SealedTable
+from collector.history.writing import ChainPosition, SealedTable
 from collector.ledger import columns
-from collector.ledger.file import identity
+from collector.ledger.file import read_ledger_name
 
 _NOT_EXPORTED = (
     "SELECT start, version, sealed_at FROM sealed"
@@ -20,19 +20,21 @@ _FORGET = (
 )
 
 
-def place(database: sqlite3.Connection) -> Place:
+def next_chain_position(database: sqlite3.Connection) -> ChainPosition:
     """Return the position of the ledger's next manifest in its chain."""
     last = database.execute("SELECT serial, digest FROM manifests ORDER BY serial DESC LIMIT 1").fetchone()
     serial, digest = last or (0, "")
-    return Place(identity(database), serial + 1, digest)
+    return ChainPosition(read_ledger_name(database), serial + 1, digest)
 
 
-def hour_due(database: sqlite3.Connection, at: float, *, seal_after: float, gather: float, oldest: float) -> int | None:
+def find_hour_to_export(
+    database: sqlite3.Connection, at: float, *, seal_after: float, gather: float, oldest: float
+) -> int | None:
     """Return the first hour after ``oldest`` that is over and sealed, and has versions not yet in the history.
 
     Late versions wait until the newest is ``gather`` seconds old, so that late data does not produce many files.
     """
-    open_hours = {hour_of(start) for start in _open_starts(database)}
+    open_hours = {hour_of(start) for start in _find_open_starts(database)}
     versions: dict[int, float] = {}
     for start, _, sealed_at in database.execute(
         f"{_NOT_EXPORTED} AND start >= ?", (hour_of(int(oldest)) + HOUR_SECONDS,)
@@ -50,7 +52,7 @@ def hour_due(database: sqlite3.Connection, at: float, *, seal_after: float, gath
     return None
 
 
-def _open_starts(database: sqlite3.Connection) -> Iterator[int]:
+def _find_open_starts(database: sqlite3.Connection) -> Iterator[int]:
     after = -1
     while True:
         (start,) = database.execute("SELECT min(start) FROM running WHERE start > ?", (after,)).fetchone()
@@ -61,7 +63,7 @@ def _open_starts(database: sqlite3.Connection) -> Iterator[int]:
         after = start
 
 
-def sealed_of(database: sqlite3.Connection, hour: int) -> list[SealedTable]:
+def read_unexported(database: sqlite3.Connection, hour: int) -> list[SealedTable]:
     """Return the versions of an hour's intervals that are not in the history; raises ValueError if one is damaged."""
     query = (
         "SELECT start, version, sealed_at, cause, body FROM sealed WHERE start BETWEEN ? AND ? AND NOT EXISTS"
@@ -76,7 +78,7 @@ def sealed_of(database: sqlite3.Connection, hour: int) -> list[SealedTable]:
     ]
 
 
-def record(database: sqlite3.Connection, path: str, manifest: Manifest) -> None:
+def record_manifest(database: sqlite3.Connection, path: str, manifest: Manifest) -> None:
     """Record a written manifest and the versions that it covers; call this within a transaction."""
     database.execute("INSERT OR IGNORE INTO manifests VALUES (?, ?, ?, NULL)", (manifest.serial, path, manifest.digest))
     if manifest.seconds == HOUR_SECONDS:
@@ -84,20 +86,20 @@ def record(database: sqlite3.Connection, path: str, manifest: Manifest) -> None:
         database.executemany("INSERT OR IGNORE INTO exports VALUES (?, ?, ?)", rows)
 
 
-def recorded(database: sqlite3.Connection) -> dict[str, str]:
+def read_manifest_digests(database: sqlite3.Connection) -> dict[str, str]:
     """Return the digest of each recorded manifest, by path."""
     return dict(database.execute("SELECT name, digest FROM manifests").fetchall())
 
 
-def forget_local(database: sqlite3.Connection, before: float, most: int) -> int:
+def delete_exported(database: sqlite3.Connection, before: float, limit: int) -> int:
     """Delete up to ``limit`` sealed rows that are also in the history; return how many.
 
     Call it within a transaction.
     """
-    return database.execute(_FORGET, (before, most)).rowcount
+    return database.execute(_FORGET, (before, limit)).rowcount
 
 
-def removed(database: sqlite3.Connection, path: str, at: float) -> None:
+def record_removal(database: sqlite3.Connection, path: str, at: float) -> None:
     """Record that retention deleted a manifest's files; call this within a transaction."""
     database.execute("UPDATE manifests SET removed_at = ? WHERE name = ?", (at, path))
     database.execute("DELETE FROM exports WHERE manifest = ?", (path,))

@@ -9,7 +9,7 @@ import pyarrow.parquet as pq
 
 BYTES_MAX = 256 * 1024 * 1024
 """The memory limit of all cached footers; 30 days of a thousand tables need about 60 MB."""
-UNPACKED = 9
+MEMORY_FACTOR = 9
 """The ratio of a footer's size in memory to its size in the file (measured with pyarrow 21)."""
 
 
@@ -18,11 +18,11 @@ class Footer:
 
     def __init__(self, metadata: Any) -> None:
         self.metadata = metadata
-        self.bytes = metadata.serialized_size * UNPACKED
-        self._places = {metadata.schema.column(index).name: index for index in range(metadata.num_columns)}
+        self.bytes = metadata.serialized_size * MEMORY_FACTOR
+        self._column_indices = {metadata.schema.column(index).name: index for index in range(metadata.num_columns)}
         self._ranges: dict[str, list[tuple[str, str] | None]] = {}
 
-    def groups(self, where: Mapping[str, str]) -> list[int]:
+    def find_row_groups(self, where: Mapping[str, str]) -> list[int]:
         """Return the row groups that may hold rows with these values."""
         candidates = list(range(self.metadata.num_row_groups))
         for name, value in where.items():
@@ -33,7 +33,7 @@ class Footer:
     def ranges(self, name: str) -> list[tuple[str, str] | None]:
         """Return a column's minimum and maximum in each row group; None where the file has no statistics."""
         if name not in self._ranges:
-            index = self._places[name]
+            index = self._column_indices[name]
             statistics = [
                 self.metadata.row_group(g).column(index).statistics for g in range(self.metadata.num_row_groups)
             ]
@@ -43,32 +43,32 @@ class Footer:
         return self._ranges[name]
 
 
-class Footers:
+class FooterCache:
     """Thread-safe LRU cache of footers by path. The files never change, so entries never go stale."""
 
     def __init__(self, bytes_max: int = BYTES_MAX) -> None:
         self._bytes_max = bytes_max
         self._lock = threading.Lock()
-        self._known: OrderedDict[str, Footer] = OrderedDict()
+        self._footers: OrderedDict[str, Footer] = OrderedDict()
         self.bytes = 0
 
     def __len__(self) -> int:
-        return len(self._known)
+        return len(self._footers)
 
     def __contains__(self, path: str) -> bool:
-        return path in self._known
+        return path in self._footers
 
-    def of(self, path: str, source: Any) -> Footer:
+    def get(self, path: str, source: Any) -> Footer:
         """Return the footer of the file at ``path``, reading it from the open ``source`` if it is not cached."""
         with self._lock:
-            if path in self._known:
-                self._known.move_to_end(path)
-                return self._known[path]
+            if path in self._footers:
+                self._footers.move_to_end(path)
+                return self._footers[path]
         footer = Footer(pq.read_metadata(source))
         with self._lock:
-            if path not in self._known:
-                self._known[path] = footer
+            if path not in self._footers:
+                self._footers[path] = footer
                 self.bytes += footer.bytes
-            while self.bytes > self._bytes_max and len(self._known) > 1:
-                self.bytes -= self._known.popitem(last=False)[1].bytes
+            while self.bytes > self._bytes_max and len(self._footers) > 1:
+                self.bytes -= self._footers.popitem(last=False)[1].bytes
         return footer

@@ -14,9 +14,9 @@ from pathlib import Path
 
 import msgspec
 
-from collector.history.layout import subject_of
+from collector.history.layout import subject_key
 from collector.history.manifest import Manifest
-from collector.ledger.availability import Share
+from collector.ledger.availability import PartialCounts
 
 logger = logging.getLogger("collector.history")
 
@@ -30,10 +30,10 @@ _TABLES = (
     "CREATE TABLE shares (subject TEXT, start INTEGER, digest TEXT, body BLOB NOT NULL, PRIMARY KEY (subject, start, digest)) WITHOUT ROWID",
     f"PRAGMA user_version = {VERSION}",
 )
-_SHARES = msgspec.json.Decoder(list[Share])
+_SHARES = msgspec.json.Decoder(list[PartialCounts])
 
 
-class Index:
+class HistoryIndex:
     """The thread-safe index: one connection writes, one reads, and neither waits for the other.
 
     A file found damaged on opening is recreated. Methods raise ``sqlite3.Error`` on disk errors or damage found later.
@@ -42,14 +42,14 @@ class Index:
     def __init__(self, folder: Path) -> None:
         self._path = folder / FILE_NAME
         try:
-            self._writing = _opened(self._path)
+            self._writing = _open_database(self._path)
         except sqlite3.OperationalError:  # locked, disk full or no permission: discarding it would not help
             raise
         except sqlite3.DatabaseError as error:
             logger.warning("%s is made anew from the history: %s", self._path, error)
             self.discard()
-            self._writing = _opened(self._path)
-        self._reading = _opened(self._path)
+            self._writing = _open_database(self._path)
+        self._reading = _open_database(self._path)
         self._write_lock, self._read_lock = threading.Lock(), threading.Lock()
 
     def close(self) -> None:
@@ -70,9 +70,9 @@ class Index:
         with self._read_lock:
             return dict(self._reading.execute("SELECT path, body FROM manifests").fetchall())
 
-    def keep_manifests(self, new: Mapping[str, bytes], gone: Iterable[str] = ()) -> None:
+    def update_manifests(self, new: Mapping[str, bytes], gone: Iterable[str] = ()) -> None:
         """Cache the ``new`` manifests and delete those in ``gone``."""
-        with self._change() as database:
+        with self._transaction() as database:
             database.executemany("INSERT OR REPLACE INTO manifests VALUES (?, ?)", new.items())
             database.executemany("DELETE FROM manifests WHERE path = ?", ((path,) for path in gone))
 
@@ -83,24 +83,24 @@ class Index:
         with self._read_lock:
             return {digest for (digest,) in self._reading.execute("SELECT digest FROM files")}
 
-    def learn(self, manifest: Manifest, shares: Mapping[str, Sequence[Share]]) -> None:
+    def add_counts(self, manifest: Manifest, shares: Mapping[str, Sequence[PartialCounts]]) -> None:
         """Store the partial availability counts of a manifest's files, by subject."""
         rows = (
             (subject, manifest.start, manifest.digest, msgspec.json.encode(counts))
             for subject, counts in shares.items()
         )
-        with self._change() as database:
+        with self._transaction() as database:
             database.executemany("INSERT OR REPLACE INTO shares VALUES (?, ?, ?, ?)", rows)
             database.execute("INSERT OR REPLACE INTO files VALUES (?, ?)", (manifest.digest, manifest.start))
 
     def forget(self, digests: Collection[str]) -> None:
         """Delete the entries of files that are no longer needed. This scans the whole index, so pass many at once."""
         marks = ", ".join("?" * len(digests))
-        with self._change() as database:
+        with self._transaction() as database:
             database.execute(f"DELETE FROM shares WHERE digest IN ({marks})", tuple(digests))  # noqa: S608
             database.execute(f"DELETE FROM files WHERE digest IN ({marks})", tuple(digests))  # noqa: S608
 
-    def shares(self, where: Mapping[str, str], start: float, end: float) -> dict[str, list[Share]]:
+    def read_partial_counts(self, where: Mapping[str, str], start: float, end: float) -> dict[str, list[PartialCounts]]:
         """Return the counts for ``where`` in each indexed file that begins in ``[start, end)``, by manifest digest.
 
         The list is empty for a file that has no such counts.
@@ -113,14 +113,14 @@ class Index:
                     "SELECT digest FROM files WHERE start >= ? AND start < ?", span
                 ).fetchall()
                 query = "SELECT digest, body FROM shares WHERE subject = ? AND start >= ? AND start < ?"
-                rows = self._reading.execute(query, (subject_of(where), *span)).fetchall()
+                rows = self._reading.execute(query, (subject_key(where), *span)).fetchall()
             finally:
                 self._reading.execute("COMMIT")
-        empty_by_digest: dict[str, list[Share]] = {digest: [] for (digest,) in files}
+        empty_by_digest: dict[str, list[PartialCounts]] = {digest: [] for (digest,) in files}
         return empty_by_digest | {digest: _SHARES.decode(body) for digest, body in rows}
 
     @contextlib.contextmanager
-    def _change(self) -> Iterator[sqlite3.Connection]:
+    def _transaction(self) -> Iterator[sqlite3.Connection]:
         with self._write_lock:
             self._writing.execute("BEGIN IMMEDIATE")
             try:
@@ -131,7 +131,7 @@ class Index:
             self._writing.execute("COMMIT")
 
 
-def _opened(path: Path) -> sqlite3.Connection:
+def _open_database(path: Path) -> sqlite3.Connection:
     database = sqlite3.connect(path, isolation_level=None, check_same_thread=False)
     try:
         database.execute("PRAGMA busy_timeout = 5000")

@@ -34,7 +34,7 @@ DIMENSIONS: tuple[str, ...] = (
 )  # fmt: skip
 """A series' dimensions in the order by which the rows of a file are sorted; the zone is in the path."""
 COUNT_COLUMNS = (*OUTCOME_COLUMNS, *LATENCY_COLUMNS)
-"""The column name of each element of :data:`fivenines_core.wire.counts.Tally`."""
+"""The column name of each element of :data:`fivenines_core.wire.counts.CountVector`."""
 ROLLUPS: dict[str, tuple[str, ...]] = {
     "tables": ("table", "vantage", "level", "operation", "at_node"),
     "cells": ("zone", "endpoint", "vantage", "level", "operation", "at_node"),
@@ -44,7 +44,7 @@ SUMMED = {**ROLLUPS, "latency": ("table", "vantage", "level", "operation")}
 """The kinds of totals and their dimensions. Latency totals come from the per-series rows: no roll-up has latencies."""
 
 
-def date_of(at: int) -> str:
+def format_date(at: int) -> str:
     """Format the UTC date as a partition value."""
     return dt.datetime.fromtimestamp(at, dt.UTC).strftime("%Y-%m-%d")
 
@@ -64,12 +64,12 @@ def hour_stem(hour: int, ledger: str, number: int) -> str:
     return f"{hour % DAY_SECONDS // HOUR_SECONDS:02d}-{ledger}-{number}"
 
 
-def intervals(hour: int, zone: str, stem: str) -> str:
+def intervals_path(hour: int, zone: str, stem: str) -> str:
     """Return the path of the file with one zone's series for an hour."""
-    return f"intervals/date={date_of(hour)}/zone={_escaped(zone)}/{stem}.parquet"
+    return f"intervals/date={format_date(hour)}/zone={_escape_zone(zone)}/{stem}.parquet"
 
 
-def _escaped(zone: str) -> str:
+def _escape_zone(zone: str) -> str:
     """Return a zone's folder name, percent-encoded as in a URL; readers of Hive partitions decode it."""
     if not zone:
         return NO_ZONE
@@ -77,44 +77,44 @@ def _escaped(zone: str) -> str:
     return "".join(chr(byte) if chr(byte) in plain else f"%{byte:02X}" for byte in zone.encode())
 
 
-def zone_of(path: str) -> str:
-    """Return the zone in a path built by :func:`intervals`."""
+def parse_zone(path: str) -> str:
+    """Return the zone in a path built by :func:`intervals_path`."""
     folder = path.split("/zone=", 1)[1].split("/", 1)[0]
     if folder == NO_ZONE:
         return ""
     return re.sub(rb"%([0-9A-F]{2})", lambda match: bytes([int(match[1], 16)]), folder.encode()).decode()
 
 
-def hourly(kind: str, hour: int, stem: str) -> str:
+def hourly_path(kind: str, hour: int, stem: str) -> str:
     """Return the path of an hour's roll-up."""
-    return f"hourly/{kind}/date={date_of(hour)}/{stem}.parquet"
+    return f"hourly/{kind}/date={format_date(hour)}/{stem}.parquet"
 
 
-def daily(kind: str, day: int, ledger: str, number: int) -> str:
+def daily_path(kind: str, day: int, ledger: str, number: int) -> str:
     """Return the path of a day's roll-up."""
-    return f"daily/{kind}/date={date_of(day)}/{ledger}-{number}.parquet"
+    return f"daily/{kind}/date={format_date(day)}/{ledger}-{number}.parquet"
 
 
-def hour_manifest(hour: int, ledger: str, number: int) -> str:
+def hour_manifest_path(hour: int, ledger: str, number: int) -> str:
     """Return the path of the manifest of an hour's files."""
-    return f"manifests/date={date_of(hour)}/{hour_stem(hour, ledger, number)}.json"
+    return f"manifests/date={format_date(hour)}/{hour_stem(hour, ledger, number)}.json"
 
 
-def day_manifest(day: int, ledger: str, number: int) -> str:
+def day_manifest_path(day: int, ledger: str, number: int) -> str:
     """Return the path of the manifest of a day's roll-ups."""
-    return f"manifests/date={date_of(day)}/day-{ledger}-{number}.json"
+    return f"manifests/date={format_date(day)}/day-{ledger}-{number}.json"
 
 
-def removal(manifest: str) -> str:
+def removal_marker_path(manifest: str) -> str:
     """Return the path of the marker that says retention deleted a manifest's files; the manifest itself stays."""
     return manifest.removesuffix(".json") + ".removed.json"
 
 
-def kind_of(where: Mapping[str, str]) -> str:
+def choose_rollup(where: Mapping[str, str]) -> str:
     """Return the kind of roll-up that has the dimensions in ``where``."""
     return "tables" if "table" in where else "cells"
 
 
-def subject_of(where: Mapping[str, str]) -> str:
+def subject_key(where: Mapping[str, str]) -> str:
     """Return the canonical string for a set of dimension values, used as a key in the index."""
     return msgspec.json.encode(where, order="sorted").decode()

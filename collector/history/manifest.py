@@ -30,7 +30,7 @@ class SealedVersion(msgspec.Struct, frozen=True, forbid_unknown_fields=True, arr
     rows: int
 
 
-class Part(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+class ManifestFile(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """One file in a manifest: relative path, kind (``intervals`` or a roll-up), size, SHA-256, rows and column sums."""
 
     path: str
@@ -57,10 +57,10 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
     number: int
     written_at: float
     versions: tuple[SealedVersion, ...]
-    parts: tuple[Part, ...]
+    parts: tuple[ManifestFile, ...]
     digest: str = ""
 
-    def signed(self) -> Self:
+    def with_digest(self) -> Self:
         """Return a copy with its digest set, computed after a JSON round trip that turns integer times into floats."""
         decoded = msgspec.json.decode(msgspec.json.encode(self), type=type(self))
         return msgspec.structs.replace(decoded, digest=decoded._digest())
@@ -72,7 +72,7 @@ class Manifest(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=
         """Encode the manifest as stored: indented JSON."""
         return msgspec.json.format(msgspec.json.encode(self), indent=1) + b"\n"
 
-    def of_kind(self, kind: str) -> list[Part]:
+    def files_of_kind(self, kind: str) -> list[ManifestFile]:
         """Return the manifest's files of one kind."""
         return [part for part in self.parts if part.kind == kind]
 

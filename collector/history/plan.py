@@ -16,7 +16,7 @@ Wanted = dict[int, int]
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class PlannedRead:
     """The interval versions (``wanted``) to read from a manifest's files; ``whole`` means that they hold no others."""
 
     manifest: Manifest
@@ -25,7 +25,7 @@ class Reading:
 
 
 @dataclass(slots=True)
-class Known:
+class ManifestCatalog:
     """All manifests of a history, indexed by ledger and time; those whose files retention removed are left out."""
 
     manifests: dict[str, Manifest] = field(default_factory=dict)
@@ -55,10 +55,10 @@ class Known:
         """Return the names of the ledgers that have files in the history."""
         return sorted(self._versions)
 
-    def newest(self, ledger: str, start: int, asked: int | None = None) -> int:
+    def newest_version(self, ledger: str, start: int, max_version: int | None = None) -> int:
         """Return an interval's newest version up to ``max_version``; 0 if there is none."""
         versions = self._versions.get(ledger, {}).get(day_of(start), {}).get(start, {})
-        return max((version for version in versions if asked is None or version <= asked), default=0)
+        return max((version for version in versions if max_version is None or version <= max_version), default=0)
 
     def starts(self, ledger: str, first: int, end: float) -> list[int]:
         """Return the starts of the history's intervals in ``[first, end)``."""
@@ -70,42 +70,44 @@ class Known:
         """The end of the newest span of any ledger; 0 if there is none."""
         return max((m.start + m.seconds for m in self.manifests.values()), default=0)
 
-    def hours(self, ledger: str, wanted: Wanted) -> list[Reading]:
+    def plan_hours(self, ledger: str, wanted: Wanted) -> list[PlannedRead]:
         """Return the reads of hourly files that cover ``wanted``."""
-        by_serial: dict[int, Reading] = {}
+        by_serial: dict[int, PlannedRead] = {}
         by_day = self._versions.get(ledger, {})
         for start, version in wanted.items():
             manifest = by_day.get(day_of(start), {}).get(start, {}).get(version)
             if manifest is not None:
-                by_serial.setdefault(manifest.serial, Reading(manifest, {}, whole=False)).wanted[start] = version
-        return [Reading(read.manifest, read.wanted, _is_whole(read)) for read in by_serial.values()]
+                by_serial.setdefault(manifest.serial, PlannedRead(manifest, {}, whole=False)).wanted[start] = version
+        return [PlannedRead(read.manifest, read.wanted, _covers_whole_manifest(read)) for read in by_serial.values()]
 
-    def rollups(self, ledger: str, first: int, end: float, asked: int | None, leave: frozenset[int]) -> list[Reading]:
+    def plan_rollups(
+        self, ledger: str, first: int, end: float, max_version: int | None, leave: frozenset[int]
+    ) -> list[PlannedRead]:
         """Return the roll-up reads for ``[first, end)``, skipping the intervals in ``leave``.
 
         A daily roll-up is used where it holds the wanted versions, and hourly ones otherwise.
         """
-        reads: list[Reading] = []
+        reads: list[PlannedRead] = []
         for day in sorted(self._versions.get(ledger, {})):
             if not first - DAY_SECONDS < day < end:
                 continue
-            wanted = self._wanted(ledger, day, asked)
+            wanted = self._select_versions(ledger, day, max_version)
             if first <= day and day + DAY_SECONDS <= end and leave.isdisjoint(wanted):
                 in_span = wanted
             else:
                 in_span = {s: v for s, v in wanted.items() if first <= s < end and s not in leave}
             daily = next((m for m, held in reversed(self._days.get((ledger, day), ())) if held == wanted), None)
             if daily is None:
-                reads += self.hours(ledger, in_span)
+                reads += self.plan_hours(ledger, in_span)
             elif in_span:
-                reads.append(Reading(daily, in_span, whole=len(in_span) == len(wanted)))
+                reads.append(PlannedRead(daily, in_span, whole=len(in_span) == len(wanted)))
         return reads
 
-    def _wanted(self, ledger: str, day: int, asked: int | None) -> Wanted:
-        if asked is None:
+    def _select_versions(self, ledger: str, day: int, max_version: int | None) -> Wanted:
+        if max_version is None:
             return self._newest[ledger, day]
         starts = self._versions[ledger][day]
-        return {start: version for start in starts if (version := self.newest(ledger, start, asked))}
+        return {start: version for start in starts if (version := self.newest_version(ledger, start, max_version))}
 
     def day_is_due(self, ledger: str, day: int) -> bool:
         """Return whether a day is complete and no daily roll-up holds its newest versions yet."""
@@ -123,9 +125,9 @@ class Known:
 
     def next_number(self, ledger: str, start: int, seconds: int) -> int:
         """Return the number of the next file of an hour or a day."""
-        return 1 + max((m.number for m in self.of_span(ledger, start, seconds)), default=0)
+        return 1 + max((m.number for m in self.list_manifests(ledger, start, seconds)), default=0)
 
-    def of_span(self, ledger: str, start: int, seconds: int) -> list[Manifest]:
+    def list_manifests(self, ledger: str, start: int, seconds: int) -> list[Manifest]:
         """Return all manifests of an hour or a day, oldest first."""
         if seconds == DAY_SECONDS:
             return [manifest for manifest, _ in self._days.get((ledger, start), ())]
@@ -138,7 +140,7 @@ class Known:
         return sorted(self._versions.get(ledger, {}))
 
 
-def _is_whole(one: Reading) -> bool:
-    return {s.start: s.version for s in one.manifest.versions} == one.wanted and len(one.manifest.versions) == len(
-        one.wanted
+def _covers_whole_manifest(read: PlannedRead) -> bool:
+    return {s.start: s.version for s in read.manifest.versions} == read.wanted and len(read.manifest.versions) == len(
+        read.wanted
     )

@@ -19,25 +19,25 @@ import pyarrow.parquet as pq
 from numpy.typing import NDArray
 
 from collector.history import arrow, layout, manifest
-from collector.history.footers import Footers
-from collector.history.index import Index
-from collector.history.layout import DAY_SECONDS, ROLLUPS, kind_of
+from collector.history.footers import FooterCache
+from collector.history.index import HistoryIndex
+from collector.history.layout import DAY_SECONDS, ROLLUPS, choose_rollup
 from collector.history.manifest import HistoryUnavailable, Manifest, ManifestError
-from collector.history.plan import Known, Reading
-from collector.history.store import Store
-from collector.history.sums import by_subject, totals_of
-from collector.ledger.availability import Share, shares
+from collector.history.plan import ManifestCatalog, PlannedRead
+from collector.history.store import HistoryStore
+from collector.history.sums import split_by_subject, table_to_totals
+from collector.ledger.availability import PartialCounts, compute_partial_counts
 from collector.ledger.columns import Table
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.totals import KINDS, Totals, merged
+from fivenines_core.wire.totals import KINDS, Totals, merge_totals
 
 logger = logging.getLogger("collector.history")
 
 READERS = 4
 """The number of files read at a time; reading waits more for the disk or bucket than for the CPU."""
-KEPT_MAX, KEPT_BYTES_MAX = 8, 32 * 1024 * 1024
-AGAIN_SECONDS = 10.0
+CACHED_FILES_MAX, CACHED_FILE_BYTES_MAX = 8, 32 * 1024 * 1024
+RETRY_SECONDS = 10.0
 
 _COLUMNS = {kind: (*by, "start", "version", "recused", "excluded", *KINDS[kind]) for kind, by in layout.SUMMED.items()}
 
@@ -47,16 +47,16 @@ T = TypeVar("T")
 class History:
     """Thread-safe reader of a history. It keeps the manifests in memory; :meth:`refresh` loads new ones."""
 
-    def __init__(self, store: Store, index: Index | None = None) -> None:
+    def __init__(self, store: HistoryStore, index: HistoryIndex | None = None) -> None:
         self.store = store
         self._index = index
-        self.known = Known()
-        self._seen: set[str] = set()
+        self.catalog = ManifestCatalog()
+        self._loaded_paths: set[str] = set()
         self._lock = threading.Lock()
-        self._kept: dict[str, pa.Table] = {}
-        self._footers = Footers()
-        self._is_known = False
-        self._unknown: tuple[float, str] | None = None
+        self._file_cache: dict[str, pa.Table] = {}
+        self._footers = FooterCache()
+        self._is_loaded = False
+        self._last_failure: tuple[float, str] | None = None
         self._readers = ThreadPoolExecutor(READERS, thread_name_prefix="history")
         # A query about one table must not wait for the files of a whole report.
         self._quick_readers = ThreadPoolExecutor(READERS, thread_name_prefix="history-quick")
@@ -68,58 +68,60 @@ class History:
         if self._index is not None:
             self._index.close()
 
-    def know(self) -> None:
+    def ensure_loaded(self) -> None:
         """Load the manifests unless already loaded; raises as :meth:`refresh`.
 
         A recent failure is raised without a retry.
         """
-        if self._is_known:
+        if self._is_loaded:
             return
-        if self._unknown is not None and time.monotonic() - self._unknown[0] < AGAIN_SECONDS:
-            raise HistoryUnavailable(self._unknown[1])
+        if self._last_failure is not None and time.monotonic() - self._last_failure[0] < RETRY_SECONDS:
+            raise HistoryUnavailable(self._last_failure[1])
         try:
             self.refresh()
         except (HistoryUnavailable, ManifestError) as error:
-            self._unknown = (time.monotonic(), str(error))
+            self._last_failure = (time.monotonic(), str(error))
             raise
 
-    def recall(self) -> None:
+    def load_from_index(self) -> None:
         """Load the manifests cached in the index, so that the first query need not wait for :meth:`refresh`."""
         try:
-            cached = {path: manifest.decode(body) for path, body in (self._ask_index(Index.manifests) or {}).items()}
+            cached = {
+                path: manifest.decode(body) for path, body in (self._use_index(HistoryIndex.manifests) or {}).items()
+            }
         except ManifestError as error:
             logger.warning("the history is read anew, its index holds a damaged manifest: %s", error)
             return
         with self._lock:
             for path, cached_manifest in cached.items():
-                self.known.add(path, cached_manifest)
-            self._seen |= set(cached)
-            self._is_known = bool(cached)
+                self.catalog.add(path, cached_manifest)
+            self._loaded_paths |= set(cached)
+            self._is_loaded = bool(cached)
 
     def index_next(self, ledger: str) -> bool:
         """Index one more manifest's files, newest first; if none is left, prune the index and return False.
 
         Raises as :meth:`refresh`.
         """
-        indexed = self._ask_index(Index.files)
+        indexed = self._use_index(HistoryIndex.files)
         if indexed is None:
             return False
-        self.know()
+        self.ensure_loaded()
         wanted = {
             read.manifest.digest: read
-            for read in self.known.rollups(ledger, 0, math.inf, None, frozenset())
+            for read in self.catalog.plan_rollups(ledger, 0, math.inf, None, frozenset())
             if read.whole
         }
         missing = [read for digest, read in wanted.items() if digest not in indexed]
         if missing:
             newest = max(missing, key=lambda read: read.manifest.start).manifest
-            by_name = self.said_by(newest)
-            self._ask_index(lambda index: index.learn(newest, by_name))
+            by_name = self.read_subject_counts(newest)
+            self._use_index(lambda index: index.add_counts(newest, by_name))
         elif obsolete := indexed - wanted.keys():
-            self._ask_index(lambda index: index.forget(obsolete))
+            self._use_index(lambda index: index.forget(obsolete))
         return bool(missing)
 
-    def _ask_index(self, work: Callable[[Index], T]) -> T | None:
+    def _use_index(self, work: Callable[[HistoryIndex], T]) -> T | None:
         """Run ``work`` on the index; return None if there is none.
 
         An index that fails is discarded, and rebuilt at the next start. The files hold the same data.
@@ -134,14 +136,14 @@ class History:
             self._index = None
             return None
 
-    def said_by(self, one: Manifest) -> dict[str, list[Share]]:
+    def read_subject_counts(self, source: Manifest) -> dict[str, list[PartialCounts]]:
         """Read a manifest's roll-ups and return the partial availability counts of every subject in them."""
-        counts: dict[str, list[Share]] = {}
+        counts: dict[str, list[PartialCounts]] = {}
         for kind in ROLLUPS:
-            everything = Reading(one, {}, whole=True)
-            tables = [self._read(part.path, _COLUMNS[kind], {}, everything) for part in one.of_kind(kind)]
-            for totals in (totals_of(kind, table) for table in tables if table.num_rows):
-                counts |= by_subject(totals)
+            everything = PlannedRead(source, {}, whole=True)
+            tables = [self._read(part.path, _COLUMNS[kind], {}, everything) for part in source.files_of_kind(kind)]
+            for totals in (table_to_totals(kind, table) for table in tables if table.num_rows):
+                counts |= split_by_subject(totals)
         return counts
 
     def refresh(self) -> None:
@@ -152,51 +154,51 @@ class History:
         with self._lock:
             paths = set(self.store.list("manifests"))
             removed = {path for path in paths if path.endswith(".removed.json")}
-            gone = {path.removesuffix(".removed.json") + ".json" for path in removed} | (self._seen - paths)
-            if gone & self._seen:
-                self.known, self._seen = Known(), set()
-            new = sorted(path for path in paths - removed - gone - self._seen if path.endswith(".json"))
+            gone = {path.removesuffix(".removed.json") + ".json" for path in removed} | (self._loaded_paths - paths)
+            if gone & self._loaded_paths:
+                self.catalog, self._loaded_paths = ManifestCatalog(), set()
+            new = sorted(path for path in paths - removed - gone - self._loaded_paths if path.endswith(".json"))
             bodies = dict(zip(new, self._readers.map(self.store.read, new), strict=True))
             for path, body in bodies.items():
-                self.known.add(path, manifest.decode(body))
-            self._seen |= set(new)
+                self.catalog.add(path, manifest.decode(body))
+            self._loaded_paths |= set(new)
             if new or gone:
-                self._ask_index(lambda index: index.keep_manifests(bodies, gone))
-            self._is_known = True
+                self._use_index(lambda index: index.update_manifests(bodies, gone))
+            self._is_loaded = True
 
-    def add(self, one: Manifest) -> None:
+    def add(self, written: Manifest) -> None:
         """Add a manifest that this process has just written."""
-        naming = layout.day_manifest if one.seconds == DAY_SECONDS else layout.hour_manifest
-        path = naming(one.start, one.ledger, one.number)
+        naming = layout.day_manifest_path if written.seconds == DAY_SECONDS else layout.hour_manifest_path
+        path = naming(written.start, written.ledger, written.number)
         with self._lock:
-            if path not in self._seen:
-                self.known.add(path, one)
-                self._seen.add(path)
-                self._ask_index(lambda index: index.keep_manifests({path: one.encode()}))
+            if path not in self._loaded_paths:
+                self.catalog.add(path, written)
+                self._loaded_paths.add(path)
+                self._use_index(lambda index: index.update_manifests({path: written.encode()}))
 
-    def interval(self, ledger: str, start: int, version: int) -> tuple[list[Series], Table]:
+    def read_interval(self, ledger: str, start: int, version: int) -> tuple[list[Series], Table]:
         """Return one sealed version of an interval: its series, and a table whose first column indexes them."""
         zones: dict[str, pa.Table] = {}
-        for read in self.known.hours(ledger, {start: version}):
-            for part in read.manifest.of_kind("intervals"):
-                table = self._whole(part.path)
-                table = arrow.pick(table, _is_wanted(table, read)) if table.num_rows else table
+        for read in self.catalog.plan_hours(ledger, {start: version}):
+            for part in read.manifest.files_of_kind("intervals"):
+                table = self._read_whole_file(part.path)
+                table = arrow.filter_rows(table, _mask_wanted_rows(table, read)) if table.num_rows else table
                 if table.num_rows:
-                    zones[layout.zone_of(part.path)] = table
-        return arrow.series_and_table(zones)
+                    zones[layout.parse_zone(part.path)] = table
+        return arrow.to_ledger_table(zones)
 
-    def _whole(self, path: str) -> pa.Table:
+    def _read_whole_file(self, path: str) -> pa.Table:
         """Read a whole file. The last few small ones are cached, because the next interval is usually requested too."""
         with self._lock:
-            if path in self._kept:
-                return self._kept[path]
+            if path in self._file_cache:
+                return self._file_cache[path]
         with self.store.open(path) as source:
             table = pq.ParquetFile(source).read(use_threads=False)
-        if table.nbytes <= KEPT_BYTES_MAX:
+        if table.nbytes <= CACHED_FILE_BYTES_MAX:
             with self._lock:
-                if len(self._kept) >= KEPT_MAX:
-                    self._kept.pop(next(iter(self._kept)))
-                self._kept[path] = table
+                if len(self._file_cache) >= CACHED_FILES_MAX:
+                    self._file_cache.pop(next(iter(self._file_cache)))
+                self._file_cache[path] = table
         return table
 
     def totals(
@@ -216,12 +218,16 @@ class History:
         """
         reads = [
             read
-            for ledger in (self.known.ledgers() if ledgers is None else ledgers)
-            for read in self.known.rollups(ledger, interval_of(start), end, version, leave)
+            for ledger in (self.catalog.ledgers() if ledgers is None else ledgers)
+            for read in self.catalog.plan_rollups(ledger, interval_of(start), end, version, leave)
         ]
-        return self._latency(reads, where or {}) if kind == "latency" else self._totals(kind, reads, where or {})
+        return (
+            self._sum_latencies(reads, where or {})
+            if kind == "latency"
+            else self._sum_rollups(kind, reads, where or {})
+        )
 
-    def shares(
+    def read_partial_counts(
         self,
         ledger: str,
         start: float,
@@ -230,74 +236,82 @@ class History:
         version: int | None,
         where: Mapping[str, str],
         leave: frozenset[int],
-    ) -> list[Share]:
+    ) -> list[PartialCounts]:
         """Return one ledger's partial availability counts for ``where``, over intervals beginning in ``[start, end)``.
 
         They come from the index; files that it does not cover are read directly.
         """
         first = interval_of(start)
-        reads = self.known.rollups(ledger, first, end, version, leave)
-        indexed = self._ask_index(lambda index: index.shares(where, first - DAY_SECONDS, end)) or {}
+        reads = self.catalog.plan_rollups(ledger, first, end, version, leave)
+        indexed = self._use_index(lambda index: index.read_partial_counts(where, first - DAY_SECONDS, end)) or {}
         unindexed = [read for read in reads if not read.whole or read.manifest.digest not in indexed]
         from_index = [counts for read in reads if read.whole for counts in indexed.get(read.manifest.digest, ())]
-        return from_index + (shares(self._totals(kind_of(where), unindexed, where)).get(0, []) if unindexed else [])
+        return from_index + (
+            compute_partial_counts(self._sum_rollups(choose_rollup(where), unindexed, where)).get(0, [])
+            if unindexed
+            else []
+        )
 
-    def _totals(self, kind: str, readings: Sequence[Reading], where: Mapping[str, str]) -> Totals:
-        jobs = [(part.path, read) for read in readings for part in read.manifest.of_kind(kind)]
+    def _sum_rollups(self, kind: str, reads: Sequence[PlannedRead], where: Mapping[str, str]) -> Totals:
+        jobs = [(part.path, read) for read in reads for part in read.manifest.files_of_kind(kind)]
         readers = self._quick_readers if where else self._readers
         tables = list(readers.map(lambda job: self._read(job[0], _COLUMNS[kind], where, job[1]), jobs))
         non_empty = [table for table in tables if table.num_rows]
         if not non_empty:
             return Totals.empty(kind)
-        return merged([totals_of(kind, pa.concat_tables(non_empty).unify_dictionaries())])
+        return merge_totals([table_to_totals(kind, pa.concat_tables(non_empty).unify_dictionaries())])
 
-    def _latency(self, readings: Iterable[Reading], where: Mapping[str, str]) -> Totals:
+    def _sum_latencies(self, reads: Iterable[PlannedRead], where: Mapping[str, str]) -> Totals:
         """Sum latencies from the per-series files, as no roll-up has them.
 
         Each file is large, so it is summed at once.
         """
 
-        def sum_file(job: tuple[str, Reading]) -> Totals:
+        def sum_file(job: tuple[str, PlannedRead]) -> Totals:
             table = self._read(job[0], _COLUMNS["latency"], where, job[1])
-            return merged([totals_of("latency", table)]) if table.num_rows else Totals.empty("latency")
+            return merge_totals([table_to_totals("latency", table)]) if table.num_rows else Totals.empty("latency")
 
-        hours = [hour for read in readings for hour in self.known.hours(read.manifest.ledger, read.wanted)]
-        jobs = [(part.path, read) for read in hours for part in read.manifest.of_kind("intervals")]
-        return merged([Totals.empty("latency"), *self._readers.map(sum_file, jobs)])
+        hours = [hour for read in reads for hour in self.catalog.plan_hours(read.manifest.ledger, read.wanted)]
+        jobs = [(part.path, read) for read in hours for part in read.manifest.files_of_kind("intervals")]
+        return merge_totals([Totals.empty("latency"), *self._readers.map(sum_file, jobs)])
 
-    def day_rollups(self, ledger: str, day: int) -> dict[str, pa.Table]:
+    def build_day_rollups(self, ledger: str, day: int) -> dict[str, pa.Table]:
         """Combine the newest versions of a day from its hourly roll-ups, sorted for writing."""
         by_kind = {}
-        wanted = {s: self.known.newest(ledger, s) for s in range(day, day + DAY_SECONDS, INTERVAL_SECONDS)}
+        wanted = {s: self.catalog.newest_version(ledger, s) for s in range(day, day + DAY_SECONDS, INTERVAL_SECONDS)}
         for kind, by in ROLLUPS.items():
-            reads = self.known.hours(ledger, {s: v for s, v in wanted.items() if v})
-            tables = [self._read(part.path, None, {}, read) for read in reads for part in read.manifest.of_kind(kind)]
+            reads = self.catalog.plan_hours(ledger, {s: v for s, v in wanted.items() if v})
+            tables = [
+                self._read(part.path, None, {}, read) for read in reads for part in read.manifest.files_of_kind(kind)
+            ]
             combined = pa.concat_tables(tables).unify_dictionaries().combine_chunks()
-            by_kind[kind] = combined.take(arrow.order_of(combined, (*by, "start", "version")))
+            by_kind[kind] = combined.take(arrow.argsort_rows(combined, (*by, "start", "version")))
         return by_kind
 
-    def _read(self, path: str, columns: Iterable[str] | None, where: Mapping[str, str], wanted: Reading) -> pa.Table:
+    def _read(
+        self, path: str, columns: Iterable[str] | None, where: Mapping[str, str], wanted: PlannedRead
+    ) -> pa.Table:
         """Read the wanted rows of a file, skipping row groups that cannot contain any."""
         names = list(columns) if columns is not None else None
         with self.store.open(path) as source:
-            footer = self._footers.of(path, source)
-            groups = footer.groups(where)
+            footer = self._footers.get(path, source)
+            groups = footer.find_row_groups(where)
             table = pq.ParquetFile(source, metadata=footer.metadata).read_row_groups(
                 groups, columns=names, use_threads=False
             )
         for name, value in where.items():
-            codes, values = arrow.codes_of(table[name])
-            table = arrow.pick(table, codes == (values.index(value) if value in values else -1))
+            codes, values = arrow.split_dictionary_column(table[name])
+            table = arrow.filter_rows(table, codes == (values.index(value) if value in values else -1))
         if not wanted.whole and table.num_rows:
-            table = arrow.pick(table, _is_wanted(table, wanted))
+            table = arrow.filter_rows(table, _mask_wanted_rows(table, wanted))
         return table
 
 
-def _is_wanted(table: pa.Table, wanted: Reading) -> NDArray[np.bool_]:
+def _mask_wanted_rows(table: pa.Table, wanted: PlannedRead) -> NDArray[np.bool_]:
     """Return a mask of the rows that belong to a wanted interval at its wanted version."""
     starts = np.array(sorted(wanted.wanted), dtype=np.int64)
     versions = np.array([wanted.wanted[start] for start in starts.tolist()], dtype=np.int64)
-    row_starts = arrow.starts_of(table)
+    row_starts = arrow.read_starts(table)
     index = np.minimum(np.searchsorted(starts, row_starts), len(starts) - 1)
-    mask: NDArray[np.bool_] = (starts[index] == row_starts) & (versions[index] == arrow.numbers(table["version"]))
+    mask: NDArray[np.bool_] = (starts[index] == row_starts) & (versions[index] == arrow.to_numpy(table["version"]))
     return mask

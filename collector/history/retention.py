@@ -10,18 +10,18 @@ from typing import TypeVar
 
 from collector.config import CollectorConfig
 from collector.history import bookkeeping, layout
-from collector.history.arrow import Dimensions
-from collector.history.index import Index
+from collector.history.arrow import DimensionCodes
+from collector.history.index import HistoryIndex
 from collector.history.layout import DAY_SECONDS, HOUR_SECONDS
 from collector.history.manifest import HistoryUnavailable, Manifest, ManifestError
 from collector.history.reading import History
 from collector.history.store import open_store
 from collector.history.writing import HistoryWriter
 from collector.ingest.metrics import Metrics
-from collector.ledger.age import Age
-from collector.ledger.file import database_of, identity, read_series
+from collector.ledger.file import database_path, read_ledger_name, read_series
 from collector.ledger.ledger import Ledger
-from collector.ledger.writer import StorageUnavailableError, Writer
+from collector.ledger.retention_clock import RetentionClock
+from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 
 logger = logging.getLogger("collector.history")
@@ -29,14 +29,14 @@ logger = logging.getLogger("collector.history")
 ROUND_SECONDS, BETWEEN_SECONDS = 5.0, 0.05
 GATHER_SECONDS = 600.0
 """Late versions of an hour wait this long, so that several are exported together."""
-BITE = 24
+ROWS_PER_ROUND = 24
 """The number of sealed rows deleted or restored at a time; each is up to a few megabytes."""
 REMOVED_AT_ONCE = 24
 
 T = TypeVar("T")
 
 
-def open_history(config: CollectorConfig, index: Index | None = None) -> History | None:
+def open_history(config: CollectorConfig, index: HistoryIndex | None = None) -> History | None:
     """Open the configured history, or return None if it is disabled. Raises ValueError for an invalid address."""
     if not config.history.enabled:
         return None
@@ -45,7 +45,7 @@ def open_history(config: CollectorConfig, index: Index | None = None) -> History
     return History(store, index)
 
 
-class Keeper:
+class HistoryMaintainer:
     """Maintains the history one step per round, so that a backlog blocks nobody.
 
     Failed storage operations are retried.
@@ -55,7 +55,7 @@ class Keeper:
         self,
         config: CollectorConfig,
         history: History,
-        writer: Writer,
+        writer: LedgerWriter,
         metrics: Metrics,
         *,
         clock: Callable[[], float] = time.time,
@@ -66,8 +66,8 @@ class Keeper:
         self._writer = writer
         self._metrics = metrics
         self._files = HistoryWriter(history.store)
-        self._dimensions = Dimensions()
-        self._age = Age(writer.figures.received_at)
+        self._dimensions = DimensionCodes()
+        self._retention_clock = RetentionClock(writer.status.received_at)
         self._adopted = False
         self._database: sqlite3.Connection | None = None
         self._problem = ""
@@ -77,17 +77,17 @@ class Keeper:
         while True:
             done = False
             try:
-                done = await self.round(self._age.now(self._clock(), time.monotonic()))
+                done = await self.run_round(self._retention_clock.now(self._clock(), time.monotonic()))
             except StorageUnavailableError:
                 pass  # the writer has logged it
             except Exception:
                 logger.exception("the history was not carried on; batches are taken all the same")
             await asyncio.sleep(BETWEEN_SECONDS if done else ROUND_SECONDS)
 
-    async def round(self, at: float) -> bool:
+    async def run_round(self, at: float) -> bool:
         """Run one round and return whether it did any work. An unavailable history is logged, not raised."""
         try:
-            done = await self._round(at)
+            done = await self._run_next_step(at)
         except (HistoryUnavailable, ManifestError) as error:
             self._metrics.history_problems.inc()
             if str(error) != self._problem:
@@ -97,19 +97,19 @@ class Keeper:
         self._problem = ""
         return done
 
-    async def _round(self, at: float) -> bool:
+    async def _run_next_step(self, at: float) -> bool:
         if not self._adopted:
-            await self._adopt()
-        await self._restore(at)
+            await self._adopt_unrecorded_manifests()
+        await self._restore_needed_versions(at)
         manifest = await asyncio.to_thread(self._write_next, at)
         if manifest is not None:
             await self._record(manifest)
             self._metrics.history_files.labels("hour" if manifest.seconds == HOUR_SECONDS else "day").inc()
             return True
-        return await self._remove(at) or await self._forget(at) or await self._index_next()
+        return await self._remove_expired(at) or await self._delete_local_copies(at) or await self._index_next()
 
     async def _index_next(self) -> bool:
-        name = await self._writer.work(lambda ledger: _on(ledger, identity))
+        name = await self._writer.work(lambda ledger: _run_in_transaction(ledger, read_ledger_name))
         return await asyncio.to_thread(self._history.index_next, name)
 
     async def close(self) -> None:
@@ -117,39 +117,43 @@ class Keeper:
         if self._database is not None:
             await asyncio.to_thread(self._database.close)
 
-    async def _adopt(self) -> None:
+    async def _adopt_unrecorded_manifests(self) -> None:
         """Record the manifests that were written to the history, but not noted in the ledger, before a crash."""
         await asyncio.to_thread(self._history.refresh)
-        recorded_digests = await self._writer.work(lambda ledger: _on(ledger, bookkeeping.recorded))
-        name = await self._writer.work(lambda ledger: _on(ledger, identity))
+        recorded_digests = await self._writer.work(
+            lambda ledger: _run_in_transaction(ledger, bookkeeping.read_manifest_digests)
+        )
+        name = await self._writer.work(lambda ledger: _run_in_transaction(ledger, read_ledger_name))
         unrecorded = [
-            m for m in self._history.known.manifests.values() if m.ledger == name and _path(m) not in recorded_digests
+            m
+            for m in self._history.catalog.manifests.values()
+            if m.ledger == name and _manifest_path(m) not in recorded_digests
         ]
         for manifest in sorted(unrecorded, key=lambda entry: entry.serial):
             await self._record(manifest)
         self._adopted = True
-        logger.info("the history has %d manifests", len(self._history.known.manifests))
+        logger.info("the history has %d manifests", len(self._history.catalog.manifests))
 
     async def _record(self, manifest: Manifest) -> None:
         self._history.add(manifest)
-        work = partial(bookkeeping.record, path=_path(manifest), manifest=manifest)
-        await self._writer.work(lambda ledger: _on(ledger, work))
+        work = partial(bookkeeping.record_manifest, path=_manifest_path(manifest), manifest=manifest)
+        await self._writer.work(lambda ledger: _run_in_transaction(ledger, work))
 
     def _write_next(self, at: float) -> Manifest | None:
         """Write the next due hour or, if there is none, the next due day's roll-ups. Runs on a worker thread."""
-        database = self._reading()
-        position = bookkeeping.place(database)
-        hour = bookkeeping.hour_due(
+        database = self._get_read_connection()
+        position = bookkeeping.next_chain_position(database)
+        hour = bookkeeping.find_hour_to_export(
             database,
             at,
             seal_after=self._config.seal_after_seconds + INTERVAL_SECONDS,
             gather=GATHER_SECONDS,
             oldest=at - self._config.interval_retention_seconds,
         )
-        catalog = self._history.known
+        catalog = self._history.catalog
         if hour is not None:
-            self._dimensions.learn(series for _, series in read_series(database, after=len(self._dimensions)))
-            sealed = bookkeeping.sealed_of(database, hour)
+            self._dimensions.add_series(series for _, series in read_series(database, after=len(self._dimensions)))
+            sealed = bookkeeping.read_unexported(database, hour)
             number = catalog.next_number(position.ledger, hour, HOUR_SECONDS)
             manifest = self._files.write_hour(position, hour, number, sealed, self._dimensions, at=at)
             logger.info("hour %d is in the history: %d versions, file %d", hour, len(sealed), number)
@@ -157,43 +161,45 @@ class Keeper:
         day = next((day for day in catalog.days(position.ledger) if catalog.day_is_due(position.ledger, day)), None)
         if day is None:
             return None
-        rollups = self._history.day_rollups(position.ledger, day)
+        rollups = self._history.build_day_rollups(position.ledger, day)
         number = catalog.next_number(position.ledger, day, DAY_SECONDS)
         return self._files.write_day(position, day, number, catalog.newest_of_day(position.ledger, day), rollups, at=at)
 
-    def _reading(self) -> sqlite3.Connection:
+    def _get_read_connection(self) -> sqlite3.Connection:
         if self._database is None:
-            uri = f"{database_of(self._config.data_dir).absolute().as_uri()}?mode=ro"
+            uri = f"{database_path(self._config.data_dir).absolute().as_uri()}?mode=ro"
             self._database = sqlite3.connect(uri, uri=True, isolation_level=None, check_same_thread=False)
             self._database.execute("PRAGMA busy_timeout = 5000")
         return self._database
 
-    async def _restore(self, at: float) -> None:
+    async def _restore_needed_versions(self, at: float) -> None:
         """Copy back the versions that resealing needs and only the history has: an exclusion may reach back months."""
-        for start, version in (await self._writer.work(Ledger.absent))[:BITE]:
-            name = await self._writer.work(lambda ledger: _on(ledger, identity))
-            names, table = await asyncio.to_thread(self._history.interval, name, start, version)
-            await self._writer.work(partial(_restore, start=start, version=version, names=names, table=table, at=at))
+        for start, version in (await self._writer.work(Ledger.find_versions_to_restore))[:ROWS_PER_ROUND]:
+            name = await self._writer.work(lambda ledger: _run_in_transaction(ledger, read_ledger_name))
+            names, table = await asyncio.to_thread(self._history.read_interval, name, start, version)
+            await self._writer.work(
+                partial(_restore_if_needed, start=start, version=version, names=names, table=table, at=at)
+            )
 
-    async def _forget(self, at: float) -> bool:
+    async def _delete_local_copies(self, at: float) -> bool:
         before = at - max(
             self._config.history.local_seconds, self._config.late_seconds + self._config.seal_after_seconds
         )
-        work = partial(bookkeeping.forget_local, before=before, most=BITE)
-        return await self._writer.work(lambda ledger: _on(ledger, work)) > 0
+        work = partial(bookkeeping.delete_exported, before=before, limit=ROWS_PER_ROUND)
+        return await self._writer.work(lambda ledger: _run_in_transaction(ledger, work)) > 0
 
-    async def _remove(self, at: float) -> bool:
+    async def _remove_expired(self, at: float) -> bool:
         """Delete the files of expired manifests. Each manifest stays, as proof that its files existed."""
         before = at - self._config.interval_retention_seconds
-        name = await self._writer.work(lambda ledger: _on(ledger, identity))
-        manifests = self._history.known.manifests
+        name = await self._writer.work(lambda ledger: _run_in_transaction(ledger, read_ledger_name))
+        manifests = self._history.catalog.manifests
         expired = [m for m in manifests.values() if m.ledger == name and m.start + m.seconds <= before][
             :REMOVED_AT_ONCE
         ]
         for manifest in expired:
             await asyncio.to_thread(remove_files, self._history, manifest, at)
-            work = partial(bookkeeping.removed, path=_path(manifest), at=at)
-            await self._writer.work(lambda ledger, work=work: _on(ledger, work))  # type: ignore[misc]
+            work = partial(bookkeeping.record_removal, path=_manifest_path(manifest), at=at)
+            await self._writer.work(lambda ledger, work=work: _run_in_transaction(ledger, work))  # type: ignore[misc]
         if expired:
             await asyncio.to_thread(self._history.refresh)
         return bool(expired)
@@ -202,21 +208,21 @@ class Keeper:
 def remove_files(history: History, manifest: Manifest, at: float) -> None:
     """Write the removal marker, then delete the manifest's files."""
     marker = b'{"removed_at": %d, "why": "retention"}\n' % int(at)
-    history.store.write(layout.removal(_path(manifest)), marker)
+    history.store.write(layout.removal_marker_path(_manifest_path(manifest)), marker)
     for part in manifest.parts:
         history.store.delete(part.path)
 
 
-def _path(manifest: Manifest) -> str:
-    naming = layout.day_manifest if manifest.seconds == DAY_SECONDS else layout.hour_manifest
+def _manifest_path(manifest: Manifest) -> str:
+    naming = layout.day_manifest_path if manifest.seconds == DAY_SECONDS else layout.hour_manifest_path
     return naming(manifest.start, manifest.ledger, manifest.number)
 
 
-def _on(ledger: Ledger, work: Callable[[sqlite3.Connection], T]) -> T:
+def _run_in_transaction(ledger: Ledger, work: Callable[[sqlite3.Connection], T]) -> T:
     with ledger.transaction() as database:
         return work(database)
 
 
-def _restore(ledger: Ledger, **what: object) -> None:
-    if (what["start"], what["version"]) in ledger.absent():
-        ledger.restore(**what)  # type: ignore[arg-type]
+def _restore_if_needed(ledger: Ledger, **arguments: object) -> None:
+    if (arguments["start"], arguments["version"]) in ledger.find_versions_to_restore():
+        ledger.restore(**arguments)  # type: ignore[arg-type]

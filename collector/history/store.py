@@ -16,7 +16,7 @@ from collector.history.manifest import HistoryUnavailable
 from fivenines_core.io.durable_files import make_folder, sync_folder
 
 
-class Store:
+class HistoryStore:
     """A folder or bucket. Paths are relative to its root and use ``/``. Methods block and are thread-safe."""
 
     def __init__(self, filesystem: Any, root: str, *, is_local: bool, address: str) -> None:
@@ -31,7 +31,7 @@ class Store:
             if self._is_local:
                 _write_file(Path(self._root) / path, data)
             else:
-                with self._fs.open_output_stream(self._at(path)) as stream:
+                with self._fs.open_output_stream(self._full_path(path)) as stream:
                     stream.write(data)
         except (OSError, pa.ArrowException) as error:
             raise HistoryUnavailable(f"{self.address}: {path} cannot be written: {error}") from error
@@ -39,7 +39,7 @@ class Store:
     def read(self, path: str) -> bytes:
         """Read a whole file; raises :class:`FileNotFoundError` or :class:`HistoryUnavailable`."""
         try:
-            with self._fs.open_input_stream(self._at(path)) as stream:
+            with self._fs.open_input_stream(self._full_path(path)) as stream:
                 return bytes(stream.read())
         except FileNotFoundError:
             raise
@@ -49,12 +49,12 @@ class Store:
     def open(self, path: str) -> Any:
         """Open a pyarrow file for random access; raises :class:`FileNotFoundError`."""
         if self._is_local:
-            return pa.memory_map(self._at(path))
-        return self._fs.open_input_file(self._at(path))
+            return pa.memory_map(self._full_path(path))
+        return self._fs.open_input_file(self._full_path(path))
 
     def list(self, folder: str = "") -> list[str]:
         """Return the sorted paths of all files below ``folder``; empty if there is no such folder."""
-        selector = fs.FileSelector(self._at(folder).rstrip("/"), recursive=True, allow_not_found=True)
+        selector = fs.FileSelector(self._full_path(folder).rstrip("/"), recursive=True, allow_not_found=True)
         try:
             entries = self._fs.get_file_info(selector)
         except (OSError, pa.ArrowException) as error:
@@ -64,13 +64,13 @@ class Store:
     def delete(self, path: str) -> None:
         """Delete a file; it is no error if it does not exist."""
         try:
-            self._fs.delete_file(self._at(path))
+            self._fs.delete_file(self._full_path(path))
         except FileNotFoundError:
             return
         except (OSError, pa.ArrowException) as error:
             raise HistoryUnavailable(f"{self.address}: {path} cannot be deleted: {error}") from error
 
-    def _at(self, path: str) -> str:
+    def _full_path(self, path: str) -> str:
         return f"{self._root}/{path}"
 
 
@@ -89,7 +89,7 @@ def _write_file(path: Path, data: bytes) -> None:
     sync_folder(path.parent)
 
 
-def open_store(address: str, *, endpoint_url: str | None = None, region: str | None = None) -> Store:
+def open_store(address: str, *, endpoint_url: str | None = None, region: str | None = None) -> HistoryStore:
     """Open the store at ``s3://BUCKET/PREFIX``, ``file:///PATH`` or a path; raises ValueError for any other address.
 
     S3 credentials come from the environment, as with every AWS SDK.
@@ -98,11 +98,11 @@ def open_store(address: str, *, endpoint_url: str | None = None, region: str | N
         if "://" in address and not address.startswith("file://"):
             raise ValueError(f"{address}: a history is in s3://BUCKET/PREFIX, file:///PATH or a path")
         root = str(Path(address.removeprefix("file://")).expanduser().absolute())
-        return Store(fs.LocalFileSystem(), root, is_local=True, address=root)
+        return HistoryStore(fs.LocalFileSystem(), root, is_local=True, address=root)
     options: dict[str, Any] = {"region": region} if region else {}
     if endpoint_url:
         parts = urlsplit(endpoint_url)
         options |= {"scheme": parts.scheme, "endpoint_override": parts.netloc}
         options |= {} if region else {"region": "us-east-1"}
     filesystem = fs.S3FileSystem(**options, connect_timeout=5, request_timeout=30)
-    return Store(filesystem, address.removeprefix("s3://"), is_local=False, address=address)
+    return HistoryStore(filesystem, address.removeprefix("s3://"), is_local=False, address=address)

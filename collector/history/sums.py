@@ -9,9 +9,9 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
-from collector.history.arrow import codes_of, numbers, starts_of
-from collector.history.layout import SUMMED, subject_of
-from collector.ledger.availability import Share, shares
+from collector.history.arrow import read_starts, split_dictionary_column, to_numpy
+from collector.history.layout import SUMMED, subject_key
+from collector.ledger.availability import PartialCounts, compute_partial_counts
 from fivenines_core.wire.totals import KINDS, TotalKey, Totals
 
 Ints = NDArray[np.int64]
@@ -23,45 +23,45 @@ SUBJECTS: dict[str, tuple[tuple[str, ...], ...]] = {
 """For each roll-up, the sets of dimensions by which availability can be queried; the empty set means everything."""
 
 
-def by_subject(totals: Totals) -> dict[str, list[Share]]:
+def split_by_subject(totals: Totals) -> dict[str, list[PartialCounts]]:
     """Return the partial availability counts of each subject in ``totals``."""
-    by_name: dict[str, list[Share]] = {}
+    by_name: dict[str, list[PartialCounts]] = {}
     for names in SUBJECTS[totals.kind]:
         wheres = [{name: getattr(key, name) for name in names} for key in totals.keys]
-        subjects = ["" if None in where.values() else subject_of(where) for where in wheres]
+        subjects = ["" if None in where.values() else subject_key(where) for where in wheres]
         numbers = {subject: number for number, subject in enumerate(sorted(set(subjects) - {""}))}
-        by_number = shares(totals, [numbers.get(subject, -1) for subject in subjects])
+        by_number = compute_partial_counts(totals, [numbers.get(subject, -1) for subject in subjects])
         by_name |= {subject: by_number[number] for subject, number in numbers.items() if number in by_number}
     return by_name
 
 
-def totals_of(kind: str, table: pa.Table) -> Totals:
+def table_to_totals(kind: str, table: pa.Table) -> Totals:
     """Convert an Arrow table to totals row by row, without summing rows that have equal keys."""
     table = table.combine_chunks()
     names = (*SUMMED[kind], "recused", "excluded")
     combined = np.zeros(table.num_rows, dtype=np.int64)
     values: list[list[object]] = []
     for name in names:
-        codes, distinct_values = _codes(table[name])
+        codes, distinct_values = _encode_column(table[name])
         combined = combined * len(distinct_values) + codes
         values.append(distinct_values)
     distinct, key = np.unique(combined, return_inverse=True)
-    keys = _keys(names, values, distinct)
-    counts = np.array([numbers(table[name]) for name in KINDS[kind]], dtype=np.int64)
+    keys = _decode_keys(names, values, distinct)
+    counts = np.array([to_numpy(table[name]) for name in KINDS[kind]], dtype=np.int64)
     return Totals(
-        kind, keys, key.astype(np.int64), starts_of(table), numbers(table["version"]).astype(np.int64), counts
+        kind, keys, key.astype(np.int64), read_starts(table), to_numpy(table["version"]).astype(np.int64), counts
     )
 
 
-def _codes(column: pa.ChunkedArray) -> tuple[Ints, list[object]]:
+def _encode_column(column: pa.ChunkedArray) -> tuple[Ints, list[object]]:
     """Return a column's integer codes and the value of each code; the last value may be None."""
     if pa.types.is_boolean(column.type):
-        return numbers(column).astype(np.int64), [False, True]
-    codes, values = codes_of(column)
+        return to_numpy(column).astype(np.int64), [False, True]
+    codes, values = split_dictionary_column(column)
     return codes, [*values, None]
 
 
-def _keys(names: tuple[str, ...], values: list[list[object]], combined: Ints) -> tuple[TotalKey, ...]:
+def _decode_keys(names: tuple[str, ...], values: list[list[object]], combined: Ints) -> tuple[TotalKey, ...]:
     codes = np.unravel_index(combined, [len(column_values) for column_values in values])
     columns = [
         [column_values[code] for code in column_codes.tolist()]

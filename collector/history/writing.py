@@ -10,9 +10,9 @@ from dataclasses import dataclass
 import pyarrow as pa
 
 from collector.history import arrow, layout
-from collector.history.arrow import Dimensions, Slice
-from collector.history.manifest import HistoryUnavailable, Manifest, Part, SealedVersion
-from collector.history.store import Store
+from collector.history.arrow import DimensionCodes, IntervalSlice
+from collector.history.manifest import HistoryUnavailable, Manifest, ManifestFile, SealedVersion
+from collector.history.store import HistoryStore
 from collector.ledger.columns import Table
 
 
@@ -28,7 +28,7 @@ class SealedTable:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class ChainPosition:
     """The position of a ledger's next manifest in its chain: its serial number and the digest of the previous one."""
 
     ledger: str
@@ -39,36 +39,45 @@ class Place:
 class HistoryWriter:
     """Writes one ledger's files. Methods block for as long as the store takes."""
 
-    def __init__(self, store: Store) -> None:
+    def __init__(self, store: HistoryStore) -> None:
         self._store = store
 
     def write_hour(
-        self, place: Place, hour: int, number: int, sealed: Sequence[SealedTable], dimensions: Dimensions, *, at: float
+        self,
+        position: ChainPosition,
+        hour: int,
+        number: int,
+        sealed: Sequence[SealedTable],
+        dimensions: DimensionCodes,
+        *,
+        at: float,
     ) -> Manifest:
         """Write the files and manifest for versions of one hour's intervals.
 
         Raises :class:`HistoryUnavailable`; files written before that do not count, because no manifest lists them.
         """
         ordered = sorted(sealed, key=lambda version: (version.start, version.version))
-        slices = [Slice(version.start, version.version, version.table) for version in ordered]
-        stem = layout.hour_stem(hour, place.ledger, number)
+        slices = [IntervalSlice(version.start, version.version, version.table) for version in ordered]
+        stem = layout.hour_stem(hour, position.ledger, number)
         parts = [
-            self._put("intervals", layout.intervals(hour, zone, stem), table, arrow.INTERVAL_GROUP_ROWS)
-            for zone, table in arrow.interval_tables(dimensions, place.ledger, slices).items()
+            self._write_verified("intervals", layout.intervals_path(hour, zone, stem), table, arrow.INTERVAL_GROUP_ROWS)
+            for zone, table in arrow.build_interval_tables(dimensions, position.ledger, slices).items()
         ]
         for kind in layout.ROLLUPS:
-            table = arrow.rollup_table(dimensions, place.ledger, kind, slices)
-            parts.append(self._put(kind, layout.hourly(kind, hour, stem), table, arrow.ROLLUP_GROUP_ROWS))
+            table = arrow.build_rollup_table(dimensions, position.ledger, kind, slices)
+            parts.append(
+                self._write_verified(kind, layout.hourly_path(kind, hour, stem), table, arrow.ROLLUP_GROUP_ROWS)
+            )
         versions = tuple(
             SealedVersion(version.start, version.version, version.sealed_at, version.cause, version.table.shape[1])
             for version in ordered
         )
-        path = layout.hour_manifest(hour, place.ledger, number)
-        return self._finish(path, place, hour, layout.HOUR_SECONDS, number, versions, parts, at)
+        path = layout.hour_manifest_path(hour, position.ledger, number)
+        return self._write_manifest(path, position, hour, layout.HOUR_SECONDS, number, versions, parts, at)
 
     def write_day(
         self,
-        place: Place,
+        position: ChainPosition,
         day: int,
         number: int,
         versions: Sequence[SealedVersion],
@@ -76,43 +85,52 @@ class HistoryWriter:
         *,
         at: float,
     ) -> Manifest:
-        """Write a day's roll-ups (from :meth:`collector.history.reading.History.day_rollups`) and their manifest."""
+        """Write a day's roll-ups (from :meth:`collector.history.reading.History.build_day_rollups`) and their manifest."""
         parts = [
-            self._put(kind, layout.daily(kind, day, place.ledger, number), table, arrow.ROLLUP_GROUP_ROWS)
+            self._write_verified(
+                kind, layout.daily_path(kind, day, position.ledger, number), table, arrow.ROLLUP_GROUP_ROWS
+            )
             for kind, table in rollups.items()
         ]
-        path = layout.day_manifest(day, place.ledger, number)
-        return self._finish(path, place, day, layout.DAY_SECONDS, number, tuple(versions), parts, at)
+        path = layout.day_manifest_path(day, position.ledger, number)
+        return self._write_manifest(path, position, day, layout.DAY_SECONDS, number, tuple(versions), parts, at)
 
-    def _put(self, kind: str, path: str, table: pa.Table, group_rows: int) -> Part:
+    def _write_verified(self, kind: str, path: str, table: pa.Table, group_rows: int) -> ManifestFile:
         data = arrow.encode(table, group_rows=group_rows)
         digest = hashlib.sha256(data).hexdigest()
         self._store.write(path, data)
         if hashlib.sha256(self._store.read(path)).hexdigest() != digest:
             raise HistoryUnavailable(f"{self._store.address}: {path} came back different from what was written")
-        return Part(path=path, kind=kind, bytes=len(data), sha256=digest, rows=table.num_rows, sums=arrow.sums(table))
+        return ManifestFile(
+            path=path,
+            kind=kind,
+            bytes=len(data),
+            sha256=digest,
+            rows=table.num_rows,
+            sums=arrow.sum_count_columns(table),
+        )
 
-    def _finish(  # noqa: PLR0917
+    def _write_manifest(  # noqa: PLR0917
         self,
         path: str,
-        place: Place,
+        position: ChainPosition,
         start: int,
         seconds: int,
         number: int,
         versions: tuple[SealedVersion, ...],
-        parts: list[Part],
+        parts: list[ManifestFile],
         at: float,
     ) -> Manifest:
         manifest = Manifest(
-            ledger=place.ledger,
-            serial=place.serial,
-            previous=place.previous,
+            ledger=position.ledger,
+            serial=position.serial,
+            previous=position.previous,
             start=start,
             seconds=seconds,
             number=number,
             written_at=at,
             versions=versions,
             parts=tuple(parts),
-        ).signed()
+        ).with_digest()
         self._store.write(path, manifest.encode())
         return manifest

@@ -27,7 +27,7 @@ A canary's disk spool holds less than this, and senders must be forgotten eventu
 """
 
 
-class Refusal(StrEnum):
+class RejectionReason(StrEnum):
     """The reason for rejecting a batch (a closed set, also used as a metric label)."""
 
     UNAUTHORIZED = "unauthorized"
@@ -54,22 +54,22 @@ class Refusal(StrEnum):
 
 
 STATUS = {
-    Refusal.UNAUTHORIZED: 401,
-    Refusal.OVERSIZED: 413,
-    Refusal.BODY_TIMEOUT: 408,
-    Refusal.UNSUPPORTED_ENCODING: 415,
-    Refusal.MALFORMED: 400,
-    Refusal.UNKNOWN_FIELD: 400,
-    Refusal.BUSY: 503,
-    Refusal.STORAGE_UNAVAILABLE: 503,
+    RejectionReason.UNAUTHORIZED: 401,
+    RejectionReason.OVERSIZED: 413,
+    RejectionReason.BODY_TIMEOUT: 408,
+    RejectionReason.UNSUPPORTED_ENCODING: 415,
+    RejectionReason.MALFORMED: 400,
+    RejectionReason.UNKNOWN_FIELD: 400,
+    RejectionReason.BUSY: 503,
+    RejectionReason.STORAGE_UNAVAILABLE: 503,
 }
 """The HTTP status of each rejection reason. All others are 422: well-formed, but implausible."""
 
 
-class RefusedError(ValueError):
+class RejectedError(ValueError):
     """The rejection of a batch; ``detail`` names the offending field."""
 
-    def __init__(self, reason: Refusal, detail: str) -> None:
+    def __init__(self, reason: RejectionReason, detail: str) -> None:
         super().__init__(f"{reason}: {detail}")
         self.reason = reason
         self.detail = detail
@@ -87,38 +87,38 @@ class Duplicate:
     """The decision to ignore a batch that was received before."""
 
 
-def _reason_of(message: str) -> Refusal:
+def _classify_decode_error(message: str) -> RejectionReason:
     """Map the decoder's error message to a rejection reason."""
     if "unknown field" in message:
-        return Refusal.UNKNOWN_FIELD
+        return RejectionReason.UNKNOWN_FIELD
     if "`str` of length" in message:
-        return Refusal.TEXT_LENGTH
+        return RejectionReason.TEXT_LENGTH
     if "`$.sequence`" in message and "`int` >=" in message:
-        return Refusal.SEQUENCE_NOT_POSITIVE
+        return RejectionReason.SEQUENCE_NOT_POSITIVE
     if "`int` >=" in message:
-        return Refusal.NEGATIVE_COUNT
+        return RejectionReason.NEGATIVE_COUNT
     if "`int` <=" in message:
-        return Refusal.COUNT_TOO_LARGE
-    return Refusal.MALFORMED
+        return RejectionReason.COUNT_TOO_LARGE
+    return RejectionReason.MALFORMED
 
 
 def read(body: bytes) -> Batch:
-    """Decode the batch in ``body``; raises :class:`RefusedError`."""
+    """Decode the batch in ``body``; raises :class:`RejectedError`."""
     if len(body) > MAX_BODY_BYTES:
-        raise RefusedError(Refusal.OVERSIZED, f"body: {len(body)} bytes, at most {MAX_BODY_BYTES}")
+        raise RejectedError(RejectionReason.OVERSIZED, f"body: {len(body)} bytes, at most {MAX_BODY_BYTES}")
     try:
         shape.check(body)
         return decode_batch(body)
     except (WireError, ValueError) as error:
-        raise RefusedError(_reason_of(str(error)), f"body: {error}") from error
+        raise RejectedError(_classify_decode_error(str(error)), f"body: {error}") from error
 
 
 def check(batch: Batch, *, at: float, late_seconds: float = LATE_SECONDS) -> None:
-    """Raise :class:`RefusedError` unless ``batch`` is acceptable at the collector's time ``at``."""
+    """Raise :class:`RejectedError` unless ``batch`` is acceptable at the collector's time ``at``."""
     _check_sender(batch)
     if len(batch.readings) > MAX_READINGS_PER_BATCH or len(batch.unobserved) > MAX_READINGS_PER_BATCH:
-        raise RefusedError(
-            Refusal.TOO_MANY_READINGS,
+        raise RejectedError(
+            RejectionReason.TOO_MANY_READINGS,
             f"$.readings, $.unobserved: {len(batch.readings)}, {len(batch.unobserved)}, at most {MAX_READINGS_PER_BATCH} each",
         )
     if batch.readings or batch.unobserved or batch.health:
@@ -131,57 +131,63 @@ def check(batch: Batch, *, at: float, late_seconds: float = LATE_SECONDS) -> Non
     if batch.health is not None:
         _check_time(batch.health.at, "$.health.at", at, late_seconds)
         if batch.health.host != batch.host:
-            raise RefusedError(
-                Refusal.FOREIGN_HOST, f"$.health.host: {batch.health.host!r} in a batch of {batch.host!r}"
+            raise RejectedError(
+                RejectionReason.FOREIGN_HOST, f"$.health.host: {batch.health.host!r} in a batch of {batch.host!r}"
             )
 
 
 def _check_sender(batch: Batch) -> None:
     for name in ("host", "zone", "boot"):
         if not getattr(batch, name).isprintable():
-            raise RefusedError(Refusal.NOT_PRINTABLE, f"$.{name}: holds control characters")
+            raise RejectedError(RejectionReason.NOT_PRINTABLE, f"$.{name}: holds control characters")
     if batch.sequence < 1:
-        raise RefusedError(Refusal.SEQUENCE_NOT_POSITIVE, f"$.sequence: {batch.sequence}")
+        raise RejectedError(RejectionReason.SEQUENCE_NOT_POSITIVE, f"$.sequence: {batch.sequence}")
 
 
 def _check_time(value: float, path: str, at: float, late_seconds: float) -> None:
     if not isfinite(value):
-        raise RefusedError(Refusal.NOT_FINITE, f"{path}: {value}")
+        raise RejectedError(RejectionReason.NOT_FINITE, f"{path}: {value}")
     if value > at + FUTURE_SECONDS:
-        raise RefusedError(Refusal.FROM_THE_FUTURE, f"{path}: {value - at:.0f} s ahead, at most {FUTURE_SECONDS:.0f}")
+        raise RejectedError(
+            RejectionReason.FROM_THE_FUTURE, f"{path}: {value - at:.0f} s ahead, at most {FUTURE_SECONDS:.0f}"
+        )
     if value < at - late_seconds:
-        raise RefusedError(Refusal.TOO_OLD, f"{path}: {at - value:.0f} s old, at most {late_seconds:.0f}")
+        raise RejectedError(RejectionReason.TOO_OLD, f"{path}: {at - value:.0f} s old, at most {late_seconds:.0f}")
 
 
 def _check_reading(reading: Reading, batch: Batch, path: str, at: float, late_seconds: float) -> None:
     _check_time(reading.at, f"{path}.at", at, late_seconds)
     series = reading.series
     if series.vantage is not Vantage.SERVER and series.host != batch.host:
-        raise RefusedError(Refusal.FOREIGN_HOST, f"{path}.series.host: {series.host!r} in a batch of {batch.host!r}")
+        raise RejectedError(
+            RejectionReason.FOREIGN_HOST, f"{path}.series.host: {series.host!r} in a batch of {batch.host!r}"
+        )
     if series.vantage is not batch.readings[0].series.vantage:
-        raise RefusedError(Refusal.MIXED_VANTAGES, f"{path}.series.vantage: one vantage a batch")
+        raise RejectedError(RejectionReason.MIXED_VANTAGES, f"{path}.series.vantage: one vantage a batch")
     if len(reading.latency) not in (0, len(LATENCY_BOUNDS_MS) + 1):
-        raise RefusedError(Refusal.LATENCY_BUCKETS, f"{path}.latency: 0 or {len(LATENCY_BOUNDS_MS) + 1} buckets")
+        raise RejectedError(
+            RejectionReason.LATENCY_BUCKETS, f"{path}.latency: 0 or {len(LATENCY_BOUNDS_MS) + 1} buckets"
+        )
     for i, failure in enumerate(reading.failures):
         _check_time(failure.at, f"{path}.failures[{i}].at", at, late_seconds)
 
 
 def decide(batch: Batch, seen: Ranges) -> Accepted | Duplicate:
-    """Decide if ``batch`` is new, given the sequence numbers ``seen`` from its sender; raises :class:`RefusedError`."""
+    """Decide if ``batch`` is new, given the sequence numbers ``seen`` from its sender; raises :class:`RejectedError`."""
     if sequence.contains(seen, batch.sequence):
         return Duplicate()
     after = sequence.add(seen, batch.sequence)
     if len(after) > sequence.RANGES_MAX:
-        raise RefusedError(
-            Refusal.TOO_MANY_HOLES, f"$.sequence: more than {sequence.RANGES_MAX} holes in boot {batch.boot!r}"
+        raise RejectedError(
+            RejectionReason.TOO_MANY_HOLES, f"$.sequence: more than {sequence.RANGES_MAX} holes in boot {batch.boot!r}"
         )
     return Accepted(after)
 
 
-def remainder(batch: Batch, reason: Refusal, *, at: float, late_seconds: float = LATE_SECONDS) -> Batch:
+def build_placeholder(batch: Batch, reason: RejectionReason, *, at: float, late_seconds: float = LATE_SECONDS) -> Batch:
     """Return a stand-in for a rejected batch: same sequence number, its probes counted as unobserved for ``reason``.
 
-    Implausible timestamps are replaced by ``at``. Raises :class:`RefusedError` if the sender's identity is invalid too.
+    Implausible timestamps are replaced by ``at``. Raises :class:`RejectedError` if the sender's identity is invalid too.
     """
     _check_sender(batch)
 

@@ -2,7 +2,7 @@
 
 from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram
 
-from collector.ingest.batch import Duplicate, Refusal
+from collector.ingest.batch import Duplicate, RejectionReason
 from collector.ingest.submission import Stored
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.wire.codec import Batch
@@ -54,25 +54,25 @@ class Metrics:
         self.parts_overflowed = gauge(
             "scrape_parts_overflowed", "Times that a service's part beyond the bound was counted as 'other'."
         )
-        for reason in Refusal:
+        for reason in RejectionReason:
             self.refused.labels(reason.value)
         for result in ("accepted", "duplicate", "refused"):
             self.batches.labels(result)
 
-    def refuse(self, reason: Refusal) -> None:
+    def count_rejection(self, reason: RejectionReason) -> None:
         """Count one rejected batch."""
         self.batches.labels("refused").inc()
         self.refused.labels(reason.value).inc()
 
-    def answered(self, batch: Batch, answer: Stored | Duplicate) -> None:
+    def count_batch(self, batch: Batch, result: Stored | Duplicate) -> None:
         """Count a batch as accepted or as a duplicate."""
-        if isinstance(answer, Duplicate):
+        if isinstance(result, Duplicate):
             self.batches.labels("duplicate").inc()
         else:
             self.batches.labels("accepted").inc()
             self.readings.inc(len(batch.readings))
 
-    def committed(self, seconds: float, batches: int) -> None:
+    def record_commit(self, seconds: float, batches: int) -> None:
         """Record the duration of one commit and the number of batches in it."""
         self.commit_seconds.observe(seconds)
         self.commit_batches.observe(batches)

@@ -33,40 +33,40 @@ _BY_FIELD: dict[str, Any] = {
 }
 
 
-def _strict(kind: Any, field: str, seen: dict[Any, Any]) -> Any:
+def _make_strict_type(kind: Any, field: str, mirrors: dict[Any, Any]) -> Any:
     """Return the strict version of a type: records forbid unknown fields, strings and counts get their limits."""
     if kind is str or kind is int:
         return _BY_FIELD.get(field, _SHORT_TEXT if kind is str else int)
     is_record: bool = dataclasses.is_dataclass(kind) or (isinstance(kind, type) and issubclass(kind, msgspec.Struct))
     if is_record:
-        return seen.get(kind) or _mirror(kind, seen)
+        return mirrors.get(kind) or _make_strict_struct(kind, mirrors)
     origin, arguments = get_origin(kind), get_args(kind)
     if origin is tuple:
-        return types.GenericAlias(tuple, (_strict(arguments[0], field, seen), ...))
+        return types.GenericAlias(tuple, (_make_strict_type(arguments[0], field, mirrors), ...))
     if origin is dict:
-        return types.GenericAlias(dict, (arguments[0], _strict(arguments[1], field, seen)))
+        return types.GenericAlias(dict, (arguments[0], _make_strict_type(arguments[1], field, mirrors)))
     if origin in (Union, types.UnionType):
-        return Union[tuple(_strict(member, field, seen) for member in arguments)]  # noqa: UP007 (built at run time)
+        return Union[tuple(_make_strict_type(member, field, mirrors) for member in arguments)]  # noqa: UP007 (built at run time)
     return kind
 
 
-def _mirror(kind: Any, seen: dict[Any, Any]) -> type[msgspec.Struct]:
+def _make_strict_struct(kind: Any, mirrors: dict[Any, Any]) -> type[msgspec.Struct]:
     hints = get_type_hints(kind)
     fields: list[Any] = []
-    for name, required, default in _fields(kind):
-        bounded = _strict(hints[name], name, seen)
+    for name, required, default in _list_fields(kind):
+        bounded = _make_strict_type(hints[name], name, mirrors)
         fields.append((name, bounded) if required else (name, bounded, default))
-    seen[kind] = msgspec.defstruct(kind.__name__, fields, kw_only=True, frozen=True, forbid_unknown_fields=True)
-    return seen[kind]  # type: ignore[no-any-return]
+    mirrors[kind] = msgspec.defstruct(kind.__name__, fields, kw_only=True, frozen=True, forbid_unknown_fields=True)
+    return mirrors[kind]  # type: ignore[no-any-return]
 
 
-def _fields(kind: Any) -> list[tuple[str, bool, Any]]:
+def _list_fields(kind: Any) -> list[tuple[str, bool, Any]]:
     if dataclasses.is_dataclass(kind):
         return [(f.name, f.default is dataclasses.MISSING, f.default) for f in dataclasses.fields(kind)]
     return [(f.name, f.required, f.default) for f in msgspec.structs.fields(kind)]
 
 
-_DECODER = msgspec.json.Decoder(_mirror(Batch, {}))
+_DECODER = msgspec.json.Decoder(_make_strict_struct(Batch, {}))
 
 
 def check(body: bytes) -> None:

@@ -6,7 +6,7 @@ feed is the ordered log of accepted submissions that the alarm engine reads.
 
 from dataclasses import dataclass
 
-from collector.ingest.batch import Duplicate, RefusedError
+from collector.ingest.batch import Duplicate, RejectedError
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, RequestFate, TargetState, Unobserved
@@ -16,7 +16,7 @@ COLLECTOR = "collector"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Scraped:
+class ScrapeSubmission:
     """Data that the collector scraped from servers. Unlike a batch, it has no sender or sequence number.
 
     ``fates`` are the routers' reports on requests that failed for a client. ``unobserved`` are scrapes that returned
@@ -42,7 +42,7 @@ class LastPoint:
 
 
 @dataclass(frozen=True, slots=True)
-class Counted:
+class CustomerSubmission:
     """A customer's batch with the last points of the metric streams it was counted from; both are stored atomically."""
 
     batch: Batch
@@ -56,33 +56,35 @@ class Stored:
     cursor: int
 
 
-Submission = Batch | Scraped
-HandedIn = Submission | Counted
-Answer = Stored | Duplicate | RefusedError
+Submission = Batch | ScrapeSubmission
+LedgerInput = Submission | CustomerSubmission
+WriteResult = Stored | Duplicate | RejectedError
 
 
-def entry_of(one: Submission, *, cursor: int, received_at: float, excluded: tuple[Reading, ...] = ()) -> FeedEntry:
+def build_feed_entry(
+    submission: Submission, *, cursor: int, received_at: float, excluded: tuple[Reading, ...] = ()
+) -> FeedEntry:
     """Return the feed entry for a submission; ``excluded`` holds the changes that exclusions make to the counts."""
-    if isinstance(one, Scraped):
+    if isinstance(submission, ScrapeSubmission):
         return FeedEntry(
             cursor=cursor,
             received_at=received_at,
             host=COLLECTOR,
-            zone=one.zone,
+            zone=submission.zone,
             vantage=Vantage.SERVER,
-            readings=one.readings,
-            targets=one.targets,
-            fates=one.fates,
+            readings=submission.readings,
+            targets=submission.targets,
+            fates=submission.fates,
             excluded=excluded,
         )
     return FeedEntry(
         cursor=cursor,
         received_at=received_at,
-        host=one.host,
-        zone=one.zone,
-        vantage=one.readings[0].series.vantage if one.readings else Vantage.CANARY,
-        readings=one.readings,
-        unobserved=one.unobserved,
-        health=() if one.health is None else (one.health,),
+        host=submission.host,
+        zone=submission.zone,
+        vantage=submission.readings[0].series.vantage if submission.readings else Vantage.CANARY,
+        readings=submission.readings,
+        unobserved=submission.unobserved,
+        health=() if submission.health is None else (submission.health,),
         excluded=excluded,
     )

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
-from fivenines_core.wire.totals import Totals, added, order_of
+from fivenines_core.wire.totals import Totals, sort_order, sum_groups
 
 _OUTCOMES = tuple(Outcome)
 _BAD = np.array([outcome in BAD for outcome in _OUTCOMES])
@@ -44,7 +44,7 @@ class Availability(msgspec.Struct, frozen=True, kw_only=True):
     versions: dict[str, int]
 
 
-class Share(msgspec.Struct, frozen=True, array_like=True, gc=False):
+class PartialCounts(msgspec.Struct, frozen=True, array_like=True, gc=False):
     """The contribution of some intervals to an :class:`Availability`, whose docstring explains the fields.
 
     Contributions of *different* intervals can be added up. ``counts`` has one element for each
@@ -62,7 +62,7 @@ class Share(msgspec.Struct, frozen=True, array_like=True, gc=False):
     versions: tuple[tuple[int, int], ...]
 
 
-def shares(totals: Totals, subjects: Sequence[int] | None = None) -> dict[int, list[Share]]:
+def compute_partial_counts(totals: Totals, subjects: Sequence[int] | None = None) -> dict[int, list[PartialCounts]]:
     """Return the partial counts of each subject (such as a table or a zone), one for each vantage and level.
 
     ``subjects`` gives the subject number of each key of ``totals`` (-1: none); by default all belong to subject 0.
@@ -77,20 +77,20 @@ def shares(totals: Totals, subjects: Sequence[int] | None = None) -> dict[int, l
         else key_subject * len(observers) + observers.index((key.vantage, key.level))
         for key, key_subject in zip(totals.keys, key_subjects, strict=True)
     ]
-    by_subject: dict[int, list[Share]] = {}
-    for code, numbers in _by_group(totals, np.array(codes, dtype=np.int64)).items():
+    by_subject: dict[int, list[PartialCounts]] = {}
+    for code, numbers in _count_by_group(totals, np.array(codes, dtype=np.int64)).items():
         subject, observer = divmod(code, len(observers))
         counts, untrusted, excluded, seen, failing, versions = numbers
-        partial_counts = Share(*observers[observer], counts, untrusted, excluded, seen, failing, versions)
+        partial_counts = PartialCounts(*observers[observer], counts, untrusted, excluded, seen, failing, versions)
         by_subject.setdefault(subject, []).append(partial_counts)
     return by_subject
 
 
 _Numbers = tuple[tuple[int, ...], int, int, int, int, tuple[tuple[int, int], ...]]
-"""The numeric fields of a :class:`Share`, in order."""
+"""The numeric fields of a :class:`PartialCounts`, in order."""
 
 
-def _by_group(totals: Totals, group_of: Ints) -> dict[int, _Numbers]:
+def _count_by_group(totals: Totals, group_of: Ints) -> dict[int, _Numbers]:
     """Return the numbers of each group; ``group_of`` maps each key's index to its group (negative: none)."""
     rows = totals.take(group_of[totals.key] >= 0)
     groups, group = np.unique(group_of[rows.key], return_inverse=True)
@@ -99,10 +99,12 @@ def _by_group(totals: Totals, group_of: Ints) -> dict[int, _Numbers]:
         for flag in ("recused", "excluded")
     )
     attempts = rows.counts.sum(axis=0)
-    set_aside = [_added(group[mask], attempts[None, mask], len(groups))[0] for mask in (recused & ~excluded, excluded)]
+    set_aside = [
+        _sum_by_group(group[mask], attempts[None, mask], len(groups))[0] for mask in (recused & ~excluded, excluded)
+    ]
     counted = ~recused & ~excluded
-    per_interval = _intervals(group[counted], rows.take(counted))
-    counts = _added(per_interval.key, per_interval.counts, len(groups))
+    per_interval = _sum_by_interval(group[counted], rows.take(counted))
+    counts = _sum_by_group(per_interval.key, per_interval.counts, len(groups))
     busy = per_interval.take(per_interval.counts.sum(axis=0) > 0)
     failing = np.bincount(busy.key[busy.counts[_BAD].sum(axis=0) > 0], minlength=len(groups))
     seen = np.bincount(busy.key, minlength=len(groups))
@@ -125,40 +127,40 @@ def _by_group(totals: Totals, group_of: Ints) -> dict[int, _Numbers]:
     }
 
 
-def _added(group: Ints, counts: Ints, groups: int) -> Ints:
+def _sum_by_group(group: Ints, counts: Ints, groups: int) -> Ints:
     """Return the integer sums of the columns of ``counts`` by group."""
     sums = np.zeros((len(counts), groups), dtype=np.int64)
     order = np.argsort(group, kind="stable")
     present, firsts = np.unique(group[order], return_index=True)
     if len(present):
-        sums[:, present] = added(counts, order, firsts)
+        sums[:, present] = sum_groups(counts, order, firsts)
     return sums
 
 
-def _intervals(group: Ints, rows: Totals) -> Totals:
+def _sum_by_interval(group: Ints, rows: Totals) -> Totals:
     """Return one row for each group and interval, with the group as its key."""
-    order = order_of(group, rows.start)
+    order = sort_order(group, rows.start)
     keys, starts = group[order], rows.start[order]
     firsts = np.flatnonzero(np.diff(keys, prepend=-1) | np.diff(starts, prepend=-1))
-    counts = added(rows.counts, order, firsts)
+    counts = sum_groups(rows.counts, order, firsts)
     return Totals(rows.kind, (), keys[firsts], starts[firsts], rows.version[order][firsts], counts)
 
 
-def availability(totals: Totals, start: float, end: float) -> list[Availability]:
+def compute_availability(totals: Totals, start: float, end: float) -> list[Availability]:
     """Return the availability in ``totals`` for each vantage and level."""
-    return of_shares(shares(totals).get(0, ()), start, end)
+    return combine_partial_counts(compute_partial_counts(totals).get(0, ()), start, end)
 
 
-def of_shares(parts: Iterable[Share], start: float, end: float) -> list[Availability]:
+def combine_partial_counts(parts: Iterable[PartialCounts], start: float, end: float) -> list[Availability]:
     """Return the availability for each vantage and level, from parts that cover different intervals of the span."""
-    by_observer: dict[tuple[Vantage, Level], list[Share]] = {}
+    by_observer: dict[tuple[Vantage, Level], list[PartialCounts]] = {}
     for part in parts:
         by_observer.setdefault((part.vantage, part.level), []).append(part)
     intervals = max(0, -(-int(end - interval_of(start)) // INTERVAL_SECONDS))
-    return [_one(by_observer[observer], intervals) for observer in sorted(by_observer)]
+    return [_build_availability(by_observer[observer], intervals) for observer in sorted(by_observer)]
 
 
-def _one(parts: Sequence[Share], intervals: int) -> Availability:
+def _build_availability(parts: Sequence[PartialCounts], intervals: int) -> Availability:
     sums = dict(zip(_OUTCOMES, map(sum, zip(*(part.counts for part in parts), strict=True)), strict=True))
     bad = sum(count for outcome, count in sums.items() if outcome in BAD)
     not_counted = sum(count for outcome, count in sums.items() if outcome.is_excluded)

@@ -11,7 +11,7 @@ from typing import TypeAlias
 
 import numpy as np
 
-from fivenines_core.wire.counts import WIDTH, Tally
+from fivenines_core.wire.counts import WIDTH, CountVector
 
 RowKey = tuple[int, int]
 """``(series id, flags)``: :data:`RECUSED` and :data:`EXCLUDED`, or their sum.
@@ -33,19 +33,19 @@ LARGE_ROWS = 50_000
 """From this many rows on, a table is compressed lightly, so that the writer is not blocked for seconds."""
 
 
-def pack(rows: Mapping[RowKey, Tally]) -> bytes:
+def pack(rows: Mapping[RowKey, CountVector]) -> bytes:
     """Return ``rows``, sorted by key, as compressed columns. Equal rows give equal bytes."""
-    return pack_table(table_of(rows))
+    return pack_table(rows_to_table(rows))
 
 
-def table_of(rows: Mapping[RowKey, Tally]) -> Table:
+def rows_to_table(rows: Mapping[RowKey, CountVector]) -> Table:
     """Return ``rows``, sorted by key, as a table."""
     ordered = sorted(rows)
     return np.array([(*key, *rows[key]) for key in ordered], dtype=np.int64).reshape(-1, COLUMNS).T.copy()
 
 
 def pack_table(table: Table) -> bytes:
-    """Compress a table whose rows are sorted by key, as :func:`total` returns them."""
+    """Compress a table whose rows are sorted by key, as :func:`sum_tables` returns them."""
     level = 6 if table.shape[1] < LARGE_ROWS else 1
     return zlib.compress(np.ascontiguousarray(table, dtype="<i8").tobytes(), level)
 
@@ -61,7 +61,7 @@ def unpack_table(body: bytes) -> Table:
     return flat.astype(np.int64, copy=False).reshape(COLUMNS, -1)
 
 
-def total(tables: Iterable[Table]) -> Table:
+def sum_tables(tables: Iterable[Table]) -> Table:
     """Sum tables by ``(series id, flags)``, sorted by that key. Order and grouping of the inputs do not matter."""
     all_tables = list(tables)
     non_empty = [table for table in all_tables if table.shape[1]]
@@ -77,16 +77,16 @@ def total(tables: Iterable[Table]) -> Table:
     return np.concatenate([[distinct // FLAGS, distinct % FLAGS], sums])
 
 
-def unpack(body: bytes) -> dict[RowKey, Tally]:
+def unpack(body: bytes) -> dict[RowKey, CountVector]:
     """Decompress a packed table into rows by key; raises ValueError if ``body`` is damaged."""
-    return rows_of(unpack_table(body))
+    return table_to_rows(unpack_table(body))
 
 
-def rows_of(table: Table) -> dict[RowKey, Tally]:
+def table_to_rows(table: Table) -> dict[RowKey, CountVector]:
     """Return a table's rows by key."""
     return {(row[0], row[1]): tuple(row[2:]) for row in table.T.tolist()}
 
 
 def regroup(table: Table, group_of: "np.ndarray[tuple[int], np.dtype[np.int64]]") -> Table:
     """Return ``table`` summed by group; ``group_of`` maps each series id to its group."""
-    return total([np.concatenate([[group_of[table[0]]], table[1:]])])
+    return sum_tables([np.concatenate([[group_of[table[0]]], table[1:]])])

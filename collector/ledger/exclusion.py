@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from collector.ledger.columns import EXCLUDED, RECUSED, Table, total
+from collector.ledger.columns import EXCLUDED, RECUSED, Table, sum_tables
 from fivenines_core.wire.counts import counts_of
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.observation import Level, Vantage
@@ -65,14 +65,14 @@ class Exclusion:
         return all((service if name == "service" else getattr(series, name)) == value for name, value in self.where)
 
 
-def in_force(statements: Iterable[Exclusion]) -> list[Exclusion]:
+def select_in_force(statements: Iterable[Exclusion]) -> list[Exclusion]:
     """Return the exclusions that have not been undone."""
     records = list(statements)
     undone = {record.undoes for record in records if record.undoes is not None}
     return [record for record in records if record.undoes is None and record.id not in undone]
 
 
-def excluded_ids(exclusions: Sequence[Exclusion], start: int, names: Iterable[tuple[int, Series]]) -> list[int]:
+def find_excluded_ids(exclusions: Sequence[Exclusion], start: int, names: Iterable[tuple[int, Series]]) -> list[int]:
     """Return the ids of the series whose counts are excluded in the interval that begins at ``start``."""
     applicable = [exclusion for exclusion in exclusions if exclusion.touches(start)]
     if not applicable:
@@ -80,28 +80,28 @@ def excluded_ids(exclusions: Sequence[Exclusion], start: int, names: Iterable[tu
     return [number for number, series in names if any(exclusion.matches(series) for exclusion in applicable)]
 
 
-def apply(table: Table, ids: Sequence[int]) -> Table:
+def flag_excluded(table: Table, ids: Sequence[int]) -> Table:
     """Return ``table`` with exactly the series ``ids`` flagged as excluded, replacing earlier exclusion flags."""
     flagged = table.copy()
     flagged[1] &= RECUSED
     if ids:
         flagged[1][np.isin(flagged[0], np.array(ids, dtype=np.int64))] |= EXCLUDED
-    return total([flagged])
+    return sum_tables([flagged])
 
 
-def of_arriving(exclusions: Sequence[Exclusion], readings: Sequence[Reading]) -> tuple[Reading, ...]:
+def select_excluded_readings(exclusions: Sequence[Exclusion], readings: Sequence[Reading]) -> tuple[Reading, ...]:
     """Return the new readings that fall under an exclusion (:attr:`fivenines_core.wire.series.FeedEntry.excluded`)."""
     starts = {interval_of(reading.at) for reading in readings} if exclusions else set()
     applicable = [exclusion for exclusion in exclusions if any(map(exclusion.touches, starts))]  # usually few or none
     return tuple(
         Reading(series=reading.series, at=interval_of(reading.at), counts=reading.counts)
         for reading in (readings if applicable else ())
-        if _is_told(reading.series)
+        if _is_canary_attempt(reading.series)
         and any(e.touches(interval_of(reading.at)) and e.matches(reading.series) for e in applicable)
     )
 
 
-def moved(start: int, table: Table, ids: Sequence[int], names: Callable[[int], Series]) -> Iterator[Reading]:
+def diff_excluded(start: int, table: Table, ids: Sequence[int], names: Callable[[int], Series]) -> Iterator[Reading]:
     """Yield the change in excluded counts if exactly the series ``ids`` of ``table`` are excluded.
 
     Counts are positive where newly excluded and negative where no longer excluded. ``start`` is the table's interval.
@@ -110,11 +110,11 @@ def moved(start: int, table: Table, ids: Sequence[int], names: Callable[[int], S
     was_excluded, is_excluded = trusted[1] & EXCLUDED > 0, np.isin(trusted[0], np.array(ids, dtype=np.int64))
     for sign, changed in ((1, is_excluded & ~was_excluded), (-1, was_excluded & ~is_excluded)):
         for number, _, *row_counts in trusted[:, changed].T.tolist():
-            if _is_told(names(number)):
+            if _is_canary_attempt(names(number)):
                 counts = {outcome: sign * count for outcome, count in counts_of(tuple(row_counts)).items()}
                 yield Reading(series=names(number), at=start, counts=counts)
 
 
-def _is_told(series: Series) -> bool:
+def _is_canary_attempt(series: Series) -> bool:
     """Return whether the series counts canary attempts, the only kind in the alarm engine's rolling statistics."""
     return series.vantage is Vantage.CANARY and series.level is Level.ATTEMPT

@@ -18,7 +18,7 @@ class LedgerError(OSError):
     """A failure to open the ledger; the message gives the cause and the remedy."""
 
 
-def database_of(folder: Path) -> Path:
+def database_path(folder: Path) -> Path:
     """Return the path of the ledger's file in the collector's folder."""
     return folder / FILE_NAME
 
@@ -67,7 +67,7 @@ def _prepare(database: sqlite3.Connection, path: Path) -> None:
         database.executescript(";\n".join(script))
 
 
-def identity(database: sqlite3.Connection) -> str:
+def read_ledger_name(database: sqlite3.Connection) -> str:
     """Return the ledger's name, which distinguishes it from other ledgers that share a history."""
     (name,) = database.execute("SELECT name FROM identity").fetchone()
     return str(name)

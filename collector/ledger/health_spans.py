@@ -9,7 +9,7 @@ GAP_SECONDS = 60.0
 
 
 @dataclass(frozen=True, slots=True)
-class Span:
+class HealthSpanRow:
     """A period in which a host reported the same health.
 
     ``recused`` means that the host declared its own results untrusted. ``id`` is the row id, None until it is stored.
@@ -22,17 +22,17 @@ class Span:
     reasons: tuple[str, ...]
 
 
-def fold(newest: Span | None, said: Health) -> Span | None:
+def merge_report(newest: HealthSpanRow | None, report: Health) -> HealthSpanRow | None:
     """Return the span to write for a report: ``newest`` extended, a new span, or None if ``newest`` covers it.
 
     A late report is placed by its own time: it is covered if it lies in the newest span and agrees with it, and
     otherwise gets a span of its own.
     """
-    new_span = Span(None, said.at, said.at, said.recused, said.reasons)
-    if newest is None or (newest.recused, newest.reasons) != (said.recused, said.reasons):
+    new_span = HealthSpanRow(None, report.at, report.at, report.recused, report.reasons)
+    if newest is None or (newest.recused, newest.reasons) != (report.recused, report.reasons):
         return new_span
-    if newest.since <= said.at <= newest.until:
+    if newest.since <= report.at <= newest.until:
         return None
-    if newest.until < said.at <= newest.until + GAP_SECONDS:
-        return replace(newest, until=said.at)
+    if newest.until < report.at <= newest.until + GAP_SECONDS:
+        return replace(newest, until=report.at)
     return new_span

@@ -8,23 +8,23 @@ from functools import partial
 
 from collector.config import CollectorConfig
 from collector.ingest.metrics import Metrics
-from collector.ledger.age import Age
 from collector.ledger.ledger import Ledger
-from collector.ledger.writer import StorageUnavailableError, Writer
+from collector.ledger.retention_clock import RetentionClock
+from collector.ledger.writer import LedgerWriter, StorageUnavailableError
 
 logger = logging.getLogger("collector")
 
 ROUND_SECONDS = 2.0
 RESEAL_SECONDS = 60.0
 """Late data is gathered for this long before it is sealed into a new version."""
-BITE = 500
+DELETE_BATCH_ROWS = 500
 """The number of rows deleted at a time, so that the writer is never blocked for long."""
 
 STREAM_SECONDS = 86400.0
 """The retention of the last point of a metric stream that has stopped."""
 
 _OLD_STREAMS = "DELETE FROM streams WHERE stream IN (SELECT stream FROM streams WHERE at_ns < ? ORDER BY at_ns LIMIT ?)"
-_BITES: tuple[tuple[str, str], ...] = (
+_RETENTION_DELETES: tuple[tuple[str, str], ...] = (
     (
         "feed_retention_seconds",
         (
@@ -59,13 +59,13 @@ class Housekeeper:
     """Runs a maintenance round every two seconds; a step that fails is retried in the next round."""
 
     def __init__(
-        self, config: CollectorConfig, writer: Writer, metrics: Metrics, *, clock: Callable[[], float] = time.time
+        self, config: CollectorConfig, writer: LedgerWriter, metrics: Metrics, *, clock: Callable[[], float] = time.time
     ) -> None:
         self._config = config
         self._writer = writer
         self._metrics = metrics
         self._clock = clock
-        self._age = Age(writer.figures.received_at)
+        self._age = RetentionClock(writer.status.received_at)
         self._resealed_at = 0.0
         self._gaps_since: int | None = 0
         """The earliest interval that may have a missing neighbour; None if there are no gaps."""
@@ -74,18 +74,18 @@ class Housekeeper:
         """Run maintenance rounds until cancelled."""
         while True:
             try:
-                await self._round(self._clock())
+                await self._run_round(self._clock())
             except StorageUnavailableError:
                 pass  # the writer has logged it
             except Exception:
                 logger.exception("housekeeping failed; batches are taken all the same")
             await asyncio.sleep(ROUND_SECONDS)
 
-    async def _round(self, at: float) -> None:
-        if not self._writer.figures.healthy:
-            await self._writer.mend()
+    async def _run_round(self, at: float) -> None:
+        if not self._writer.status.healthy:
+            await self._writer.retry_storage()
         await self._seal(at)
-        await self._writer.work(partial(forget, config=self._config, at=self._age.now(at, time.monotonic())))
+        await self._writer.work(partial(delete_expired, config=self._config, at=self._age.now(at, time.monotonic())))
 
     async def _seal(self, at: float) -> None:
         """Seal the due intervals one at a time, so that batches are written in between."""
@@ -110,13 +110,13 @@ class Housekeeper:
         self._gaps_since = None
 
 
-def forget(ledger: Ledger, *, config: CollectorConfig, at: float) -> int:
+def delete_expired(ledger: Ledger, *, config: CollectorConfig, at: float) -> int:
     """Delete a limited number of rows that are past their retention; return how many."""
     deleted = 0
     with ledger.transaction() as database:
-        for setting, statement in _BITES:
-            deleted += database.execute(statement, (at - getattr(config, setting), BITE)).rowcount
-        deleted += database.execute(_OLD_STREAMS, (int((at - STREAM_SECONDS) * 1e9), BITE)).rowcount
+        for setting, statement in _RETENTION_DELETES:
+            deleted += database.execute(statement, (at - getattr(config, setting), DELETE_BATCH_ROWS)).rowcount
+        deleted += database.execute(_OLD_STREAMS, (int((at - STREAM_SECONDS) * 1e9), DELETE_BATCH_ROWS)).rowcount
         # Remember a sender for as long as a batch that it resends could still be accepted.
         deleted += database.execute("DELETE FROM senders WHERE last_at < ?", (at - 2 * config.late_seconds,)).rowcount
     return deleted

@@ -9,8 +9,8 @@ from typing import Any
 
 import numpy as np
 
-from collector.ledger.columns import RowKey, Table, regroup, rows_of
-from fivenines_core.wire.counts import Tally
+from collector.ledger.columns import RowKey, Table, regroup, table_to_rows
+from fivenines_core.wire.counts import CountVector
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import Series
 
@@ -31,7 +31,7 @@ SUMMARY: tuple[str, ...] = ("zone", "table", "endpoint", "connection", "partitio
 """The dimensions of a client's series that a sealed interval's summary keeps. Server series are few and keep all."""
 
 
-def in_summary(series: Series) -> Series:
+def to_summary_series(series: Series) -> Series:
     """Return the series under which ``series`` is summarised when an interval is sealed."""
     return series if series.vantage is Vantage.SERVER else reduce_series(series, SUMMARY)
 
@@ -48,7 +48,7 @@ def reduce_series(series: Series, by: Collection[str]) -> Series:
     return replace(series, **blank)
 
 
-class Grouping:
+class SeriesGrouping:
     """Map from series ids to their groups under ``by``. It grows with the ledger; ids count from 1 without gaps."""
 
     def __init__(self, by: Collection[str]) -> None:
@@ -59,7 +59,7 @@ class Grouping:
         self.names: list[Series] = []
         """The series that represents each group, indexed by group number."""
 
-    def learn(self, names: Mapping[int, Series]) -> None:
+    def update(self, names: Mapping[int, Series]) -> None:
         """Assign groups to the series in ``names`` that are new."""
         for number in range(len(self._group_of), len(names) + 1):
             group = reduce_series(names[number], self._by)
@@ -68,21 +68,23 @@ class Grouping:
                 self.names.append(group)
             self._group_of.append(self._numbers[group])
 
-    def roll_up(self, table: Table) -> dict[RowKey, Tally]:
+    def roll_up(self, table: Table) -> dict[RowKey, CountVector]:
         """Return the table's rows summed by ``(group, flags)``."""
-        return rows_of(regroup(table, self._array()))
+        return table_to_rows(regroup(table, self._get_group_array()))
 
-    def _array(self) -> "np.ndarray[tuple[int], np.dtype[np.int64]]":
+    def _get_group_array(self) -> "np.ndarray[tuple[int], np.dtype[np.int64]]":
         if len(self._as_array) != len(self._group_of):
             self._as_array = np.array(self._group_of, dtype=np.int64)
         return self._as_array
 
 
-def roll_up(names: Sequence[Series], table: Table, by: Collection[str]) -> tuple[dict[RowKey, Tally], list[Series]]:
+def roll_up(
+    names: Sequence[Series], table: Table, by: Collection[str]
+) -> tuple[dict[RowKey, CountVector], list[Series]]:
     """Sum a table under ``by``; return the rows by ``(group, flags)`` and the series that represents each group.
 
     The table's first column is an index into ``names``.
     """
     numbers: dict[Series, int] = {}
     groups = [numbers.setdefault(reduce_series(series, by), len(numbers)) for series in names]
-    return rows_of(regroup(table, np.array(groups, dtype=np.int64))), list(numbers)
+    return table_to_rows(regroup(table, np.array(groups, dtype=np.int64))), list(numbers)

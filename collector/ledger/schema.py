@@ -18,8 +18,8 @@ SERIES_COLUMNS: tuple[str, ...] = tuple(
     field.name for field in dataclasses.fields(Series) if field.name != "software_version"
 )
 """All dimensions except the short-lived software version, which :func:`fivenines_core.wire.counts.collect` drops."""
-TALLY_COLUMNS: tuple[str, ...] = tuple(f"n{i}" for i in range(WIDTH))
-"""One column for each element of :data:`fivenines_core.wire.counts.Tally`: outcomes, then latency buckets."""
+COUNT_COLUMNS: tuple[str, ...] = tuple(f"n{i}" for i in range(WIDTH))
+"""One column for each element of :data:`fivenines_core.wire.counts.CountVector`: outcomes, then latency buckets."""
 
 PRAGMAS: tuple[str, ...] = (
     "PRAGMA journal_mode = WAL",
@@ -69,7 +69,7 @@ TABLES: tuple[str, ...] = (
     "CREATE TABLE senders (host TEXT, boot TEXT, seen TEXT NOT NULL, last_at REAL NOT NULL, PRIMARY KEY (host, boot)) WITHOUT ROWID",
     "CREATE TABLE feed (cursor INTEGER PRIMARY KEY AUTOINCREMENT, received_at REAL NOT NULL, body BLOB NOT NULL)",
     (
-        f"CREATE TABLE running (start INTEGER, series INTEGER, recused INTEGER, {', '.join(f'{c} INTEGER NOT NULL' for c in TALLY_COLUMNS)},"
+        f"CREATE TABLE running (start INTEGER, series INTEGER, recused INTEGER, {', '.join(f'{c} INTEGER NOT NULL' for c in COUNT_COLUMNS)},"
         " PRIMARY KEY (start, series, recused)) WITHOUT ROWID"
     ),
     (
@@ -106,10 +106,10 @@ UPGRADES: dict[int, tuple[str, ...]] = {
 
 ADD_RUNNING = (
     f"INSERT INTO running VALUES ({', '.join('?' * (WIDTH + 3))})"  # noqa: S608 (names are constants of this module)
-    f" ON CONFLICT DO UPDATE SET {', '.join(f'{c} = {c} + excluded.{c}' for c in TALLY_COLUMNS)}"
+    f" ON CONFLICT DO UPDATE SET {', '.join(f'{c} = {c} + excluded.{c}' for c in COUNT_COLUMNS)}"
 )
 ADD_SERIES = f"INSERT INTO series VALUES ({', '.join('?' * (len(SERIES_COLUMNS) + 1))})"  # noqa: S608 (likewise)
-KEEP_POINT = (
+UPSERT_POINT = (
     "INSERT INTO streams VALUES (?, ?, ?, ?) ON CONFLICT DO UPDATE SET at_ns = excluded.at_ns, start_ns = excluded.start_ns,"
     " counts = excluded.counts WHERE excluded.at_ns > at_ns"
 )

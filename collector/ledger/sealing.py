@@ -12,8 +12,15 @@ import numpy as np
 
 from collector.ledger import columns
 from collector.ledger.columns import RECUSED, Table
-from collector.ledger.exclusion import Exclusion, apply, excluded_ids, in_force, moved, of_arriving
-from collector.ledger.series_numbers import Names
+from collector.ledger.exclusion import (
+    Exclusion,
+    diff_excluded,
+    find_excluded_ids,
+    flag_excluded,
+    select_excluded_readings,
+    select_in_force,
+)
+from collector.ledger.series_numbers import SeriesRegistry
 from fivenines_core.wire.interval import INTERVAL_SECONDS
 from fivenines_core.wire.series import Reading
 
@@ -28,32 +35,32 @@ _GAPS = (
 )
 
 
-class Sealing:
+class Sealer:
     """The sealing and exclusion logic of :class:`collector.ledger.ledger.Ledger`. Call its methods in a transaction."""
 
-    def __init__(self, database: sqlite3.Connection, names: Names) -> None:
+    def __init__(self, database: sqlite3.Connection, names: SeriesRegistry) -> None:
         self._query = database.execute
         self._names = names
-        self._exclusions = in_force(read_exclusions(database))
+        self._exclusions = select_in_force(read_exclusions(database))
 
-    def due(self, latest: float, *, reopened: bool) -> list[tuple[int, int, str]]:
+    def find_due(self, latest: float, *, reopened: bool) -> list[tuple[int, int, str]]:
         """Return ``(start, next version, cause)`` of the intervals up to ``latest`` that have something to seal.
 
         An interval whose newest version exists only in the Parquet history is left out until it is restored
-        (:meth:`absent`).
+        (:meth:`find_versions_to_restore`).
         """
-        late = dict.fromkeys(self._waiting(latest), LATE)
+        late = dict.fromkeys(self._find_unsealed_starts(latest), LATE)
         reopened_rows = self._query("SELECT start, cause FROM reopened WHERE start <= ?", (latest,)).fetchall()
         due = []
         for start, cause in sorted({**dict(reopened_rows), **late}.items()):
-            version = self.newest(start) + 1
+            version = self.newest_version(start) + 1
             if version == 1:
                 due.append((start, version, FIRST))
-            elif (reopened or (start, cause) in reopened_rows) and self._is_here(start, version - 1):
+            elif (reopened or (start, cause) in reopened_rows) and self._is_stored_locally(start, version - 1):
                 due.append((start, version, cause))
         return due
 
-    def _waiting(self, latest: float) -> list[int]:
+    def _find_unsealed_starts(self, latest: float) -> list[int]:
         """Return the starts of intervals with running counts, skipping through the index to avoid a full scan."""
         starts: list[int] = []
         after = -1
@@ -65,7 +72,7 @@ class Sealing:
             starts.append(start)
             after = start
 
-    def newest(self, start: int) -> int:
+    def newest_version(self, start: int) -> int:
         """Return the interval's newest version in the file or the history; 0 if there is none."""
         return max((version for _, version in self._query(_KNOWN, (start,))), default=0)
 
@@ -75,47 +82,49 @@ class Sealing:
         Returns how the exclusions change the previous version's counts. For newly received counts, the feed has already
         reported that.
         """
-        before = columns.total([columns.unpack_table(body) for body in self._bodies(start, version - 1)])
-        table = columns.total([_unflagged(before), self._running(start)])
-        ids = self._excluded(start, table, self._exclusions)
-        self.put(start, version, at, cause, apply(table, ids))
+        before = columns.sum_tables([columns.unpack_table(body) for body in self._read_bodies(start, version - 1)])
+        table = columns.sum_tables([_clear_excluded_flags(before), self._read_running(start)])
+        ids = self._find_excluded_ids(start, table, self._exclusions)
+        self.insert_version(start, version, at, cause, flag_excluded(table, ids))
         for sql_table in ("running", "reopened"):
             self._query(f"DELETE FROM {sql_table} WHERE start = ?", (start,))  # noqa: S608
-        return list(moved(start, before, ids, self._names.name))
+        return list(diff_excluded(start, before, ids, self._names.get))
 
-    def _excluded(self, start: int, table: Table, exclusions: Sequence[Exclusion]) -> list[int]:
-        return excluded_ids(exclusions, start, self._names.some(np.unique(table[0]).tolist()))
+    def _find_excluded_ids(self, start: int, table: Table, exclusions: Sequence[Exclusion]) -> list[int]:
+        return find_excluded_ids(exclusions, start, self._names.select(np.unique(table[0]).tolist()))
 
-    def excluded(self, readings: Sequence[Reading]) -> tuple[Reading, ...]:
+    def select_excluded(self, readings: Sequence[Reading]) -> tuple[Reading, ...]:
         """Return the newly received readings that fall under an exclusion."""
-        return of_arriving(self._exclusions, readings)
+        return select_excluded_readings(self._exclusions, readings)
 
-    def put(self, start: int, version: int, at: float, cause: str, table: Table) -> None:
+    def insert_version(self, start: int, version: int, at: float, cause: str, table: Table) -> None:
         """Insert a sealed version together with its summary."""
-        summary = columns.regroup(table, self._names.summarised())
+        summary = columns.regroup(table, self._names.map_to_summary_ids())
         row = (start, version, at, columns.pack_table(summary), columns.pack_table(table), cause)
         self._query("INSERT INTO sealed VALUES (?, ?, ?, ?, ?, ?)", row)
 
-    def _bodies(self, start: int, before: int) -> list[bytes]:
+    def _read_bodies(self, start: int, before: int) -> list[bytes]:
         sealed = self._query("SELECT body FROM sealed WHERE start = ? AND version = ?", (start, before)).fetchall()
         assert sealed or not before, "restored first"
         return [body for (body,) in sealed]
 
-    def _running(self, start: int) -> Table:
+    def _read_running(self, start: int) -> Table:
         rows = self._query("SELECT * FROM running WHERE start = ?", (start,)).fetchall()
         return np.array([row[1:] for row in rows], dtype=np.int64).reshape(-1, columns.COLUMNS).T
 
-    def absent(self) -> list[tuple[int, int]]:
+    def find_versions_to_restore(self) -> list[tuple[int, int]]:
         """Return ``(start, version)`` of intervals that need a new version but whose newest is only in the history."""
         reopened = {start for (start,) in self._query("SELECT start FROM reopened").fetchall()}
-        newest = [(start, self.newest(start)) for start in sorted(reopened.union(self._waiting(2.0**62)))]
-        return [version for version in newest if version[1] and not self._is_here(*version)]
+        newest = [
+            (start, self.newest_version(start)) for start in sorted(reopened.union(self._find_unsealed_starts(2.0**62)))
+        ]
+        return [version for version in newest if version[1] and not self._is_stored_locally(*version)]
 
-    def _is_here(self, start: int, version: int) -> bool:
+    def _is_stored_locally(self, start: int, version: int) -> bool:
         query = "SELECT 1 FROM sealed WHERE start = ? AND version = ?"
         return self._query(query, (start, version)).fetchone() is not None
 
-    def fill_gaps(self, since: int, at: float, most: int) -> int:
+    def fill_gaps(self, since: int, at: float, limit: int) -> int:
         """Seal as empty the missing intervals around those sealed at or after ``since``; return how many.
 
         This records explicitly that no data arrived for an interval, so that it does not look lost.
@@ -124,14 +133,14 @@ class Sealing:
         filled = 0
         for start, following in self._query(_GAPS, (since if before is None else before,)).fetchall():
             for missing in range(start + INTERVAL_SECONDS, following, INTERVAL_SECONDS):
-                if filled == most:
+                if filled == limit:
                     return filled
-                if not self._is_waiting(missing):
-                    self.put(missing, 1, at, EMPTY, columns.total([]))
+                if not self._has_running_counts(missing):
+                    self.insert_version(missing, 1, at, EMPTY, columns.sum_tables([]))
                     filled += 1
         return filled
 
-    def _is_waiting(self, start: int) -> bool:
+    def _has_running_counts(self, start: int) -> bool:
         return self._query("SELECT 1 FROM running WHERE start = ? LIMIT 1", (start,)).fetchone() is not None
 
     def exclude(self, statement: Exclusion) -> tuple[int, list[Reading]]:
@@ -160,17 +169,21 @@ class Sealing:
             (f"{EXCLUSION} {exclusion_id}", statement.first, statement.last),
         )
         before = self._exclusions
-        self._exclusions = in_force(_exclusions(self._query("SELECT * FROM exclusions ORDER BY id").fetchall()))
+        self._exclusions = select_in_force(
+            _parse_exclusions(self._query("SELECT * FROM exclusions ORDER BY id").fetchall())
+        )
         changes: list[Reading] = []
-        for start in self._waiting(statement.last):
+        for start in self._find_unsealed_starts(statement.last):
             if start >= statement.first:
-                table = self._running(start)
-                table = apply(table, self._excluded(start, table, before))
-                changes += moved(start, table, self._excluded(start, table, self._exclusions), self._names.name)
+                table = self._read_running(start)
+                table = flag_excluded(table, self._find_excluded_ids(start, table, before))
+                changes += diff_excluded(
+                    start, table, self._find_excluded_ids(start, table, self._exclusions), self._names.get
+                )
         return exclusion_id, changes
 
 
-def _unflagged(table: Table) -> Table:
+def _clear_excluded_flags(table: Table) -> Table:
     """Return a copy without the excluded flags, which are worked out again for each version."""
     table = table.copy()
     table[1] &= RECUSED
@@ -179,10 +192,10 @@ def _unflagged(table: Table) -> Table:
 
 def read_exclusions(database: sqlite3.Connection) -> list[Exclusion]:
     """Return every exclusion and undoing, oldest first."""
-    return _exclusions(database.execute("SELECT * FROM exclusions ORDER BY id").fetchall())
+    return _parse_exclusions(database.execute("SELECT * FROM exclusions ORDER BY id").fetchall())
 
 
-def _exclusions(rows: Iterable[tuple[int, float, float, str, str, str, float, int | None]]) -> list[Exclusion]:
+def _parse_exclusions(rows: Iterable[tuple[int, float, float, str, str, str, float, int | None]]) -> list[Exclusion]:
     return [
         Exclusion(
             id=exclusion_id,

@@ -10,11 +10,11 @@ import numpy as np
 
 from collector.ledger import schema
 from collector.ledger.file import read_series
-from collector.ledger.rollup import in_summary
+from collector.ledger.rollup import to_summary_series
 from fivenines_core.wire.series import Series
 
 
-class Names:
+class SeriesRegistry:
     """Two-way map between series and their ids, which count from 1 without gaps.
 
     Use it from one thread. Create a new one after an error, because its memory may be ahead of the file.
@@ -22,39 +22,39 @@ class Names:
 
     def __init__(self, database: sqlite3.Connection) -> None:
         self._database = database
-        self._names: list[Series] = [series for _, series in read_series(database)]
-        self._numbers: dict[Series, int] = {series: index + 1 for index, series in enumerate(self._names)}
-        self._summarised = np.zeros(1, dtype=np.int64)
+        self._series: list[Series] = [series for _, series in read_series(database)]
+        self._ids: dict[Series, int] = {series: index + 1 for index, series in enumerate(self._series)}
+        self._summary_ids = np.zeros(1, dtype=np.int64)
 
-    def number(self, series: Series) -> int:
+    def intern(self, series: Series) -> int:
         """Return the id of a series. A new series is inserted, so call this within a transaction."""
-        series_id = self._numbers.get(series)
+        series_id = self._ids.get(series)
         if series_id is None:
-            self._names.append(series)
-            series_id = self._numbers[series] = len(self._names)
+            self._series.append(series)
+            series_id = self._ids[series] = len(self._series)
             row = (series_id, *[getattr(series, column) for column in schema.SERIES_COLUMNS])
             self._database.execute(schema.ADD_SERIES, row)
         return series_id
 
-    def numbers(self, series_list: Iterable[Series]) -> list[int]:
+    def intern_all(self, series_list: Iterable[Series]) -> list[int]:
         """Return the ids of several series, in order; call this within a transaction."""
-        return [self.number(series) for series in series_list]
+        return [self.intern(series) for series in series_list]
 
     def all(self) -> Iterator[tuple[int, Series]]:
         """Return every series with its id."""
-        return enumerate(self._names, start=1)
+        return enumerate(self._series, start=1)
 
-    def name(self, number: int) -> Series:
+    def get(self, number: int) -> Series:
         """Return the series with this id."""
-        return self._names[number - 1]
+        return self._series[number - 1]
 
-    def some(self, numbers: Sequence[int]) -> Iterator[tuple[int, Series]]:
+    def select(self, numbers: Sequence[int]) -> Iterator[tuple[int, Series]]:
         """Return ``(id, series)`` for each of the given ids."""
-        return ((number, self.name(number)) for number in numbers)
+        return ((number, self.get(number)) for number in numbers)
 
-    def summarised(self) -> "np.ndarray[tuple[int], np.dtype[np.int64]]":
+    def map_to_summary_ids(self) -> "np.ndarray[tuple[int], np.dtype[np.int64]]":
         """Return an array that maps each series id to the id of its summary series; call this within a transaction."""
-        while len(self._summarised) <= len(self._names):
-            new_ids = [self.number(in_summary(series)) for series in self._names[len(self._summarised) - 1 :]]
-            self._summarised = np.concatenate([self._summarised, np.array(new_ids, dtype=np.int64)])
-        return self._summarised
+        while len(self._summary_ids) <= len(self._series):
+            new_ids = [self.intern(to_summary_series(series)) for series in self._series[len(self._summary_ids) - 1 :]]
+            self._summary_ids = np.concatenate([self._summary_ids, np.array(new_ids, dtype=np.int64)])
+        return self._summary_ids

@@ -24,7 +24,7 @@ class TotalGrouping:
         self._codes: list[int] = [0]
         self._array = np.zeros(1, dtype=np.int64)
 
-    def learn(self, names: Mapping[int, Series]) -> None:
+    def update(self, names: Mapping[int, Series]) -> None:
         """Assign groups to the series in ``names`` that are new."""
         for number in range(len(self._codes), len(names) + 1):
             key = key_of(self._kind, names[number])
@@ -36,7 +36,7 @@ class TotalGrouping:
             self._array = np.array(self._codes, dtype=np.int64)
         return self._array
 
-    def members(self, where: Mapping[str, str]) -> list[int]:
+    def find_series_ids(self, where: Mapping[str, str]) -> list[int]:
         """Return the ids of the series whose group matches ``where``."""
         matches = [all(getattr(key, name) == value for name, value in where.items()) for key in self._numbers]
         if not any(matches):
@@ -44,7 +44,7 @@ class TotalGrouping:
         ids: list[int] = (np.flatnonzero(np.array(matches)[self.codes()[1:]]) + 1).tolist()
         return ids
 
-    def totals(self, summed: Sequence[tuple[int, int, Table]], where: Mapping[str, str]) -> Totals:
+    def build_totals(self, summed: Sequence[tuple[int, int, Table]], where: Mapping[str, str]) -> Totals:
         """Build totals from each interval's ``(start, version, table by group)``, for the keys that match ``where``."""
         tables = [(start, version, table) for start, version, table in summed if table.shape[1]]
         if not tables:

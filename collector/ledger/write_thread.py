@@ -15,7 +15,7 @@ from typing import Any, Generic, Protocol, TypeVar
 logger = logging.getLogger("collector")
 
 
-class Job(Protocol):
+class WriteJob(Protocol):
     """A unit of work for the writer thread; ``future`` is resolved on the event loop."""
 
     future: asyncio.Future[Any]
@@ -26,11 +26,11 @@ class Job(Protocol):
         ...
 
 
-J = TypeVar("J", bound=Job)
+J = TypeVar("J", bound=WriteJob)
 
 
 @dataclass(slots=True)
-class WriteFigures:
+class WriterStatus:
     """A writer's status and commit callback; ``healthy`` is False from a failed write until the next successful one."""
 
     healthy: bool = True
@@ -50,34 +50,34 @@ class WriteThread(Generic[J]):
 
     def __init__(
         self,
-        what: str,
-        figures: WriteFigures,
+        name: str,
+        status: WriterStatus,
         write_group: Callable[[list[J]], None],
         *,
         group_max: int,
         bytes_max: int,
     ) -> None:
         self.loop = asyncio.get_running_loop()
-        self._what = what
-        self._figures = figures
-        self._carry_out = write_group
+        self._name = name
+        self._status = status
+        self._write_group = write_group
         self._group_max, self._bytes_max = group_max, bytes_max
         self._jobs: deque[J] = deque()
         self._writing: asyncio.Future[None] | None = None
-        self._grown = asyncio.Event()
-        self._thread = ThreadPoolExecutor(1, thread_name_prefix=f"{what}-writer")
+        self._feed_grew = asyncio.Event()
+        self._thread = ThreadPoolExecutor(1, thread_name_prefix=f"{name}-writer")
 
     async def put(self, job: J) -> Any:
         """Queue a job and return its result."""
         self._jobs.append(job)
         if self._writing is None:
-            self._next_group()
+            self._start_next_group()
         return await job.future
 
-    async def grown(self, after: int) -> None:
+    async def wait_for_entry(self, after: int) -> None:
         """Return as soon as the feed has an entry after the cursor ``after``."""
-        while self._figures.newest <= after:
-            await self._grown.wait()
+        while self._status.newest <= after:
+            await self._feed_grew.wait()
 
     async def close(self) -> None:
         """Finish the queued jobs, then stop the thread."""
@@ -85,16 +85,16 @@ class WriteThread(Generic[J]):
             await asyncio.wait([self._writing])
         await asyncio.to_thread(self._thread.shutdown)
 
-    def _next_group(self, _written: object = None) -> None:
+    def _start_next_group(self, _written: object = None) -> None:
         """Pass the thread all jobs that were queued while it was writing, up to the limits."""
         group: list[J] = []
         size = 0
         while self._jobs and len(group) < self._group_max and size < self._bytes_max:
             group.append(self._jobs.popleft())
             size += group[-1].size
-        self._writing = self.loop.run_in_executor(self._thread, self._carry_out, group) if group else None
+        self._writing = self.loop.run_in_executor(self._thread, self._write_group, group) if group else None
         if self._writing is not None:
-            self._writing.add_done_callback(self._next_group)
+            self._writing.add_done_callback(self._start_next_group)
 
     # --- reporting results --------------------------------------------------------------------------------------------
 
@@ -108,17 +108,17 @@ class WriteThread(Generic[J]):
             else:
                 job.future.set_result(result)
 
-    def note(self, problem: str) -> None:
+    def record_health(self, problem: str) -> None:
         """Record the last write's ``problem`` (empty on success), and log each change of health once."""
-        if problem and self._figures.healthy:
-            logger.error("%s not writable, what comes is answered 503 until it is: %s", self._what, problem)
-        if not problem and not self._figures.healthy:
-            logger.warning("%s writable again", self._what)
-        self._figures.healthy, self._figures.problem = not problem, problem
+        if problem and self._status.healthy:
+            logger.error("%s not writable, what comes is answered 503 until it is: %s", self._name, problem)
+        if not problem and not self._status.healthy:
+            logger.warning("%s writable again", self._name)
+        self._status.healthy, self._status.problem = not problem, problem
 
     def wake(self, newest: int) -> None:
         """Record the feed's newest cursor and wake the readers that are waiting for new entries."""
-        if newest > self._figures.newest:
-            self._figures.newest = newest
-            self._grown.set()
-            self._grown = asyncio.Event()
+        if newest > self._status.newest:
+            self._status.newest = newest
+            self._feed_grew.set()
+            self._feed_grew = asyncio.Event()

@@ -8,10 +8,10 @@ import numpy as np
 from msgspec.structs import replace
 from numpy.typing import NDArray
 
-from collector.bulk.dictionary import DIMENSIONS, keys_of, series_of, split
-from collector.bulk.senders import missing
+from collector.bulk.counts import IntervalCounts
+from collector.bulk.dictionary import DIMENSIONS, build_series, make_keys, split_keys
+from collector.bulk.senders import count_missing
 from collector.bulk.store import CounterStore
-from collector.bulk.tally import Tally
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.column_batch import PLACES, encode_names
 from fivenines_core.wire.counts import OUTCOMES
@@ -21,66 +21,70 @@ from fivenines_core.wire.totals import TotalKey, Totals, key_of
 PAGE_MAX = 65_536
 
 
-def intervals(store: CounterStore, start: float, end: float, table: str) -> list[IntervalRow]:
+def read_intervals(store: CounterStore, start: float, end: float, table: str) -> list[IntervalRow]:
     """Return a table's rows for the intervals that begin in ``[start, end)``.
 
     Each comes from the interval's newest sealed version or, if there is none, from the counts so far (version 0).
     """
     first = interval_of(start)
-    ids = store.admission.dictionary.of_table(table)
+    ids = store.admission.dictionary.find_table_ids(table)
     if not len(ids):
         return []
     sealed = store.sealed.starts(first, end)
-    open_starts = set(store.admission.tallies) | set(store.sealing)
+    open_starts = set(store.admission.open_intervals) | set(store.sealing)
     rows = []
     for at in sorted({*sealed, *(s for s in open_starts if first <= s < end)}):
         if at in store.sealed.newest:
-            version, counts, counted_ids = store.sealed.rows(at, ids)
+            version, counts, counted_ids = store.sealed.read_rows(at, ids)
         else:
-            version, counts, counted_ids = 0, _open(store, at, ids), ids
-        rows += _rows(store, at, version, counts, counted_ids)
+            version, counts, counted_ids = 0, _read_unsealed(store, at, ids), ids
+        rows += _build_rows(store, at, version, counts, counted_ids)
     return rows
 
 
-def totals(store: CounterStore, start: float, end: float) -> Totals:
+def read_totals(store: CounterStore, start: float, end: float) -> Totals:
     """Return every table's outcomes, summed over the intervals that begin in ``[start, end)``.
 
     There is one row for each key, with version 0 if any of the intervals is still open.
     """
-    first, combined, version = interval_of(start), Tally(), 1
-    for at in {*store.admission.tallies, *store.sealing, *store.sealed.newest}:
+    first, combined, version = interval_of(start), IntervalCounts(), 1
+    for at in {*store.admission.open_intervals, *store.sealing, *store.sealed.newest}:
         if not first <= at < end:
             continue
-        unsealed = store.admission.tallies.get(at) or store.sealing.get(at)
+        unsealed = store.admission.open_intervals.get(at) or store.sealing.get(at)
         if at in store.sealed.newest:
-            combined.merge(store.sealed.outcomes(at))
+            combined.merge(store.sealed.read_outcomes(at))
         elif unsealed is not None:
-            combined.merge(Tally(dict(unsealed.columns)))
+            combined.merge(IntervalCounts(dict(unsealed.columns)))
             version = 0
-    used, dictionary = combined.used(), store.admission.dictionary
-    tables, shapes = split(dictionary.keys(0, len(dictionary))[used])
+    used, dictionary = combined.used_ids(), store.admission.dictionary
+    tables, shapes = split_keys(dictionary.keys(0, len(dictionary))[used])
     kinds: dict[TotalKey, int] = {}
     kind_of = [
-        kinds.setdefault(key_of("tables", series_of(shape, "")), len(kinds)) for shape in dictionary.shapes.values
+        kinds.setdefault(key_of("tables", build_series(shape, "")), len(kinds)) for shape in dictionary.shapes.values
     ]
-    distinct, row = np.unique(keys_of(tables, np.array(kind_of)[shapes]), return_inverse=True)
-    counts, by_column, base_keys = np.zeros((len(OUTCOMES), len(distinct)), np.int64), combined.at(used), list(kinds)
+    distinct, row = np.unique(make_keys(tables, np.array(kind_of)[shapes]), return_inverse=True)
+    counts, by_column, base_keys = (
+        np.zeros((len(OUTCOMES), len(distinct)), np.int64),
+        combined.select(used),
+        list(kinds),
+    )
     for outcome, sums in zip(OUTCOMES, counts, strict=True):
         np.add.at(sums, row, by_column.get(outcome, 0))
-    named = zip(*split(distinct), strict=True)
+    named = zip(*split_keys(distinct), strict=True)
     keys = tuple(replace(base_keys[kind], table=dictionary.tables.values[table]) for table, kind in named)
     return Totals("tables", keys, np.arange(len(keys)), np.full(len(keys), first), np.full(len(keys), version), counts)
 
 
-def _open(store: CounterStore, start: int, ids: NDArray[np.uint32]) -> dict[str, NDArray[np.int64]]:
+def _read_unsealed(store: CounterStore, start: int, ids: NDArray[np.uint32]) -> dict[str, NDArray[np.int64]]:
     total = {column: np.zeros(len(ids), np.int64) for column in PLACES}
-    for unsealed in (store.admission.tallies.get(start), store.sealing.get(start)):
-        for column, counts in (unsealed or Tally()).at(ids).items():
+    for unsealed in (store.admission.open_intervals.get(start), store.sealing.get(start)):
+        for column, counts in (unsealed or IntervalCounts()).select(ids).items():
             total[column] += counts
     return total
 
 
-def _rows(
+def _build_rows(
     store: CounterStore, start: int, version: int, counts: dict[str, NDArray[np.int64]], ids: NDArray[np.uint32]
 ) -> list[IntervalRow]:
     zeros = np.zeros(len(ids), np.int64)
@@ -103,11 +107,11 @@ def _rows(
     return rows
 
 
-def names_page(store: CounterStore, first: int, limit: int) -> bytes:
+def encode_series_page(store: CounterStore, first: int, limit: int) -> bytes:
     """Encode up to ``limit`` series from id ``first`` on as a names frame with the collector's ids."""
     dictionary = store.admission.dictionary
     keys = dictionary.keys(first, first + min(limit, PAGE_MAX))
-    tables, shapes = split(keys)
+    tables, shapes = split_keys(keys)
     page_shapes = [dictionary.shapes.values[shape] for shape in shapes.tolist()]
     columns = [(name, [shape[index] for shape in page_shapes]) for index, name in enumerate(DIMENSIONS)]
     names = [dictionary.tables.values[table] for table in tables.tolist()]
@@ -115,12 +119,12 @@ def names_page(store: CounterStore, first: int, limit: int) -> bytes:
     return encode_names(("collector", "collector", "collector"), numbers, [("table", names), *columns])
 
 
-def senders(store: CounterStore) -> list[dict[str, object]]:
+def list_senders(store: CounterStore) -> list[dict[str, object]]:
     """Return each known sender with its received and missing batches, and the number of counts that it dropped."""
     return [
         {
             "host": sender.host, "zone": sender.zone, "boot": sender.boot, "last_at": sender.last_at, "newest": sender.seen[-1][1] if sender.seen else 0,
-            "missing": missing(sender.seen), "seen": sender.seen[-100:], "dropped": sender.dropped,
+            "missing": count_missing(sender.seen), "seen": sender.seen[-100:], "dropped": sender.dropped,
         }
         for sender in list(store.admission.senders.by_name.values())
     ]  # fmt: skip

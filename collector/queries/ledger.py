@@ -17,14 +17,14 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import msgspec
 import numpy as np
 
-from collector.history.layout import kind_of
+from collector.history.layout import choose_rollup
 from collector.history.manifest import HistoryUnavailable, ManifestError
 from collector.ledger import columns, rollup
-from collector.ledger.availability import Availability, of_shares, shares
+from collector.ledger.availability import Availability, combine_partial_counts, compute_partial_counts
 from collector.ledger.columns import Table
-from collector.ledger.exclusion import Exclusion, apply, excluded_ids, in_force
-from collector.ledger.file import database_of, identity, read_series
-from collector.ledger.rollup import Grouping
+from collector.ledger.exclusion import Exclusion, find_excluded_ids, flag_excluded, select_in_force
+from collector.ledger.file import database_path, read_ledger_name, read_series
+from collector.ledger.rollup import SeriesGrouping
 from collector.ledger.sealing import read_exclusions
 from collector.ledger.total_grouping import TotalGrouping
 from fivenines_core.wire import codec
@@ -33,28 +33,28 @@ from fivenines_core.wire.counts import counts_of, latency_of
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Observation, Vantage
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.totals import KINDS, Totals, merged
+from fivenines_core.wire.totals import KINDS, Totals, merge_totals
 
 if TYPE_CHECKING:
     from collector.history.reading import History
 
 GROUPINGS_MAX = 16
-HISTORY_QUESTIONS = 3
+HISTORY_THREADS = 3
 """The number of concurrent history queries."""
-SUMS_MAX = 600
+CACHED_SUMS_MAX = 600
 """The number of sealed intervals whose sums are cached: two days by table, or one day by table and by cell."""
 FEED_BYTES_MAX = 4 * 1024 * 1024
-ONLY_MAX = 5_000
+SERIES_LOOKUPS_MAX = 5_000
 """The most series that are looked up individually in an open interval; for more, the whole interval is read."""
 
 T = TypeVar("T")
 
 
-class Reader:
+class LedgerReader:
     """Runs the ledger's queries. The feed has its own thread, so that a long report does not delay the alarm engine."""
 
     def __init__(self, folder: Path, history: "History | None" = None) -> None:
-        self._path = database_of(folder)
+        self._path = database_path(folder)
         self._history = history
         self._sums: dict[tuple[str, int, int], tuple[int, Table]] = {}
         self._total_groupings = {kind: TotalGrouping(kind) for kind in KINDS}
@@ -63,9 +63,9 @@ class Reader:
         self._feed_thread = ThreadPoolExecutor(1, thread_name_prefix="ledger-feed")
         self._query_thread = ThreadPoolExecutor(1, thread_name_prefix="ledger-query")
         # A report reads files for half a minute; a query about one table must not wait for it.
-        self._history_threads = ThreadPoolExecutor(HISTORY_QUESTIONS, thread_name_prefix="ledger-history")
+        self._history_threads = ThreadPoolExecutor(HISTORY_THREADS, thread_name_prefix="ledger-history")
         self._series: dict[int, Series] = {}
-        self._groupings: dict[tuple[str, ...], Grouping] = {}
+        self._groupings: dict[tuple[str, ...], SeriesGrouping] = {}
 
     def close(self) -> None:
         """Wait for running queries and close the connections."""
@@ -81,16 +81,16 @@ class Reader:
 
         The entries are limited by count and by bytes.
         """
-        return await self._on(self._feed_thread, lambda db: _feed(db, after, limit))
+        return await self._run_in(self._feed_thread, lambda db: _read_feed(db, after, limit))
 
     async def intervals(
         self, start: float, end: float, *, vantage: Vantage | None, by: tuple[str, ...] | None, version: int | None
     ) -> AsyncIterator[list[IntervalRow]]:
         """Yield the rows of each interval in ``[start, end)`` that has any, one interval at a time."""
         first = interval_of(start)
-        for at in await self._on(self._query_thread, lambda db: self._starts(db, first, end)):
-            read_interval = partial(self._interval, start=at, vantage=vantage, by=by, asked=version)
-            yield await self._on(self._query_thread, read_interval)
+        for at in await self._run_in(self._query_thread, lambda db: self._list_all_starts(db, first, end)):
+            read_interval = partial(self._read_interval, start=at, vantage=vantage, by=by, max_version=version)
+            yield await self._run_in(self._query_thread, read_interval)
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
         """Return the unobserved probes of the intervals that begin in ``[start, end)`` (``start`` rounded down)."""
@@ -138,12 +138,12 @@ class Reader:
         ]
 
     async def _fetch(self, query: str, values: tuple[Any, ...]) -> list[tuple[Any, ...]]:
-        return await self._on(self._query_thread, lambda db: db.execute(query, values).fetchall())
+        return await self._run_in(self._query_thread, lambda db: db.execute(query, values).fetchall())
 
-    async def _on(self, threads: ThreadPoolExecutor, work: Callable[[sqlite3.Connection], T]) -> T:
-        return await asyncio.get_running_loop().run_in_executor(threads, lambda: work(self._connection()))
+    async def _run_in(self, threads: ThreadPoolExecutor, work: Callable[[sqlite3.Connection], T]) -> T:
+        return await asyncio.get_running_loop().run_in_executor(threads, lambda: work(self._get_connection()))
 
-    def _connection(self) -> sqlite3.Connection:
+    def _get_connection(self) -> sqlite3.Connection:
         if not hasattr(self._local, "connection"):
             uri = f"{self._path.absolute().as_uri()}?mode=ro"
             self._local.connection = sqlite3.connect(uri, uri=True, isolation_level=None, check_same_thread=False)
@@ -154,25 +154,27 @@ class Reader:
 
     # --- intervals, on the query thread -----------------------------------------------------------------------------------
 
-    def _interval(
+    def _read_interval(
         self,
         database: sqlite3.Connection,
         start: int,
         vantage: Vantage | None,
         by: tuple[str, ...] | None,
-        asked: int | None,
+        max_version: int | None,
     ) -> list[IntervalRow]:
-        version, table = self._told(database, start, asked, short=rollup.summary_suffices(vantage, by))
+        version, table = self._read_with_exclusions(
+            database, start, max_version, summary=rollup.summary_suffices(vantage, by)
+        )
         names: Sequence[Series] | Mapping[int, Series] = self._series
-        older = self._only_in_history(database, start, asked, version)
+        older = self._read_from_history(database, start, max_version, version)
         if older is not None:
             version, (names, table) = older
         if by is None:
-            rows = columns.rows_of(table)
+            rows = columns.table_to_rows(table)
         elif older is not None:
             rows, names = rollup.roll_up(names, table, by)  # type: ignore[arg-type]
         else:
-            grouping = self._grouping(by)
+            grouping = self._get_grouping(by)
             rows, names = grouping.roll_up(table), grouping.names
         return [
             IntervalRow(
@@ -188,24 +190,26 @@ class Reader:
             if vantage is None or names[number].vantage is vantage
         ]
 
-    def _only_in_history(
-        self, database: sqlite3.Connection, start: int, asked: int | None, version: int
+    def _read_from_history(
+        self, database: sqlite3.Connection, start: int, max_version: int | None, version: int
     ) -> tuple[int, tuple[list[Series], Table]] | None:
         """Return the history's version of an interval and its data, if it is newer than the file's ``version``."""
-        history = self._history_of(database, start, start + 1)
+        history = self._load_history(database, start, start + 1)
         if history is None:
             return None
-        ledger = identity(database)
-        history_version = history.known.newest(ledger, start, asked)
+        ledger = read_ledger_name(database)
+        history_version = history.catalog.newest_version(ledger, start, max_version)
         return (
-            (history_version, history.interval(ledger, start, history_version)) if history_version > version else None
+            (history_version, history.read_interval(ledger, start, history_version))
+            if history_version > version
+            else None
         )
 
-    def _starts(self, database: sqlite3.Connection, first: int, end: float) -> list[int]:
-        starts = set(_starts(database, first, end))
-        history = self._history_of(database, first, end)
+    def _list_all_starts(self, database: sqlite3.Connection, first: int, end: float) -> list[int]:
+        starts = set(_list_local_starts(database, first, end))
+        history = self._load_history(database, first, end)
         if history is not None:
-            starts |= set(history.known.starts(identity(database), first, end))
+            starts |= set(history.catalog.starts(read_ledger_name(database), first, end))
         return sorted(starts)
 
     # --- sums ---------------------------------------------------------------------------------------------------------------
@@ -219,8 +223,8 @@ class Reader:
         """
         max_version, where = version, where or {}
         first = interval_of(start)
-        work = partial(self._totals, kind=kind, first=first, end=end, asked=max_version, where=where)
-        ledger, local_starts, local = await self._on(self._query_thread, work)
+        work = partial(self._read_local_totals, kind=kind, first=first, end=end, asked=max_version, where=where)
+        ledger, local_starts, local = await self._run_in(self._query_thread, work)
         if self._history is None:
             return local
         read = partial(
@@ -235,20 +239,22 @@ class Reader:
         )
         loop = asyncio.get_running_loop()
         from_history = await loop.run_in_executor(self._history_threads, read)
-        return await asyncio.to_thread(merged, [local, from_history]) if local.key.size else from_history
+        return await asyncio.to_thread(merge_totals, [local, from_history]) if local.key.size else from_history
 
     async def availability(
         self, start: float, end: float, *, version: int | None = None, where: Mapping[str, str]
     ) -> list[Availability]:
         """Return the availability of a table, a zone, an endpoint or, with an empty ``where``, everything."""
-        kind, first = kind_of(where), interval_of(start)
-        work = partial(self._totals, kind=kind, first=first, end=end, asked=version, where=where)
-        ledger, local_starts, local = await self._on(self._query_thread, work)
-        partial_counts = shares(local).get(0, [])
+        kind, first = choose_rollup(where), interval_of(start)
+        work = partial(self._read_local_totals, kind=kind, first=first, end=end, max_version=version, where=where)
+        ledger, local_starts, local = await self._run_in(self._query_thread, work)
+        partial_counts = compute_partial_counts(local).get(0, [])
         if self._history is not None:
-            read = partial(self._history.shares, ledger, first, end, version=version, where=where, leave=local_starts)
+            read = partial(
+                self._history.read_partial_counts, ledger, first, end, version=version, where=where, leave=local_starts
+            )
             partial_counts += await asyncio.get_running_loop().run_in_executor(self._history_threads, read)
-        return of_shares(partial_counts, start, end)
+        return combine_partial_counts(partial_counts, start, end)
 
     async def revisions(self, starts: range) -> dict[int, int | None]:
         """Return a revision for each step that has intervals: it grows with each new version; None while one is open."""
@@ -257,105 +263,114 @@ class Reader:
 
     async def exclusions(self) -> list[Exclusion]:
         """Return all exclusions, oldest first; undoings are records of their own."""
-        return await self._on(self._query_thread, read_exclusions)
+        return await self._run_in(self._query_thread, read_exclusions)
 
-    def _totals(
+    def _read_local_totals(
         self,
         database: sqlite3.Connection,
         *,
         kind: str,
         first: int,
         end: float,
-        asked: int | None,
+        max_version: int | None,
         where: Mapping[str, str],
     ) -> tuple[str, frozenset[int], Totals]:
         """Return the ledger's name, the intervals that the file serves, and their totals.
 
         The history serves the rest.
         """
-        local_versions = dict(database.execute(_NEWEST, (first, end, 2**31 if asked is None else asked)).fetchall())
-        ledger = identity(database)
-        history = self._history_of(database, first, end)
-        known = None if history is None else history.known
+        local_versions = dict(
+            database.execute(_NEWEST, (first, end, 2**31 if max_version is None else max_version)).fetchall()
+        )
+        ledger = read_ledger_name(database)
+        history = self._load_history(database, first, end)
+        known = None if history is None else history.catalog
         local_starts = [
-            s for s, version in local_versions.items() if known is None or known.newest(ledger, s, asked) < version
+            s
+            for s, version in local_versions.items()
+            if known is None or known.newest_version(ledger, s, max_version) < version
         ]
         local_starts += [
             s
-            for s in _starts(database, first, end)
-            if s not in local_versions and (known is None or not known.newest(ledger, s))
+            for s in _list_local_starts(database, first, end)
+            if s not in local_versions and (known is None or not known.newest_version(ledger, s))
         ]
-        return ledger, frozenset(local_starts), self._totals_here(database, kind, local_starts, asked, where)
+        return ledger, frozenset(local_starts), self._sum_intervals(database, kind, local_starts, max_version, where)
 
-    def _history_of(self, database: sqlite3.Connection, first: float, end: float) -> "History | None":
+    def _load_history(self, database: sqlite3.Connection, first: float, end: float) -> "History | None":
         """Return the history with its manifests loaded; raises :class:`HistoryUnavailable` if needed but unreadable."""
         if self._history is not None:
             try:
-                self._history.know()
+                self._history.ensure_loaded()
             except (HistoryUnavailable, ManifestError) as error:
-                if database.execute(_ELSEWHERE, (first, end)).fetchone() is not None:
+                if database.execute(_ONLY_IN_HISTORY, (first, end)).fetchone() is not None:
                     raise HistoryUnavailable(str(error)) from error
         return self._history
 
-    def _totals_here(
-        self, database: sqlite3.Connection, kind: str, starts: list[int], asked: int | None, where: Mapping[str, str]
+    def _sum_intervals(
+        self,
+        database: sqlite3.Connection,
+        kind: str,
+        starts: list[int],
+        max_version: int | None,
+        where: Mapping[str, str],
     ) -> Totals:
         """Return the totals of intervals in the file; sealed intervals are summed once and then cached."""
         grouping = self._total_groupings[kind]
         if starts:
             self._series.update(read_series(database, after=len(self._series)))
-            grouping.learn(self._series)
-        series_ids = grouping.members(where) if where and starts else None
+            grouping.update(self._series)
+        series_ids = grouping.find_series_ids(where) if where and starts else None
         summed = []
         for start in sorted(starts):
-            version, table = self._summed(database, kind, start, asked, series_ids)
+            version, table = self._sum_interval(database, kind, start, max_version, series_ids)
             summed.append((start, version, table))
-        return grouping.totals(summed, where)
+        return grouping.build_totals(summed, where)
 
-    def _summed(
-        self, database: sqlite3.Connection, kind: str, start: int, asked: int | None, only: Sequence[int] | None
+    def _sum_interval(
+        self, database: sqlite3.Connection, kind: str, start: int, max_version: int | None, only: Sequence[int] | None
     ) -> tuple[int, Table]:
         """Sum one interval by the groups of ``kind``. If it is not sealed yet, ``only`` limits the series read."""
-        newest = database.execute(_NEWEST, (start, start + 1, 2**31 if asked is None else asked)).fetchone()
+        newest = database.execute(_NEWEST, (start, start + 1, 2**31 if max_version is None else max_version)).fetchone()
         key = (kind, start, newest[1] if newest else 0)
         if key in self._sums:
             return self._sums[key]
-        version, table = self._told(database, start, asked, short=True, only=only)
-        self._total_groupings[kind].learn(self._series)
+        version, table = self._read_with_exclusions(database, start, max_version, summary=True, only=only)
+        self._total_groupings[kind].update(self._series)
         summed = (version, columns.regroup(table, self._total_groupings[kind].codes()))
         if version:
-            if len(self._sums) >= SUMS_MAX:
+            if len(self._sums) >= CACHED_SUMS_MAX:
                 self._sums.pop(next(iter(self._sums)))
             self._sums[kind, start, version] = summed
         return summed
 
-    def _told(
+    def _read_with_exclusions(
         self,
         database: sqlite3.Connection,
         start: int,
-        asked: int | None,
+        max_version: int | None,
         *,
-        short: bool,
+        summary: bool,
         only: Sequence[int] | None = None,
     ) -> tuple[int, Table]:
         """Return an interval's version and columns, applying exclusions if it is not sealed yet."""
-        version, table = _columns(database, start, asked, short=short, only=only)
+        version, table = _read_columns(database, start, max_version, summary=summary, only=only)
         self._series.update(read_series(database, after=len(self._series)))
         if not version:
             names = ((number, self._series[number]) for number in np.unique(table[0]).tolist())
-            table = apply(table, excluded_ids(in_force(read_exclusions(database)), start, names))
+            table = flag_excluded(table, find_excluded_ids(select_in_force(read_exclusions(database)), start, names))
         return version, table
 
-    def _grouping(self, by: tuple[str, ...]) -> Grouping:
+    def _get_grouping(self, by: tuple[str, ...]) -> SeriesGrouping:
         if by not in self._groupings:
             if len(self._groupings) >= GROUPINGS_MAX:
                 self._groupings.clear()
-            self._groupings[by] = Grouping(by)
-        self._groupings[by].learn(self._series)
+            self._groupings[by] = SeriesGrouping(by)
+        self._groupings[by].update(self._series)
         return self._groupings[by]
 
 
-_ELSEWHERE = (
+_ONLY_IN_HISTORY = (
     "SELECT 1 FROM exports WHERE start >= ? AND start < ? AND NOT EXISTS (SELECT 1 FROM sealed"
     " WHERE sealed.start = exports.start AND sealed.version = exports.version) LIMIT 1"
 )
@@ -369,7 +384,7 @@ _REVISIONS = (
 _NEWEST = "SELECT start, max(version) FROM sealed WHERE start >= ? AND start < ? AND version <= ? GROUP BY start"
 
 
-def _starts(database: sqlite3.Connection, first: int, end: float) -> list[int]:
+def _list_local_starts(database: sqlite3.Connection, first: int, end: float) -> list[int]:
     """Return the starts of the file's intervals in the span, reading only the first row of each open one."""
     query = (
         "WITH RECURSIVE open (start) AS (SELECT min(start) FROM running WHERE start >= ?1"
@@ -379,8 +394,13 @@ def _starts(database: sqlite3.Connection, first: int, end: float) -> list[int]:
     return [start for (start,) in database.execute(query, (first, end))]
 
 
-def _columns(
-    database: sqlite3.Connection, start: int, asked: int | None, *, short: bool, only: Sequence[int] | None = None
+def _read_columns(
+    database: sqlite3.Connection,
+    start: int,
+    max_version: int | None,
+    *,
+    summary: bool,
+    only: Sequence[int] | None = None,
 ) -> tuple[int, Table]:
     """Return the newest sealed version up to ``max_version`` and its columns, else the running counts as version 0."""
     database.execute("BEGIN")  # one snapshot: an interval that is sealed meanwhile is seen before or after, not between
@@ -388,28 +408,28 @@ def _columns(
         sealed = database.execute(
             "SELECT version, CASE ? WHEN 1 THEN summary ELSE body END FROM sealed WHERE start = ? AND version <= ?"
             " ORDER BY version DESC LIMIT 1",
-            (short, start, 2**31 if asked is None else asked),
+            (summary, start, 2**31 if max_version is None else max_version),
         ).fetchone()
         if sealed:
             return sealed[0], columns.unpack_table(sealed[1])
-        if asked in (None, 0):
-            return 0, open_table(database, start, only)
-        return 0, columns.total([])
+        if max_version in (None, 0):
+            return 0, read_unsealed_table(database, start, only)
+        return 0, columns.sum_tables([])
     finally:
         database.execute("ROLLBACK")
 
 
-def open_table(database: sqlite3.Connection, start: int, only: Sequence[int] | None = None) -> Table:
+def read_unsealed_table(database: sqlite3.Connection, start: int, only: Sequence[int] | None = None) -> Table:
     """Return the running counts of an interval that is not sealed yet; ``only`` limits the series that are needed."""
-    if only is None or len(only) > ONLY_MAX:
+    if only is None or len(only) > SERIES_LOOKUPS_MAX:
         rows = database.execute("SELECT * FROM running WHERE start = ?", (start,)).fetchall()
     else:
         query = "SELECT running.* FROM json_each(?) AS one CROSS JOIN running ON running.start = ? AND running.series = one.value"
         rows = database.execute(query, (msgspec.json.encode(only).decode(), start)).fetchall()
-    return columns.total([np.array([row[1:] for row in rows], dtype=np.int64).reshape(-1, columns.COLUMNS).T])
+    return columns.sum_tables([np.array([row[1:] for row in rows], dtype=np.int64).reshape(-1, columns.COLUMNS).T])
 
 
-def _feed(database: sqlite3.Connection, after: int, limit: int) -> tuple[int | None, list[bytes]]:
+def _read_feed(database: sqlite3.Connection, after: int, limit: int) -> tuple[int | None, list[bytes]]:
     (oldest,) = database.execute("SELECT min(cursor) FROM feed").fetchone()
     entries: list[bytes] = []
     size = 0

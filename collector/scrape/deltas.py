@@ -10,7 +10,7 @@ from math import isfinite
 
 from collector.config.scrape import ScrapeTarget
 from collector.ingest.shape import COUNT_MAX, TEXT_LENGTH_MAX
-from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, SAMPLES_MAX, Page, labels_of
+from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, SAMPLES_MAX, ScrapedPage, labels_of
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series, Unobserved
@@ -19,7 +19,7 @@ _OPERATIONS = frozenset(OperationClass)
 _OUTCOMES = frozenset(Outcome)
 
 
-def increases(before: Page | None, now: Page) -> dict[str, int]:
+def increases(before: ScrapedPage | None, now: ScrapedPage) -> dict[str, int]:
     """Return each counter's increase. The first page is only a baseline, since earlier requests were not observed.
 
     A counter that has dropped, or is new on a known page, began at zero, so its value is its increase. After a restart
@@ -38,7 +38,7 @@ def increases(before: Page | None, now: Page) -> dict[str, int]:
     return increased
 
 
-def remembered(before: Page | None, now: Page) -> Page:
+def next_baseline(before: ScrapedPage | None, now: ScrapedPage) -> ScrapedPage:
     """Return the baseline for the next scrape. A counter that is missing or not finite keeps its previous value."""
     if before is None or has_restarted(before, now) or len(before.counters) > 2 * SAMPLES_MAX:
         return now
@@ -46,7 +46,7 @@ def remembered(before: Page | None, now: Page) -> Page:
     return replace(now, counters=before.counters | numbers)
 
 
-def has_restarted(before: Page, now: Page) -> bool:
+def has_restarted(before: ScrapedPage, now: ScrapedPage) -> bool:
     """Return True if the server restarted between two scrapes, as shown by a different start time.
 
     Without start times, a different build or a drop in most counters shows a restart. A drop in a few counters only
@@ -91,7 +91,7 @@ def series_of(sample: str, target: ScrapeTarget, software_version: str | None = 
     return series, Outcome(outcome)
 
 
-def readings(
+def to_readings(
     increases_by_series: Mapping[Series, dict[Outcome, int]],
     at: float,
     latency: Mapping[Series, tuple[int, ...]] | None = None,
@@ -104,18 +104,18 @@ def readings(
     )
 
 
-class Gaps:
+class ScrapeGaps:
     """Counts failed scrapes by target, interval and reason, and keeps them until they are stored in the ledger."""
 
     def __init__(self) -> None:
         self._missed: dict[tuple[str, str, int, str], int] = {}
 
-    def missed(self, target: ScrapeTarget, problem: str, at: float) -> None:
+    def record(self, target: ScrapeTarget, problem: str, at: float) -> None:
         """Count one scheduled scrape that gave no usable data."""
         key = (target.zone, target.name, interval_of(at), f"scrape_{problem}")
         self._missed[key] = self._missed.get(key, 0) + 1
 
-    def told(self) -> list[tuple[str, tuple[Unobserved, ...]]]:
+    def pending(self) -> list[tuple[str, tuple[Unobserved, ...]]]:
         """Return the failed scrapes that are not stored yet, by zone."""
         by_zone: dict[str, list[Unobserved]] = {}
         for (zone, name, start, reason), count in self._missed.items():
@@ -131,7 +131,7 @@ class Gaps:
             )
         return [(zone, tuple(gaps)) for zone, gaps in by_zone.items()]
 
-    def kept(self, zone: str, unobserved: tuple[Unobserved, ...]) -> None:
+    def mark_stored(self, zone: str, unobserved: tuple[Unobserved, ...]) -> None:
         """Subtract counts that have been stored. Failures recorded in the meantime stay pending."""
         for gap in unobserved:
             key = (zone, gap.endpoint, gap.at, gap.reason)

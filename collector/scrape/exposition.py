@@ -27,7 +27,7 @@ class NotMetricsError(ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Page:
+class ScrapedPage:
     """The parsed result of one scrape.
 
     ``counters`` maps each sample's name and labels, as written, to its value. ``life`` holds the start-time and
@@ -50,7 +50,7 @@ class Page:
         return None if build is None else version_text(labels_of(build).get("version", "")) or None
 
 
-def read(text: str, family: str) -> Page:
+def read(text: str, family: str) -> ScrapedPage:
     """Parse the counters of ``family`` and the durability gauges. Raises :class:`NotMetricsError`."""
     prefix = family + "{"
     identity_lines: list[str] = []
@@ -59,19 +59,19 @@ def read(text: str, family: str) -> Page:
     for line in text.split("\n"):
         if line.startswith(prefix):
             end = line.rfind("}")
-            counters[line[: end + 1]] = _value(line[end + 1 :])
+            counters[line[: end + 1]] = _parse_value(line[end + 1 :])
         elif line.startswith((_BUILD, _START)):
             identity_lines.append(line)
         elif line.startswith(DURABILITY_GAUGES):
             name, _, value = line.replace("{", " {", 1).partition(" ")
             if name in DURABILITY_GAUGES:
-                gauges[name] = max(gauges.get(name, 0.0), _value(value[value.rfind("}") + 1 :]))
+                gauges[name] = max(gauges.get(name, 0.0), _parse_value(value[value.rfind("}") + 1 :]))
     if len(counters) > SAMPLES_MAX:
         raise NotMetricsError(f"{len(counters)} samples of {family}, at most {SAMPLES_MAX}")
-    return Page(tuple(sorted(identity_lines)), counters, gauges)
+    return ScrapedPage(tuple(sorted(identity_lines)), counters, gauges)
 
 
-def _value(text: str) -> float:
+def _parse_value(text: str) -> float:
     try:
         return float(text.split(maxsplit=1)[0])
     except (ValueError, IndexError) as error:

@@ -6,7 +6,7 @@ from collector.customers.vocabulary import bucket_of
 from fivenines_core.wire.counts import BUCKETS
 
 
-def latency_of(cumulative: Mapping[float, int]) -> tuple[int, ...]:
+def to_ledger_buckets(cumulative: Mapping[float, int]) -> tuple[int, ...]:
     """Return counts per ledger bucket, given cumulative increases by upper bound in milliseconds.
 
     A source bucket that spans several ledger buckets counts for the slowest of them.

@@ -10,62 +10,64 @@ import re
 from functools import lru_cache
 
 from collector.scrape.exposition import SAMPLES_MAX, NotMetricsError
-from collector.scrape.processes import Process
+from collector.scrape.processes import ProcessSnapshot
 
 START = "process_start_time_seconds"
 _LABELS = r'\{((?:[^"}\n]++|"(?:[^"\\\n]++|\\.)*+")*+)\}[ \t]*'
 _LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)[ \t]*=[ \t]*"((?:[^"\\]|\\.)*)"')
 
 
-def names_of(counter: str) -> tuple[str, str]:
+def counter_names(counter: str) -> tuple[str, str]:
     """Return the counter's configured name, and its alternative with or without ``_total``."""
     return counter, counter.removesuffix("_total") if counter.endswith("_total") else f"{counter}_total"
 
 
-def bucket_of(histogram: str | None) -> str:
+def bucket_sample_name(histogram: str | None) -> str:
     """Return the name of a histogram's bucket samples, or "" if there is no histogram."""
     return f"{histogram}_bucket" if histogram else ""
 
 
-def read(text: str, counter: str, histogram: str | None = None, build_info: str | None = None) -> Process:
+def read(text: str, counter: str, histogram: str | None = None, build_info: str | None = None) -> ProcessSnapshot:
     """Parse a page into one process's counters, which are empty if the counter is absent.
 
     Raises :class:`~collector.scrape.exposition.NotMetricsError`.
     """
-    samples = _found(text, counter, bucket_of(histogram), build_info or "")
+    samples = _parse_samples(text, counter, bucket_sample_name(histogram), build_info or "")
     started = samples.get(START, {}).get("{}", 0.0)
-    counters: dict[str, float] = next((samples[name] for name in names_of(counter) if name in samples), {})
+    counters: dict[str, float] = next((samples[name] for name in counter_names(counter) if name in samples), {})
     if len(counters) > SAMPLES_MAX:
         raise NotMetricsError(f"{len(counters)} samples of {counter}, at most {SAMPLES_MAX}")
     build = next((labels for labels, value in samples.get(build_info or "", {}).items() if value), "{}")
-    return Process(f"{started:.3f}", counters, samples.get(bucket_of(histogram), {}), started, build=build)
+    return ProcessSnapshot(
+        f"{started:.3f}", counters, samples.get(bucket_sample_name(histogram), {}), started, build=build
+    )
 
 
 def is_idle(text: str, counter: str) -> bool:
     """Return True if the page declares the counter but has no samples yet, as with a labelled counter never used."""
-    return not _found(text, counter).keys() - {START} and _types(counter).search(text) is not None
+    return not _parse_samples(text, counter).keys() - {START} and _type_line_pattern(counter).search(text) is not None
 
 
-def _found(text: str, counter: str, *others: str) -> dict[str, dict[str, float]]:
+def _parse_samples(text: str, counter: str, *others: str) -> dict[str, dict[str, float]]:
     """Return the values of the requested metrics, by sample name and labels."""
     samples: dict[str, dict[str, float]] = {}
-    for name, labels, value in _samples(counter, *others).findall(text):
-        samples.setdefault(name, {})[in_order(labels)] = number(value)
+    for name, labels, value in _sample_pattern(counter, *others).findall(text):
+        samples.setdefault(name, {})[canonical_labels(labels)] = parse_number(value)
     return samples
 
 
-def counters_on(text: str) -> list[str]:
+def list_counters(text: str) -> list[str]:
     """List the counters, histograms and summaries on a page, to offer them as choices."""
     return re.findall(r"^# TYPE (\S+) (?:counter|histogram|summary)\b", text, re.MULTILINE)
 
 
 @lru_cache(maxsize=2 * SAMPLES_MAX)  # label sets repeat from scrape to scrape
-def in_order(labels: str) -> str:
+def canonical_labels(labels: str) -> str:
     """Normalise a label set, sorted and without spaces: ``{code="200",route="/"}``."""
     return "{" + ",".join([f'{name}="{value}"' for name, value in sorted(_LABEL.findall(labels))]) + "}"
 
 
-def number(text: str) -> float:
+def parse_number(text: str) -> float:
     """Parse a sample value or bucket bound. Raises :class:`~collector.scrape.exposition.NotMetricsError`."""
     try:
         return float(text)
@@ -74,12 +76,12 @@ def number(text: str) -> float:
 
 
 @lru_cache(maxsize=64)
-def _samples(counter: str, *others: str) -> re.Pattern[str]:
-    names = "|".join(map(re.escape, filter(None, (*names_of(counter), *others, START))))
+def _sample_pattern(counter: str, *others: str) -> re.Pattern[str]:
+    names = "|".join(map(re.escape, filter(None, (*counter_names(counter), *others, START))))
     return re.compile(rf"^[ \t]*({names})(?:[ \t]*{_LABELS}|[ \t]+)([^\s{{]\S*)", re.MULTILINE)
 
 
 @lru_cache(maxsize=64)
-def _types(counter: str) -> re.Pattern[str]:
-    names = "|".join(map(re.escape, names_of(counter)))
+def _type_line_pattern(counter: str) -> re.Pattern[str]:
+    names = "|".join(map(re.escape, counter_names(counter)))
     return re.compile(rf"^#[ \t]*TYPE[ \t]+(?:{names})[ \t]", re.MULTILINE)

@@ -10,37 +10,37 @@ from collector.ingest.shape import TEXT_LENGTH_MAX
 
 PARTS_MAX = 200
 """The maximum number of components per service. Routes that contain ids would otherwise be unbounded."""
-WHOLE, OTHER = "requests", "other"
+UNSPLIT, OTHER = "requests", "other"
 """The component names for a service without a part label, and for all components beyond the limit."""
 
 
-class Parts:
+class ServiceComponents:
     """The components of one service, shared by all its servers. ``overflowed`` counts the times the limit was hit."""
 
     def __init__(self, counters: ServiceCounters) -> None:
         self._service, self._label = counters.service, counters.part
-        self._asked = {_named(part) for part in counters.asked}
+        self._probed = {_normalize_route(part) for part in counters.asked}
         self._known: set[str] = set()
         self.overflowed = 0
 
     def table(self, labels: Mapping[str, str]) -> str | None:
         """Return the ledger table name for requests with these labels, or None for a route that canaries probe."""
         if self._label is None:
-            return f"{self._service}/{WHOLE}"
-        part = _named(labels.get(self._label, ""))
-        if part in self._asked:
+            return f"{self._service}/{UNSPLIT}"
+        part = _normalize_route(labels.get(self._label, ""))
+        if part in self._probed:
             return None
-        return f"{self._service}/{self._seated(part)}"
+        return f"{self._service}/{self._admit(part)}"
 
     @property
-    def told(self) -> str:
+    def description(self) -> str:
         """A count for display, such as ``3 routes``. Empty if the service is not split into components."""
         if self._label is None:
             return ""
         number = f"more than {PARTS_MAX}" if self.overflowed else str(len(self._known))
         return f"{number} {self._label}{'' if number == '1' else 's'}"
 
-    def _seated(self, part: str) -> str:
+    def _admit(self, part: str) -> str:
         if part in self._known:
             return part
         if not part or not part.isprintable() or len(self._service) + 1 + len(part) > TEXT_LENGTH_MAX:
@@ -52,6 +52,6 @@ class Parts:
         return part
 
 
-def _named(part: str) -> str:
+def _normalize_route(part: str) -> str:
     """Strip a route's leading slash, unless the route is just ``/``."""
     return part.removeprefix("/") or part

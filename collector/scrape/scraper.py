@@ -15,13 +15,13 @@ import aiohttp
 from collector.config import CollectorConfig
 from collector.config.scrape import ScrapeTarget
 from collector.ingest.metrics import Metrics
-from collector.ingest.submission import Scraped
-from collector.ledger.writer import BusyError, StorageUnavailableError, Writer
-from collector.scrape.deltas import Gaps
+from collector.ingest.submission import ScrapeSubmission
+from collector.ledger.writer import BusyError, LedgerWriter, StorageUnavailableError
+from collector.scrape.deltas import ScrapeGaps
 from collector.scrape.exposition import NotMetricsError
-from collector.scrape.fetching import Silent, fetch
-from collector.scrape.parts import Parts
-from collector.scrape.server import Said, Server
+from collector.scrape.fetching import ScrapeError, fetch
+from collector.scrape.parts import ServiceComponents
+from collector.scrape.server import ScrapedServer, ScrapeResult
 from collector.scrape.service_server import ServiceServer
 from collector.scrape.store_server import StoreServer
 from fivenines_core.wire.series import TargetState
@@ -41,7 +41,7 @@ class Scraper:
     def __init__(
         self,
         config: CollectorConfig,
-        writer: Writer,
+        writer: LedgerWriter,
         metrics: Metrics,
         *,
         clock: Callable[[], float] = time.time,
@@ -56,16 +56,16 @@ class Scraper:
         self._states: dict[str, TargetState] = {}
         self._dates: dict[str, tuple[str, float]] = {}
         """Each target's last Date header, and the time at which it first had that value."""
-        self._gaps = Gaps()
-        parts = [Parts(counters) for counters in config.service_counters]
+        self._gaps = ScrapeGaps()
+        parts = [ServiceComponents(counters) for counters in config.service_counters]
         metrics.parts_overflowed.set_function(lambda: sum(components.overflowed for components in parts))
-        self._servers: list[Server] = [
+        self._servers: list[ScrapedServer] = [
             *map(StoreServer, config.scraped),
             *(
                 ServiceServer(counters, target, components, config.customers.replica_labels)
                 for counters, components in zip(config.service_counters, parts, strict=True)
                 for target in counters.targets
-                if config.reads(target)
+                if config.should_scrape(target)
             ),
         ]
 
@@ -86,10 +86,10 @@ class Scraper:
         ):
             for i, server in enumerate(self._servers):
                 phase = self._config.scrape_interval_seconds * i / len(self._servers)
-                group.create_task(self._follow(server, session, phase))
-            group.create_task(self._repeat())
+                group.create_task(self._scrape_periodically(server, session, phase))
+            group.create_task(self._report_periodically())
 
-    async def _follow(self, server: Server, session: aiohttp.ClientSession, phase: float) -> None:
+    async def _scrape_periodically(self, server: ScrapedServer, session: aiohttp.ClientSession, phase: float) -> None:
         loop = asyncio.get_running_loop()
         due = loop.time() + phase
         while True:
@@ -102,16 +102,16 @@ class Scraper:
             interval = self._config.scrape_interval_seconds
             due += interval * max(1, -(-(loop.time() - due) // interval))
 
-    async def _scrape(self, server: Server, session: aiohttp.ClientSession) -> None:
-        result, at = await self._heard(server, session)
+    async def _scrape(self, server: ScrapedServer, session: aiohttp.ClientSession) -> None:
+        result, at = await self._fetch_and_parse(server, session)
         target = server.target
         if result.problem:
-            self._gaps.missed(target, result.problem, at)
+            self._gaps.record(target, result.problem, at)
         if result.skipped:
             self._metrics.samples_skipped.inc(result.skipped)
-        changed = self._note(target, result, at)
+        changed = self._update_state(target, result, at)
         if result.readings or changed:
-            submission = Scraped(zone=target.zone, readings=result.readings, targets=changed)
+            submission = ScrapeSubmission(zone=target.zone, readings=result.readings, targets=changed)
             try:
                 await self._writer.submit(submission)
             except (StorageUnavailableError, BusyError):
@@ -120,18 +120,20 @@ class Scraper:
                 return
         result.keep()
 
-    async def _heard(self, server: Server, session: aiohttp.ClientSession) -> tuple[Said, float]:
+    async def _fetch_and_parse(
+        self, server: ScrapedServer, session: aiohttp.ClientSession
+    ) -> tuple[ScrapeResult, float]:
         """Return the result of scraping a server, and its time."""
         try:
             text, date = await fetch(server, session)
             at = self._clock()
             if self._is_frozen(server.target.name, date, at):
-                return Said(problem="stale_page"), at
+                return ScrapeResult(problem="stale_page"), at
             return server.read(text, at), at
-        except Silent as failure:
-            return Said(problem=failure.problem, detail=str(failure)), self._clock()
+        except ScrapeError as failure:
+            return ScrapeResult(problem=failure.problem, detail=str(failure)), self._clock()
         except NotMetricsError as error:
-            return Said(problem="not_metrics", detail=str(error)), self._clock()
+            return ScrapeResult(problem="not_metrics", detail=str(error)), self._clock()
 
     def _is_frozen(self, name: str, date: str, at: float) -> bool:
         """Return True if the target's Date header has not changed for ``FROZEN_SECONDS``, so its page is stale."""
@@ -139,10 +141,10 @@ class Scraper:
             self._dates[name] = (date, at)
         return bool(date) and at - self._dates[name][1] > FROZEN_SECONDS
 
-    def _note(self, target: ScrapeTarget, said: Said, at: float) -> tuple[TargetState, ...]:
+    def _update_state(self, target: ScrapeTarget, result: ScrapeResult, at: float) -> tuple[TargetState, ...]:
         """Record the target's state, and return it if it changed. Changed gauges alone wait for the periodic report."""
         before = self._states.get(target.name)
-        problem, up = said.problem, not said.problem
+        problem, up = result.problem, not result.problem
         state = TargetState(
             target=target.name,
             zone=target.zone,
@@ -150,7 +152,7 @@ class Scraper:
             up=up,
             at=at,
             detail=problem,
-            gauges=dict(said.gauges),
+            gauges=dict(result.gauges),
         )
         self._states[target.name] = state
         self._metrics.scrape_up.labels(target.name).set(int(up))
@@ -161,22 +163,22 @@ class Scraper:
             logger.info(
                 "server %s is %s",
                 target.name,
-                " ".join(filter(None, ("silent:", problem, said.detail))) if problem else "up",
+                " ".join(filter(None, ("silent:", problem, result.detail))) if problem else "up",
             )
         return (state,)
 
-    async def _repeat(self) -> None:
+    async def _report_periodically(self) -> None:
         while True:
             await asyncio.sleep(REPEAT_SECONDS)
             with contextlib.suppress(StorageUnavailableError, BusyError):
-                await self._tell_gaps()
+                await self._report_gaps()
             states = tuple(self.states())
             if states:
                 with contextlib.suppress(StorageUnavailableError, BusyError):
-                    await self._writer.submit(Scraped(zone="", targets=states))
+                    await self._writer.submit(ScrapeSubmission(zone="", targets=states))
 
-    async def _tell_gaps(self) -> None:
+    async def _report_gaps(self) -> None:
         """Store failed scrapes as unobserved. Otherwise an unresponsive server would look like an idle one."""
-        for zone, unobserved in self._gaps.told():
-            await self._writer.submit(Scraped(zone=zone, unobserved=unobserved))
-            self._gaps.kept(zone, unobserved)
+        for zone, unobserved in self._gaps.pending():
+            await self._writer.submit(ScrapeSubmission(zone=zone, unobserved=unobserved))
+            self._gaps.mark_stored(zone, unobserved)

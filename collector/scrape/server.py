@@ -9,7 +9,7 @@ from fivenines_core.wire.series import Reading
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Said:
+class ScrapeResult:
     """The result of one scrape.
 
     ``problem`` is a short code if the scrape gave no usable data, and ``detail`` a human-readable explanation.
@@ -25,7 +25,7 @@ class Said:
     keep: Callable[[], None] = lambda: None
 
 
-class Server(Protocol):
+class ScrapedServer(Protocol):
     """One scrape target, with the baseline of its counters."""
 
     target: ScrapeTarget
@@ -38,5 +38,5 @@ class Server(Protocol):
     def headers(self) -> Mapping[str, str]:
         """The HTTP headers of the request."""
 
-    def read(self, text: str, at: float) -> Said:
+    def read(self, text: str, at: float) -> ScrapeResult:
         """Return the increases in a 200 response. Raises :class:`~collector.scrape.exposition.NotMetricsError`."""

@@ -9,40 +9,44 @@ from collections.abc import Collection, Mapping
 from functools import partial
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
-from collector.config.selector import hold, matchers, selector
+from collector.config.selector import match_all, parse_matchers, parse_selector
 from collector.ingest.shape import COUNT_MAX
-from collector.scrape import deltas, metrics_page, prometheus_answer
-from collector.scrape.exposition import Page, labels_of
-from collector.scrape.latency import latency_of
-from collector.scrape.metrics_page import number
-from collector.scrape.parts import Parts
-from collector.scrape.processes import Process, Processes
-from collector.scrape.server import Said
+from collector.scrape import deltas, metrics_page, prometheus_query
+from collector.scrape.exposition import ScrapedPage, labels_of
+from collector.scrape.latency import to_ledger_buckets
+from collector.scrape.metrics_page import parse_number
+from collector.scrape.parts import ServiceComponents
+from collector.scrape.processes import ProcessSnapshot, ProcessTracker
+from collector.scrape.server import ScrapeResult
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading, Series
-from fivenines_core.wire.versions import Versions
+from fivenines_core.wire.versions import VersionLimiter
 
 
 class ServiceServer:
     """A scrape target of a user's service, which turns its counters into ledger readings."""
 
     def __init__(
-        self, counters: ServiceCounters, target: ScrapeTarget, parts: Parts, replica_labels: Collection[str] = ()
+        self,
+        counters: ServiceCounters,
+        target: ScrapeTarget,
+        parts: ServiceComponents,
+        replica_labels: Collection[str] = (),
     ) -> None:
         self.target = target
         self._counters, self._parts, self._replica_labels = counters, parts, replica_labels
-        self._name, self._only = selector(counters.total)
-        self._bad, self._excluded = matchers(counters.bad), matchers(counters.excluded or "")
+        self._name, self._total_matchers = parse_selector(counters.total)
+        self._bad, self._excluded = parse_matchers(counters.bad), parse_matchers(counters.excluded or "")
         self._unit_ms = 1.0 if (counters.duration or "").endswith(("_milliseconds", "_ms")) else 1000.0
-        self._processes = Processes()
-        self._versions = Versions()
+        self._processes = ProcessTracker()
+        self._versions = VersionLimiter()
 
     @property
     def url(self) -> str:
         """The URL of the metrics page, or of the Prometheus query."""
         if self._counters.source == "prometheus":
-            return prometheus_answer.question(
-                self.target.url, self._name, self._only, self._counters.duration, self._counters.build_info
+            return prometheus_query.query_url(
+                self.target.url, self._name, self._total_matchers, self._counters.duration, self._counters.build_info
             )
         return self.target.url
 
@@ -51,28 +55,30 @@ class ServiceServer:
         """Headers that request the older text format. OpenMetrics is longer and adds nothing that is counted."""
         return {"Accept": "text/plain;version=0.0.4,*/*;q=0.1", "Accept-Encoding": "gzip"}
 
-    def read(self, text: str, at: float) -> Said:
+    def read(self, text: str, at: float) -> ScrapeResult:
         """Return each component's increase since the last scrape, or a problem if the counter or a label is missing."""
-        processes = self._found(text)
-        keep = partial(self._processes.keep, processes, at)
+        processes = self._parse_processes(text)
+        keep = partial(self._processes.commit, processes, at)
         samples = [sample for process in processes for sample in process.counters]
         if not samples and not metrics_page.is_idle(text, self._name):
-            return Said(problem="no_such_counter", detail=self._counters.total, keep=keep)
-        if samples and (missing := self._missing(samples)):
-            return Said(problem="no_such_label", detail=", ".join(missing), keep=keep)
+            return ScrapeResult(problem="no_such_counter", detail=self._counters.total, keep=keep)
+        if samples and (missing := self._missing_labels(samples)):
+            return ScrapeResult(problem="no_such_label", detail=", ".join(missing), keep=keep)
         readings: list[Reading] = []
-        for version, increases in self._grown(processes, at).items():
-            readings += deltas.readings(self._meant(increases, version), at, self._latencies(increases, version))
-        return Said(readings=tuple(readings), keep=keep)
+        for version, increases in self._increases_by_version(processes, at).items():
+            readings += deltas.to_readings(
+                self._counts_by_series(increases, version), at, self._latencies(increases, version)
+            )
+        return ScrapeResult(readings=tuple(readings), keep=keep)
 
-    def _grown(self, found: list[Process], at: float) -> Mapping[str | None, Counter[str]]:
+    def _increases_by_version(self, processes: list[ProcessSnapshot], at: float) -> Mapping[str | None, Counter[str]]:
         """Return the counters' increases, grouped by software version."""
         build_info, label = self._counters.build_info, self._counters.version_label
         if not build_info and not label:
-            return {None: self._processes.grown(found)}
+            return {None: self._processes.increases(processes)}
         by_version: dict[str | None, Counter[str]] = {}
-        for process in found:
-            for sample, increase in self._processes.grown([process]).items():
+        for process in processes:
+            for sample, increase in self._processes.increases([process]).items():
                 version = labels_of(process.build if build_info else sample).get(label or "version", "")
                 by_version.setdefault(self._versions.admit(version, at), Counter())[sample] += increase
         return by_version
@@ -80,37 +86,46 @@ class ServiceServer:
     def total(self, text: str) -> dict[Series, dict[Outcome, int]]:
         """Return each component's counts since its processes started."""
         counted: Counter[str] = Counter()
-        for process in self._found(text):
-            counted.update(deltas.increases(Page(), Page(counters=process.counters)))
-        return self._meant(counted)
+        for process in self._parse_processes(text):
+            counted.update(deltas.increases(ScrapedPage(), ScrapedPage(counters=process.counters)))
+        return self._counts_by_series(counted)
 
     def labels(self, text: str) -> list[str]:
         """Return the names of the counter's labels."""
         return sorted(
-            {label for process in self._found(text) for sample in process.counters for label in labels_of(sample)}
+            {
+                label
+                for process in self._parse_processes(text)
+                for sample in process.counters
+                for label in labels_of(sample)
+            }
         )
 
-    def measures(self, text: str) -> bool:
+    def has_histogram(self, text: str) -> bool:
         """Return True if the response contains the duration histogram."""
-        return any(process.buckets for process in self._found(text))
+        return any(process.buckets for process in self._parse_processes(text))
 
-    def _found(self, text: str) -> list[Process]:
+    def _parse_processes(self, text: str) -> list[ProcessSnapshot]:
         """Parse the response into processes, with only the samples that the ``total`` selector matches."""
         if self._counters.source == "prometheus":
-            return prometheus_answer.read(
+            return prometheus_query.read(
                 text, self._name, self._replica_labels, self._counters.duration, self._counters.build_info
             )
         process = metrics_page.read(text, self._name, self._counters.duration, self._counters.build_info)
         return [
-            process._replace(counters=self._only_meant(process.counters), buckets=self._only_meant(process.buckets))
+            process._replace(
+                counters=self._filter_samples(process.counters), buckets=self._filter_samples(process.buckets)
+            )
         ]
 
-    def _only_meant(self, samples: dict[str, float]) -> dict[str, float]:
-        if not self._only:
+    def _filter_samples(self, samples: dict[str, float]) -> dict[str, float]:
+        if not self._total_matchers:
             return samples
-        return {sample: value for sample, value in samples.items() if hold(self._only, labels_of(sample))}
+        return {
+            sample: value for sample, value in samples.items() if match_all(self._total_matchers, labels_of(sample))
+        }
 
-    def _missing(self, samples: list[str]) -> list[str]:
+    def _missing_labels(self, samples: list[str]) -> list[str]:
         """Return the labels that are needed to identify components or failures but that no sample has.
 
         Labels in negative matchers are not required: with ``error!=""``, only failures may have the label.
@@ -123,7 +138,9 @@ class ServiceServer:
             if not any(f'{{{label}="' in sample or f',{label}="' in sample for sample in samples)
         )
 
-    def _meant(self, increases: Mapping[str, int], version: str | None = None) -> dict[Series, dict[Outcome, int]]:
+    def _counts_by_series(
+        self, increases: Mapping[str, int], version: str | None = None
+    ) -> dict[Series, dict[Outcome, int]]:
         """Group increases by component and outcome."""
         by_series: dict[Series, dict[Outcome, int]] = {}
         for sample, increase in increases.items():
@@ -141,14 +158,14 @@ class ServiceServer:
         for sample, increase in increases.items():
             labels = labels_of(sample)
             if "le" in labels and self._outcome(labels) is Outcome.SUCCESS and (table := self._parts.table(labels)):
-                bound = number(labels["le"]) * self._unit_ms
+                bound = parse_number(labels["le"]) * self._unit_ms
                 by_series.setdefault(self._series(table, version), Counter())[bound] += increase
-        return {series: latency_of(by_bound) for series, by_bound in by_series.items()}
+        return {series: to_ledger_buckets(by_bound) for series, by_bound in by_series.items()}
 
     def _outcome(self, labels: Mapping[str, str]) -> Outcome:
-        if self._excluded and hold(self._excluded, labels):
+        if self._excluded and match_all(self._excluded, labels):
             return Outcome.CUSTOMER_FAULT
-        return Outcome.SERVER_FAULT if hold(self._bad, labels) else Outcome.SUCCESS
+        return Outcome.SERVER_FAULT if match_all(self._bad, labels) else Outcome.SUCCESS
 
     def _series(self, table: str, version: str | None) -> Series:
         return Series(

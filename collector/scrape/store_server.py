@@ -5,8 +5,8 @@ from functools import partial
 
 from collector.config.scrape import ScrapeTarget
 from collector.scrape import deltas, exposition
-from collector.scrape.exposition import Page
-from collector.scrape.server import Said
+from collector.scrape.exposition import ScrapedPage
+from collector.scrape.server import ScrapeResult
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading, Series
 
@@ -16,9 +16,9 @@ class StoreServer:
 
     def __init__(self, target: ScrapeTarget) -> None:
         self.target = target
-        self._before: Page | None = None
+        self._baseline: ScrapedPage | None = None
         self._version: str | None = None
-        self._meaning: dict[str, tuple[Series, Outcome] | None] = {}
+        self._series_by_sample: dict[str, tuple[Series, Outcome] | None] = {}
 
     @property
     def url(self) -> str:
@@ -30,29 +30,31 @@ class StoreServer:
         """Headers that request an uncompressed page, since collector and server share a data centre."""
         return {"Accept": "text/plain;version=0.0.4", "Accept-Encoding": "identity"}
 
-    def read(self, text: str, at: float) -> Said:
+    def read(self, text: str, at: float) -> ScrapeResult:
         """Return the increases since the last stored page, by series."""
         page = exposition.read(text, deltas.family_of(self.target))
-        readings, skipped = self._grown(page, at)
-        return Said(readings=readings, gauges=page.gauges, skipped=skipped, keep=partial(self._keep, page))
+        readings, skipped = self._readings_since_baseline(page, at)
+        return ScrapeResult(
+            readings=readings, gauges=page.gauges, skipped=skipped, keep=partial(self._commit_baseline, page)
+        )
 
-    def _keep(self, page: Page) -> None:
-        self._before = deltas.remembered(self._before, page)
+    def _commit_baseline(self, page: ScrapedPage) -> None:
+        self._baseline = deltas.next_baseline(self._baseline, page)
 
-    def _grown(self, page: Page, at: float) -> tuple[tuple[Reading, ...], int]:
+    def _readings_since_baseline(self, page: ScrapedPage, at: float) -> tuple[tuple[Reading, ...], int]:
         """Return the readings for the page's increases, and the number of unrecognised samples."""
-        if len(self._meaning) > 2 * exposition.SAMPLES_MAX or page.version != self._version:
-            self._meaning.clear()
+        if len(self._series_by_sample) > 2 * exposition.SAMPLES_MAX or page.version != self._version:
+            self._series_by_sample.clear()
             self._version = page.version
         increases: dict[Series, dict[Outcome, int]] = {}
         skipped = 0
-        for sample, increase in deltas.increases(self._before, page).items():
-            if sample not in self._meaning:
-                self._meaning[sample] = deltas.series_of(sample, self.target, self._version)
-            series_and_outcome = self._meaning[sample]
+        for sample, increase in deltas.increases(self._baseline, page).items():
+            if sample not in self._series_by_sample:
+                self._series_by_sample[sample] = deltas.series_of(sample, self.target, self._version)
+            series_and_outcome = self._series_by_sample[sample]
             if series_and_outcome is None:
                 skipped += 1
                 continue
             counts = increases.setdefault(series_and_outcome[0], {})
             counts[series_and_outcome[1]] = counts.get(series_and_outcome[1], 0) + increase
-        return deltas.readings(increases, at), skipped
+        return deltas.to_readings(increases, at), skipped

@@ -12,7 +12,7 @@ def _by_destination(metric: str, *matchers: str, over: str = "max") -> str:
 def _time_to_page(title: str, quantile: str) -> p.Panel:
     seconds = q.engine("cfa_time_to_page_month_seconds", f'quantile=~"{quantile}"')
     description = "From the first failed probe until a destination had the page, over 30 days."
-    return p.figure(
+    return p.single_stat(
         title, description, p.Scale("s", 1, words={q.NONE: "no page yet"}), q.or_else(f"max({seconds})", q.NONE)
     )
 
@@ -35,28 +35,28 @@ _ACTIVE = f"sum by (region) ({q.fresh('cfa_active')} or 0 * last_over_time({q.se
 BOARD = board(
     "alarms", "Alarms and their delivery", "Whether pages reach people, and how fast.",
     [
-        p.figure("Open pages", "The console names the culprit of each.", p.FAULTS, q.open_incidents("page")),
-        p.figure("Broken destinations", "They have accepted no page for too long. Check keys and network.", p.FAULTS, f"sum({_BROKEN})"),
+        p.single_stat("Open pages", "The console names the culprit of each.", p.FAULTS, q.open_incidents("page")),
+        p.single_stat("Broken destinations", "They have accepted no page for too long. Check keys and network.", p.FAULTS, f"sum({_BROKEN})"),
         _time_to_page("Time to page, median", "0.5"),
         _time_to_page("Time to page, worst", "1|1.0"),
-        p.figure(
+        p.single_stat(
             "Heartbeat age", "Time since the dead-man's switch (cfa.heartbeat) accepted a heartbeat.",
             p.Scale("s", 0, {0: "blue", 120: "orange", 300: "red"}, {q.NONE: "none sent"}),
             q.or_else(f"max({q.engine('cfa_heartbeat_age_seconds')})", q.NONE),
         ),
-        p.figure(
+        p.single_stat(
             "Active engines", "Each region needs exactly one. With none, nobody is paged.",
             p.Scale(colors={0: "red", 1: "blue", 2: "orange"}), f"min({_ACTIVE} != 1) or min({_ACTIVE})",
         ),
     ],
     [
-        p.listing(
+        p.value_table(
             "Open incidents of services", "Incidents of the monitoring itself are on the console.",
             ("service", "incident", "severity"), {"First failure": (p.MOMENT, q.incidents())}, ("Severity", "First failure"),
         ).height(5),
     ],
     [
-        p.listing(
+        p.value_table(
             "Destinations", "Test them with a fire drill: a destination counts as broken only after it has refused a page.",
             ("destination",),
             {

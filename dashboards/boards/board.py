@@ -21,7 +21,7 @@ _VARIABLES = {
 }
 
 
-def board(name: str, title: str, about: str, *lines: str | Sequence[Panel], choose: str | None = None) -> Json:
+def board(name: str, title: str, description: str, *lines: str | Sequence[Panel], variable: str | None = None) -> Json:
     """Return a dashboard's JSON.
 
     Each of ``lines`` is a row heading or a row of equally wide panels. ``name`` is part of the URL and must not change.
@@ -31,7 +31,7 @@ def board(name: str, title: str, about: str, *lines: str | Sequence[Panel], choo
     builder = (
         dashboard.Dashboard(title)
         .uid(f"fivenines-{name}")
-        .description(about)
+        .description(description)
         .tags([_TAG, "availability"])
         .readonly()
         .tooltip(model.DashboardCursorSync.CROSSHAIR)
@@ -41,9 +41,9 @@ def board(name: str, title: str, about: str, *lines: str | Sequence[Panel], choo
         .with_variable(dashboard.DatasourceVariable("datasource").label("Data source").type("prometheus"))
         .with_variable(_variable("region"))
     )
-    if choose:
-        builder.with_variable(_variable(choose))
-    incidents = q.incidents('severity!="watch"', *([q.SERVICE] if choose == "service" else []))
+    if variable:
+        builder.with_variable(_variable(variable))
+    incidents = q.incidents('severity!="watch"', *([q.SERVICE] if variable == "service" else []))
     builder.annotation(_annotation("Incidents", "red", incidents, "{{service}}: {{severity}} {{incident}}"))
     builder.annotation(_annotation("Deployments", "purple", q.deployments(), "{{job}} runs {{version}}"))
     for line in lines:

@@ -4,29 +4,29 @@ from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
 
-_RECUSED = q.fresh("canary_recused", q.ZONE)
+_UNTRUSTED = q.fresh("canary_recused", q.ZONE)
 _QUEUE = q.fresh("canary_queue_length", q.ZONE)
-_OWN = ("canary_probe_attempts_total", q.ZONE, 'vantage=""')
-_HOSTS = (
-    f"max by (region, host) ({_RECUSED})"
+_CANARY_ATTEMPTS = ("canary_probe_attempts_total", q.ZONE, 'vantage=""')
+_HOST_STATES = (
+    f"max by (region, host) ({_UNTRUSTED})"
     f" or 2 * group by (region, host) (last_over_time({q.select('canary_recused', q.ZONE)}[1h]))"
 )
-_HOST = p.Scale(colors={0: "blue", 1: "orange", 2: "red"}, words={0: "probing", 1: "recused", 2: "silent"})
+_HOST_SCALE = p.Scale(colors={0: "blue", 1: "orange", 2: "red"}, words={0: "probing", 1: "recused", 2: "silent"})
 
 BOARD = board(
     "canary-fleet", "Canary fleet", "Whether canaries probe on time and their results arrive.",
     [
-        p.figure("Hosts probing", "Canary hosts that are fit to measure.", p.Scale(colors={0: "red", 1: "blue"}), f"sum(({_HOSTS}) == bool 0)"),
-        p.figure("Hosts recused", "They found themselves unfit. Their results are stored but not used.", p.WARNINGS, f"sum({_RECUSED})"),
-        p.figure("Hosts silent", "Prometheus reached them in the last hour and does not now.", p.FAULTS, f"sum(({_HOSTS}) == bool 2)"),
-        p.figure(
+        p.single_stat("Hosts probing", "Canary hosts that are fit to measure.", p.Scale(colors={0: "red", 1: "blue"}), f"sum(({_HOST_STATES}) == bool 0)"),
+        p.single_stat("Hosts recused", "They found themselves unfit. Their results are stored but not used.", p.WARNINGS, f"sum({_UNTRUSTED})"),
+        p.single_stat("Hosts silent", "Prometheus reached them in the last hour and does not now.", p.FAULTS, f"sum(({_HOST_STATES}) == bool 2)"),
+        p.single_stat(
             "Ledger", "If a collector cannot write, check its disk.",
             p.Scale(colors=p.UP.colors, words={0: "not writable", 1: "writable"}), f"min({q.fresh('collector_ledger_writable')})",
         ),
     ],
     [
-        p.timeline("Hosts", "The state of each canary host.", _HOST, _HOSTS, "{{host}}"),
-        p.graph("Probes by outcome", "Canaries keep their rate when a service fails.", p.RATE, {"{{outcome}}": q.rate(*_OWN, by="outcome")}),
+        p.timeline("Hosts", "The state of each canary host.", _HOST_SCALE, _HOST_STATES, "{{host}}"),
+        p.graph("Probes by outcome", "Canaries keep their rate when a service fails.", p.RATE, {"{{outcome}}": q.rate(*_CANARY_ATTEMPTS, by="outcome")}),
     ],
     [
         p.graph(
@@ -35,7 +35,7 @@ BOARD = board(
         ),
         p.graph(
             "Probes without a result", "They count as neither good nor bad.",
-            p.RATE, {"{{zone}}": f"{q.rate('canary_unobserved_probes_total', q.ZONE, by='zone')} or 0 * {q.rate(*_OWN, by='zone')}"},
+            p.RATE, {"{{zone}}": f"{q.rate('canary_unobserved_probes_total', q.ZONE, by='zone')} or 0 * {q.rate(*_CANARY_ATTEMPTS, by='zone')}"},
         ),
         p.graph("Batches waiting", "A queue grows while its canary cannot reach a collector.", p.COUNT, {"{{host}}": f"max by (host) ({_QUEUE})"}).axis_soft_max(10),
     ],
@@ -55,5 +55,5 @@ BOARD = board(
             p.COUNT, {"entries": f"max({q.fresh('collector_feed_lag_entries')})"},
         ),
     ],
-    choose="zone",
+    variable="zone",
 )  # fmt: skip

@@ -68,7 +68,7 @@ RATE = Scale("reqps")
 SECONDS = Scale("s")
 MOMENT = Scale("dateTimeFromNow")
 AVAILABILITY = Scale("percentunit", 4)
-FAILED_SHARE = Scale("percentunit", 4, round_up=True)
+FAILURE_RATIO = Scale("percentunit", 4, round_up=True)
 BUDGET = Scale("percentunit", 0, {-1: "red", 0.1: "orange", 0.5: "blue"}, {-1: "overspent"})
 BURN = Scale("suffix:×", 1, {0: "text", 1: "orange", 14.4: "red"})
 FAULTS = Scale("none", 0, {0: "blue", 1: "red"})
@@ -86,8 +86,8 @@ STATE = Scale(
 )
 
 
-def _described(panel: _Kind, title: str, about: str, scale: Scale) -> _Kind:
-    panel.title(title).description(about).datasource(SOURCE).no_value("no data")
+def _configure(panel: _Kind, title: str, description: str, scale: Scale) -> _Kind:
+    panel.title(title).description(description).datasource(SOURCE).no_value("no data")
     panel.unit(scale.unit).thresholds(scale.thresholds()).mappings(scale.mappings())
     panel.color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.THRESHOLDS))
     return panel if scale.decimals is None else panel.decimals(scale.decimals)
@@ -101,10 +101,10 @@ def _transformation(name: str, **options: object) -> model.DataTransformerConfig
     return model.DataTransformerConfig(name, options=options)
 
 
-def figure(title: str, about: str, scale: Scale, expression: str) -> stat.Panel:
+def single_stat(title: str, description: str, scale: Scale, expression: str) -> stat.Panel:
     """Build a panel for one current value. It uses an instant query, as a range would show the last known value."""
     return (
-        _described(stat.Panel(), title, about, scale)
+        _configure(stat.Panel(), title, description, scale)
         .with_target(scale.query(expression, "A").legend_format("__auto").instant())
         .reduce_options(common.ReduceDataOptions().calcs(["last"]))
         .graph_mode(style.BigValueGraphMode.NONE)
@@ -113,10 +113,10 @@ def figure(title: str, about: str, scale: Scale, expression: str) -> stat.Panel:
     )
 
 
-def graph(title: str, about: str, scale: Scale, lines: Mapping[str, str]) -> timeseries.Panel:
+def graph(title: str, description: str, scale: Scale, lines: Mapping[str, str]) -> timeseries.Panel:
     """Build a time series panel. ``lines`` maps legends to expressions, and missing data leaves a gap."""
     panel = (
-        _described(timeseries.Panel(), title, about, scale)
+        _configure(timeseries.Panel(), title, description, scale)
         .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.PALETTE_CLASSIC))
         .legend(common.VizLegendOptions().show_legend(True).display_mode(style.LegendDisplayMode.LIST))
         .tooltip(common.VizTooltipOptions().mode(style.TooltipDisplayMode.MULTI).sort(style.SortOrder.DESCENDING))
@@ -137,10 +137,10 @@ def graph(title: str, about: str, scale: Scale, lines: Mapping[str, str]) -> tim
     return panel.min(0).axis_soft_max(0.001 if scale.unit in ("s", "percentunit") else 1)
 
 
-def timeline(title: str, about: str, scale: Scale, expression: str, legend: str) -> statetimeline.Panel:
+def timeline(title: str, description: str, scale: Scale, expression: str, legend: str) -> statetimeline.Panel:
     """Build a state timeline with a row per series. Mappings set the colors; thresholds would show ranges."""
     return (
-        _described(statetimeline.Panel(), title, about, scale)
+        _configure(statetimeline.Panel(), title, description, scale)
         .with_target(scale.query(expression, "A").legend_format(legend).range())
         .color_scheme(dashboard.FieldColor().mode(model.FieldColorModeId.FIXED).fixed_color(GRAY))
         .merge_values(True)
@@ -149,14 +149,18 @@ def timeline(title: str, about: str, scale: Scale, expression: str, legend: str)
     )
 
 
-def listing(
-    title: str, about: str, labels: tuple[str, ...], columns: Mapping[str, tuple[Scale, str]], order: tuple[str, ...]
+def value_table(
+    title: str,
+    description: str,
+    labels: tuple[str, ...],
+    columns: Mapping[str, tuple[Scale, str]],
+    order: tuple[str, ...],
 ) -> table.Panel:
     """Build a table of current values, with a row for each combination of ``labels``.
 
     ``order`` names the columns to sort by; a leading ``-`` sorts in descending order.
     """
-    panel = _described(table.Panel(), title, about, Scale()).no_value("–").min_width(90).height(7)
+    panel = _configure(table.Panel(), title, description, Scale()).no_value("–").min_width(90).height(7)
     panel.align(style.FieldTextAlignment.LEFT)
     names = {label: label.capitalize() for label in labels}
     for index, (heading, (scale, expression)) in enumerate(columns.items()):

@@ -10,7 +10,7 @@ REGION = 'region=~"$region"'
 ZONE = 'zone=~"$zone"'
 SERVICE = 'service="$service"'
 """An exact match, because Grafana does not regex-escape a single-valued variable: ``a.b`` would match ``a-b``."""
-BELIEVED = 'vantage!="", recused="false"'
+TRUSTED = 'vantage!="", recused="false"'
 """Selects the collector's merged, trusted results. A canary's own counters have the same names but no vantage."""
 FAILED = f'outcome=~"{"|".join(BAD)}"'
 VALID = f'outcome=~"{"|".join((*GOOD, *BAD))}"'
@@ -76,7 +76,7 @@ def service_rate(metric: str, *matchers: str, by: str, services: str = select("c
     """Return the rate of some services' merged results. Table and operation give the name (``service_of``)."""
     # Storage nodes repeat the routers' counts. Only theirs have neither an endpoint nor the operation "check".
     kinds = [('endpoint!=""', 'operation!="check"'), ('operation="check"',)] if metric.startswith("server_") else [()]
-    counted = " or ".join(rate(metric, BELIEVED, *matchers, *kind, by=f"table, operation, {by}") for kind in kinds)
+    counted = " or ".join(rate(metric, TRUSTED, *matchers, *kind, by=f"table, operation, {by}") for kind in kinds)
     keyed = f'label_replace(label_join({counted}, "key", ":", "operation", "table"), "service", "store", "", "")'
     named = f'label_replace({keyed}, "service", "$1$2", "key", "check:([^/]+).*|[^:]*:([^/]+)/.*")'
     return f"sum by ({by}) ({named} and on (service) {services})"
@@ -93,7 +93,7 @@ def service_latency(histogram: str, quantile: float, *, by: str = "service") -> 
     return f"histogram_quantile({quantile}, {service_rate(f'{histogram}_bucket', by=f'le, {by}')})"
 
 
-def if_watched(expression: str, *, on: str = "region") -> str:
+def if_observed(expression: str, *, on: str = "region") -> str:
     """Keep an expression only where the alarm engine has recent results. Rolling windows outlast them by far."""
     return f"({expression} and on ({on}) {engine('cfa_service_state')} != {UNKNOWN})"
 
@@ -106,7 +106,7 @@ def budget_left(remaining: str) -> str:
 def open_incidents(severity: str) -> str:
     """Count the open incidents of a severity. A zero from an alarm engine that has no results is dropped."""
     count = engine("cfa_incidents_open", f'severity="{severity}"')
-    return f"sum({count} > 0 or {if_watched(count)})"
+    return f"sum({count} > 0 or {if_observed(count)})"
 
 
 def incidents(*matchers: str) -> str:
@@ -124,7 +124,7 @@ def deployments() -> str:
     return f"count by (job, version) ({now} unless {before}) and on (job) {versions} > 1"
 
 
-def filled(expression: str, *, service: str = "store", rate_interval: str = "1m") -> str:
+def substitute_variables(expression: str, *, service: str = "store", rate_interval: str = "1m") -> str:
     """Substitute Grafana's variables as it would with all regions and zones selected."""
     values = {"__rate_interval": rate_interval, "__interval": "5s", "__range": "30m"}
     for name, value in (values | {"region": ".*", "zone": ".*", "service": service}).items():

@@ -6,7 +6,7 @@ from dashboards.boards.board import board
 
 
 def _window(metric: str, kind: str, windows: str) -> str:
-    return q.if_watched(q.engine(metric, f'scope_kind="{kind}"', f'window=~"{windows}"'))
+    return q.if_observed(q.engine(metric, f'scope_kind="{kind}"', f'window=~"{windows}"'))
 
 
 def _availability(kind: str) -> dict[str, str]:
@@ -26,22 +26,22 @@ _LATENCY = q.engine("cfa_matrix_latency_seconds", q.ZONE, 'quantile="0.99"')
 BOARD = board(
     "region-now", "Region now", "Which zones, endpoints and operations fail, as canaries see it.",
     [
-        p.figure("Open pages", "The console names the culprit of each.", p.FAULTS, q.open_incidents("page")),
-        p.figure("Open tickets", "Incidents that wake nobody.", p.WARNINGS, q.open_incidents("ticket")),
-        p.figure(
+        p.single_stat("Open pages", "The console names the culprit of each.", p.FAULTS, q.open_incidents("page")),
+        p.single_stat("Open tickets", "Incidents that wake nobody.", p.WARNINGS, q.open_incidents("ticket")),
+        p.single_stat(
             "Last 5 minutes", "Availability of reads or of writes, whichever is worse.",
             p.AVAILABILITY, f"min({_window('cfa_availability_ratio', 'region', '5m')})",
         ),
-        p.figure(
+        p.single_stat(
             "Budget left", "The error budget of 30 days, of reads or of writes, whichever is worse.",
             p.BUDGET, q.budget_left(f"min({_window('cfa_error_budget_remaining_ratio', 'region', '30d')})"),
         ),
-        p.figure(
+        p.single_stat(
             "Cells seen", "The share of the matrix with a result in the last minute.",
             p.Scale("percentunit", 0, {0: "red", 0.9: "orange", 1: "blue"}),
             f"avg({_attempts('good|bad', 'region, zone, endpoint, operation, connection')} > bool 0)",
         ),
-        p.figure(
+        p.single_stat(
             "Feed lag", "Time since the alarm engine last got data from a collector.",
             p.Scale("s", 0, {0: "blue", 5: "orange", 15: "red"}), f"max({q.engine('cfa_feed_lag_seconds')})",
         ),
@@ -52,7 +52,7 @@ BOARD = board(
         p.graph("Availability by operation", "Rolling five minutes.", p.AVAILABILITY, _availability("operation")),
     ],
     [
-        p.listing(
+        p.value_table(
             "The last minute, worst first", "By the canary's zone and the endpoint. A dash means unknown.",
             ("zone", "endpoint"),
             {
@@ -75,5 +75,5 @@ BOARD = board(
             p.SECONDS, {"{{operation}}": f"max by (operation) ({_LATENCY})"},
         ),
     ],
-    choose="zone",
+    variable="zone",
 )  # fmt: skip

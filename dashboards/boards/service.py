@@ -5,10 +5,10 @@ from grafana_foundation_sdk.models.common import GraphDrawStyle, VisibilityMode
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q
 from dashboards.boards.board import board
-from dashboards.boards.services import figures
+from dashboards.boards.services import service_stats
 
-_FIGURES = figures(q.SERVICE)
-_ABOUT = {
+_STATS = service_stats(q.SERVICE)
+_DESCRIPTIONS = {
     "State": "The state that the console shows.",
     "Since": "When this state began.",
     "Last 30 days": "good / (good + bad), rounded down.",
@@ -21,11 +21,11 @@ _DAY = q.select("cfa_service_availability_ratio", q.SERVICE, 'window="1d"')
 
 BOARD = board(
     "service", "Service", "One service against its objective, and where it fails.",
-    [p.figure(title, description, *_FIGURES[title]) for title, description in _ABOUT.items()],
+    [p.single_stat(title, description, *_STATS[title]) for title, description in _DESCRIPTIONS.items()],
     [
         p.graph(
             "Availability", "Rolling five minutes.",
-            p.AVAILABILITY, {"availability": _FIGURES["Last 5 minutes"][1], "objective": _FIGURES["Objective"][1]},
+            p.AVAILABILITY, {"availability": _STATS["Last 5 minutes"][1], "objective": _STATS["Objective"][1]},
         ),
         p.graph(
             "Latency", "Good answers to canaries, estimated from histogram buckets.",
@@ -49,7 +49,7 @@ BOARD = board(
     ],
     "Incidents and budget",
     [
-        p.listing(
+        p.value_table(
             "Open incidents", "The console has the culprit and the evidence of each.",
             ("incident", "severity"), {"First failure": (p.MOMENT, f"min without (service) ({q.incidents(q.SERVICE)})")}, ("Severity",),
         ).height(4),
@@ -61,8 +61,8 @@ BOARD = board(
         ),
         p.graph(
             "Failed share by day", "As far back as Prometheus keeps data. Today's bar covers 24 hours. A day without a dot is unknown.",
-            p.FAILED_SHARE, {"failed": f"1 - min(last_over_time({_DAY}[1d] offset -1d))"},
+            p.FAILURE_RATIO, {"failed": f"1 - min(last_over_time({_DAY}[1d] offset -1d))"},
         ).time_from("90d").interval("1d").draw_style(GraphDrawStyle.BARS).bar_max_width(4).fill_opacity(100).show_points(VisibilityMode.ALWAYS),
     ],
-    choose="service",
+    variable="service",
 )  # fmt: skip

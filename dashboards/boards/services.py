@@ -5,7 +5,7 @@ from dashboards.boards import queries as q
 from dashboards.boards.board import board
 
 
-def figures(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
+def service_stats(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
     """Return the scale and query of each main service statistic, by heading. Across regions the worst value is used."""
 
     def worst(metric: str, *more: str, end: str = "min") -> str:
@@ -15,39 +15,39 @@ def figures(*matchers: str) -> dict[str, tuple[p.Scale, str]]:
     return {
         "State": (p.STATE, q.service_state(*matchers)),
         "Since": (p.MOMENT, f"1000 * {worst('cfa_service_state_since_timestamp_seconds', end='max')}"),
-        "Last 5 minutes": (p.AVAILABILITY, q.if_watched(worst("cfa_service_availability_ratio", 'window="5m"'), on="service")),
+        "Last 5 minutes": (p.AVAILABILITY, q.if_observed(worst("cfa_service_availability_ratio", 'window="5m"'), on="service")),
         "Last 30 days": (p.AVAILABILITY, worst("cfa_service_availability_ratio", 'window="30d"')),
         "Objective": (p.AVAILABILITY, worst("cfa_service_objective_ratio", end="max")),
         "Budget left": (p.BUDGET, q.budget_left(budget)),
         "Budget gone": (
             p.Scale("dateTimeFromNow", colors={0: "red", 1: "orange"}, words={0: "already", q.NONE: "not at this rate"}),
-            f"1000 * {worst('cfa_service_budget_gone_timestamp_seconds')} or 0 - ({q.if_watched(budget, on='service')} > bool 0)",
+            f"1000 * {worst('cfa_service_budget_gone_timestamp_seconds')} or 0 - ({q.if_observed(budget, on='service')} > bool 0)",
         ),
         "Requests": (p.Scale("short"), f"sum by (service) ({q.engine('cfa_service_attempts', *matchers)})"),
     }  # fmt: skip
 
 
-def _count(state: int, about: str) -> p.Panel:
+def _state_count_panel(state: int, description: str) -> p.Panel:
     scale = p.Scale(colors={1: "orange" if state == q.UNKNOWN else p.STATE.colors[state]})
-    return p.figure(p.STATE.words[state], about, scale, f"sum({q.service_state()} == bool {state})")
+    return p.single_stat(p.STATE.words[state], description, scale, f"sum({q.service_state()} == bool {state})")
 
 
 _WORST = f"topk(10, max by (service) (max_over_time({q.select('cfa_service_state')}[$__range] @ end())))"
-_AVAILABILITY = figures()["Last 5 minutes"][1]
+_AVAILABILITY = service_stats()["Last 5 minutes"][1]
 _DURATIONS = q.service_rate("canary_probe_duration_seconds_bucket", by="le, service", services=_WORST)
 
 BOARD = board(
     "services", "Services", "What is broken, since when and how badly.",
     [
-        _count(q.FAILING, "Services with an open page."),
-        _count(q.DEGRADED, "Services that are slow, have a ticket, or have just begun to fail."),
-        _count(q.UNKNOWN, "Services without recent results. Look at Canary fleet."),
-        _count(q.OK, "Services with recent results and no incident."),
+        _state_count_panel(q.FAILING, "Services with an open page."),
+        _state_count_panel(q.DEGRADED, "Services that are slow, have a ticket, or have just begun to fail."),
+        _state_count_panel(q.UNKNOWN, "Services without recent results. Look at Canary fleet."),
+        _state_count_panel(q.OK, "Services with recent results and no incident."),
     ],
     [
-        p.listing(
+        p.value_table(
             "Services, worst first", "Budget and requests cover 30 days. The forecast uses the last hour's rate. Click a name for details.",
-            ("service",), figures(), ("-State", "Budget left", "Service"),
+            ("service",), service_stats(), ("-State", "Budget left", "Service"),
         ).height(8),
     ],
     [

@@ -12,16 +12,16 @@ _LEADERS = q.fresh("store_leader", q.ZONE)
 BOARD = board(
     "store", "Store", "Routers, replication and disks of the bundled store (fivenines demo).",
     [
-        p.figure("Servers down", "Routers and storage nodes that did not answer their last scrape.", p.FAULTS, f"sum(1 - {_UP})"),
-        p.figure(
+        p.single_stat("Servers down", "Routers and storage nodes that did not answer their last scrape.", p.FAULTS, f"sum(1 - {_UP})"),
+        p.single_stat(
             "Partitions without a leader", "They take no writes. This counts all zones.",
             p.FAULTS, f"sum(1 - max by (region, table, partition) ({q.fresh('store_leader')}))",
         ),
-        p.figure(
+        p.single_stat(
             "Short of replicas for", "The longest time that a partition has had too few members.",
             p.Scale("s", 0, {0: "blue", 1: "orange", 60: "red"}), f"max({q.fresh('store_degraded_seconds', q.ZONE)})",
         ),
-        p.figure(
+        p.single_stat(
             "Versions running", "More than one means that a deployment is under way.",
             p.Scale(colors={1: "blue", 2: "orange"}), f"count(group by (version) ({q.fresh('store_build_info', q.ZONE)}))",
         ),
@@ -38,7 +38,7 @@ BOARD = board(
         ),
         p.graph(
             "Failed share by router", "If one router fails, look for a deployment.",
-            p.FAILED_SHARE, {"{{component}}": f"({q.rate(*_REQUESTS, q.FAILED, by='component')} or 0 * {_VALID}) / ({_VALID} > 0)"},
+            p.FAILURE_RATIO, {"{{component}}": f"({q.rate(*_REQUESTS, q.FAILED, by='component')} or 0 * {_VALID}) / ({_VALID} > 0)"},
         ),
         p.graph("Latency, p99", "Measured in the routers.", p.SECONDS, {"{{operation}}": q.p99("store_request_duration_seconds", q.ZONE, by="operation")}),
     ],
@@ -58,5 +58,5 @@ BOARD = board(
         p.graph("Disk sync, p99", "Each write waits for a sync in two zones.", p.SECONDS, {"{{zone}}": q.p99("store_wal_fsync_seconds", q.ZONE, by="zone")}),
         p.timeline("Servers", "A lane is down while one of its servers does not answer.", p.UP, f"min by (zone, job) ({_UP})", "{{zone}} {{job}}"),
     ],
-    choose="zone",
+    variable="zone",
 )  # fmt: skip

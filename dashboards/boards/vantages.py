@@ -17,11 +17,11 @@ _LATENCIES = {
     "customers": q.service_latency("customer_attempt_duration_seconds", 0.99),
     "servers": f"{q.service_latency('server_request_duration_seconds', 0.99)} or on () ({_ROUTERS})",
 }
-_SEEN = {vantage: q.service_availability(counter, by="service") for vantage, counter in _COUNTERS.items()}
+_AVAILABILITY = {vantage: q.service_availability(counter, by="service") for vantage, counter in _COUNTERS.items()}
 
 
-def _missed(by: str, seen_by: str) -> str:
-    return f"clamp_min(({_SEEN[by]}) - ({_SEEN[seen_by]}), 0)"
+def _failures_missed(by: str, seen_by: str) -> str:
+    return f"clamp_min(({_AVAILABILITY[by]}) - ({_AVAILABILITY[seen_by]}), 0)"
 
 
 def _comparison(title: str, label: str) -> p.Panel:
@@ -35,20 +35,20 @@ def _comparison(title: str, label: str) -> p.Panel:
         for vantage, counter in _COUNTERS.items()
     }
     description = "Present availability. A dash means that this vantage has no requests there."
-    return p.listing(title, description, (label,), columns, (label.capitalize(),))
+    return p.value_table(title, description, (label,), columns, (label.capitalize(),))
 
 
 BOARD = board(
     "three-vantages", "Three vantages", "A service as canaries, customers and its servers count it, and where they disagree.",
     [
-        *(p.figure(vantage.capitalize(), f"Present availability of single requests, as {vantage} count it.", p.AVAILABILITY, availability) for vantage, availability in _SEEN.items()),
-        p.figure(
+        *(p.single_stat(vantage.capitalize(), f"Present availability of single requests, as {vantage} count it.", p.AVAILABILITY, availability) for vantage, availability in _AVAILABILITY.items()),
+        p.single_stat(
             "Customers, after retries", "Present availability of whole SDK calls.",
             p.AVAILABILITY, q.service_availability("customer_calls_total", by="service"),
         ),
     ],
     [
-        p.graph("Availability", "A vantage without requests has no line.", p.AVAILABILITY, _SEEN),
+        p.graph("Availability", "A vantage without requests has no line.", p.AVAILABILITY, _AVAILABILITY),
         p.graph(
             "Latency, p99", "Clients also wait for DNS, TCP, TLS and the network.",
             p.SECONDS, _LATENCIES,
@@ -62,13 +62,13 @@ BOARD = board(
     [
         p.graph(
             "Failures that servers do not see", "The clients' failed share minus the servers'. Look at DNS, certificates and the network.",
-            p.FAILED_SHARE, {vantage: _missed("servers", vantage) for vantage in ("canaries", "customers")},
+            p.FAILURE_RATIO, {vantage: _failures_missed("servers", vantage) for vantage in ("canaries", "customers")},
         ),
         p.graph(
             "Failures that canaries do not see", "The others' failed share minus the canaries'. Look for a route or table without a check. Servers also count the extra probes that confirm a failure.",
-            p.FAILED_SHARE, {vantage: _missed("canaries", vantage) for vantage in ("customers", "servers")},
+            p.FAILURE_RATIO, {vantage: _failures_missed("canaries", vantage) for vantage in ("customers", "servers")},
         ),
     ],
     [_comparison("By table or route", "table"), _comparison("By the observer's zone", "zone")],
-    choose="service",
+    variable="service",
 )  # fmt: skip

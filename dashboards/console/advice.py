@@ -6,9 +6,9 @@ thing that fails, such as a zone or a service). The runbooks have more detail.
 
 from collections.abc import Container, Mapping
 
-from dashboards.console.payloads import Incident, title_of
+from dashboards.console.payloads import Incident, service_title
 
-FIRST: dict[str, tuple[str, ...]] = {
+STEPS_BY_SCOPE: dict[str, tuple[str, ...]] = {
     "zone": (
         "Shift traffic away from {zone}: take its routers out of DNS or out of the load balancer.",
         "Ask whether the zone lost power, network or a deployment: do its servers answer (see “Servers” below)?",
@@ -72,12 +72,12 @@ FIRST: dict[str, tuple[str, ...]] = {
         "Roll back what changed last; do not evacuate a zone, all of them are hurt.",
     ),
 }
-SERVERS: dict[str, str] = {
+STEP_BY_SERVER_VERDICT: dict[str, str] = {
     "silent": "The servers do not answer: they are down or cut off. Use the machine's console, not its network.",
     "ok": "The servers see no errors: look at what lies before them (DNS, TLS, load balancer, network).",
     "bad": "The servers count errors too: their logs, by the request ids below, will name the cause.",
 }
-REASONS: tuple[tuple[str | tuple[str, ...], str], ...] = (
+STEP_BY_REASON: tuple[tuple[str | tuple[str, ...], str], ...] = (
     ("dns_", "The name does not resolve as expected: check the DNS records and the name servers."),
     ("certificate_wrong_host", "The certificate is for another name: check which one the server presents."),
     (
@@ -88,7 +88,7 @@ REASONS: tuple[tuple[str | tuple[str, ...], str], ...] = (
     ("tls_", "The TLS handshake fails: check certificate, ciphers and the clock."),
 )
 """The first step, by the prefix of the most frequent failure reason."""
-SERVICE_REASONS: tuple[tuple[str | tuple[str, ...], str], ...] = (
+STEP_BY_SERVICE_REASON: tuple[tuple[str | tuple[str, ...], str], ...] = (
     ("connect_refused", "Nothing listens on the port: check that the process runs, and why it stopped."),
     ("connect_", "No connection is made: check that the machine is up, then firewalls and routes."),
     ("connection_", "The connection breaks during the request: look for crashes, restarts and a proxy's limits."),
@@ -102,7 +102,7 @@ SERVICE_REASONS: tuple[tuple[str | tuple[str, ...], str], ...] = (
     ),
 )
 """Further first steps by reason, for a user's own service only. For the store, the scope is more informative."""
-STATUSES: tuple[tuple[Container[int], str], ...] = (
+STEP_BY_STATUS: tuple[tuple[Container[int], str], ...] = (
     (range(300, 400), "It redirects: look for a changed route or a login page in front of it."),
     ((401, 403), "It refuses the canary: check whether the check's credentials have expired or access rules changed."),
     ((404, 405, 410), "The path is gone: look for a changed route in the service or its proxy."),
@@ -112,7 +112,7 @@ STATUSES: tuple[tuple[Container[int], str], ...] = (
     (range(500, 600), "The service itself answers with an error: read its log from the start of the incident."),
 )
 """The first step by HTTP status (RFC 9110 §15.4 to §15.6, RFC 6585 §4)."""
-CATEGORIES: dict[str, tuple[str, ...]] = {
+STEPS_BY_CATEGORY: dict[str, tuple[str, ...]] = {
     "latency": (
         "It answers, but too slowly: look at its load and at the latency of its dependencies.",
         "Compare the start of the incident with the last deployment.",
@@ -129,35 +129,37 @@ CATEGORIES: dict[str, tuple[str, ...]] = {
 """The steps for kinds of incident that need not involve failed requests."""
 
 
-def steps(incident: Incident) -> tuple[str, ...]:
+def first_steps(incident: Incident) -> tuple[str, ...]:
     """Return the suggested steps in order: those for the failure reason, then the scope, then the servers' verdict."""
     if incident.folded_into:
         return ("A broader incident has taken it over: follow the link under Evidence.",)
-    if incident.state != "open" and incident.may_go_on:
+    if incident.state != "open" and incident.may_still_fail:
         return ("It was closed before any request succeeded: check that the service works.",)
     if incident.state != "open":
         return ("Nothing now: it is over. Add a note with the cause, for the report.",)
-    if incident.category in CATEGORIES:
-        return CATEGORIES[incident.category]
+    if incident.category in STEPS_BY_CATEGORY:
+        return STEPS_BY_CATEGORY[incident.category]
     reason, example = incident.main_reason, incident.main_example
-    first = [step for prefix, step in REASONS if reason.startswith(prefix)][:1]
+    first = [step for prefix, step in STEP_BY_REASON if reason.startswith(prefix)][:1]
     scope = incident.scope
-    if title_of(incident):
+    if service_title(incident):
         if first:  # DNS and certificate failures have nothing to do with deployments or databases
             return (*first, "Confirm the repair with fivenines config check --ask.")
         status = example.status if example and example.status else 0
-        first = [step for prefix, step in SERVICE_REASONS if reason.startswith(prefix)][:1]
-        first = first or [step for statuses, step in STATUSES if status in statuses][:1]
+        first = [step for prefix, step in STEP_BY_SERVICE_REASON if reason.startswith(prefix)][:1]
+        first = first or [step for statuses, step in STEP_BY_STATUS if status in statuses][:1]
         if "region" not in scope:
             scope = {"service": "the service"} | {
                 key: scope[key] for key in ("service", "zone", "router") if key in scope
             }
     placeholders = {"zone": "the zone", "endpoint": "the endpoint", "table": "the table", **scope}
-    servers = [SERVERS[incident.servers.verdict]] if incident.servers.verdict in SERVERS else []
-    return (*first, *(step.format_map(placeholders) for step in FIRST[_kind(scope)]), *servers)
+    servers = (
+        [STEP_BY_SERVER_VERDICT[incident.servers.verdict]] if incident.servers.verdict in STEP_BY_SERVER_VERDICT else []
+    )
+    return (*first, *(step.format_map(placeholders) for step in STEPS_BY_SCOPE[_scope_kind(scope)]), *servers)
 
 
-def _kind(scope: Mapping[str, str]) -> str:
+def _scope_kind(scope: Mapping[str, str]) -> str:
     """Return the narrowest kind in ``scope`` for which there are steps."""
     if "zone" in scope and "endpoint" in scope:
         return "zone endpoint"

@@ -12,17 +12,17 @@ from aiohttp.typedefs import Handler
 from prometheus_client import CollectorRegistry
 
 from dashboards.config import ConsoleConfig
-from dashboards.console.actions import Actions
-from dashboards.console.histories import Histories
+from dashboards.console.actions import ActionRoutes
+from dashboards.console.engine_client import AlarmEngineClient, EngineResponse
+from dashboards.console.histories import HistoryCache
 from dashboards.console.metrics import ConsoleMetrics
-from dashboards.console.pages import Pages
+from dashboards.console.pages import OperatorPages
 from dashboards.console.rendering import Renderer
 from dashboards.console.reports import ReportPages
 from dashboards.console.status_page import StatusPage
-from dashboards.console.upstream import Answer, Judgement
-from fivenines_core.io.access import READING, Access, Token
-from fivenines_core.io.listener import Options, listening
-from fivenines_core.io.responses import Refused
+from fivenines_core.io.access import READ_METHODS, AccessPolicy, Token
+from fivenines_core.io.listener import ListenerOptions, listening
+from fivenines_core.io.responses import RequestRejected
 
 logger = logging.getLogger("dashboards")
 
@@ -54,9 +54,11 @@ HEADERS = {
 class Console:
     """The console's web application, backed by one alarm engine."""
 
-    def __init__(self, config: ConsoleConfig, judgement: Judgement, metrics: ConsoleMetrics, access: Access) -> None:
+    def __init__(
+        self, config: ConsoleConfig, engine: AlarmEngineClient, metrics: ConsoleMetrics, access: AccessPolicy
+    ) -> None:
         self._config = config
-        self._judgement = judgement
+        self._engine = engine
         self._metrics = metrics
         self._access = access
         self._static_files = {file.name: file for file in (HERE / "static").iterdir()}
@@ -65,15 +67,15 @@ class Console:
         """Build the aiohttp application with all routes."""
         app = web.Application(middlewares=[self._guard], client_max_size=BODY_BYTES_MAX)
         app.on_response_prepare.append(_add_default_headers)
-        renderer, histories = Renderer(self._config), Histories(self._judgement)
-        Pages(self._judgement, histories, renderer).add_routes(app.router)
-        ReportPages(self._judgement, renderer).add_routes(app.router)
-        StatusPage(self._config, self._judgement, histories, renderer).add_routes(app.router)
-        Actions(self._judgement, renderer.forget).add_routes(app.router)
+        renderer, histories = Renderer(self._config), HistoryCache(self._engine)
+        OperatorPages(self._engine, histories, renderer).add_routes(app.router)
+        ReportPages(self._engine, renderer).add_routes(app.router)
+        StatusPage(self._config, self._engine, histories, renderer).add_routes(app.router)
+        ActionRoutes(self._engine, renderer.clear_cache).add_routes(app.router)
         app.router.add_get("/status/static/{name}", self._static)
         app.router.add_get("/api/health", self._health)
         for path in QUERIES:
-            app.router.add_get(path, self._pass_on)
+            app.router.add_get(path, self._proxy)
         app.router.add_get("/metrics", self._own_metrics)
         app.router.add_get("/static/{name:.+}", self._static)
         return app
@@ -85,24 +87,24 @@ class Console:
             if request.match_info.http_exception is None and self._needs_login(request):
                 self._access.check(request)
             return await handler(request)
-        except Refused as refused:
-            self._metrics.refused(f"http_{refused.status}")
-            if refused.status != 401 or request.method not in READING:
+        except RequestRejected as refused:
+            self._metrics.count_rejection(f"http_{refused.status}")
+            if refused.status != 401 or request.method not in READ_METHODS:
                 raise
             detail = "log in with any user name, and the token of console.read_token_file as the password"
-            response = Refused(401, refused.word, detail).answer()
+            response = RequestRejected(401, refused.code, detail).to_response()
             response.headers["WWW-Authenticate"] = LOGIN
             return response
         except web.HTTPException as http_error:
             if http_error.status >= 400:
-                self._metrics.refused(f"http_{http_error.status}")
+                self._metrics.count_rejection(f"http_{http_error.status}")
                 return web.json_response({"error": http_error.reason, "path": request.path}, status=http_error.status)
             raise
 
     def _needs_login(self, request: web.Request) -> bool:
         """Return True for reads other than the public status page. Actions carry the operator's token instead."""
         is_published = bool(self._config.public_services) and request.rel_url.parts[1:2] == ("status",)
-        return request.method in READING and not is_published
+        return request.method in READ_METHODS and not is_published
 
     async def _static(self, request: web.Request) -> web.FileResponse:
         """Serve a static file. Only names that existed at startup reach the file system."""
@@ -112,30 +114,32 @@ class Console:
 
     async def _health(self, _request: web.Request) -> web.Response:
         """Respond with 200 if the alarm engine is ready, else 503 with the reason, within the client's timeout."""
-        response = await self._judgement.get("/ready")
+        response = await self._engine.get("/ready")
         if response.status == 200:
             return web.json_response({"ready": True})
-        return web.json_response({"ready": False, "reason": response.problem or _reason(response)}, status=503)
+        return web.json_response(
+            {"ready": False, "reason": response.problem or _not_ready_reason(response)}, status=503
+        )
 
-    async def _pass_on(self, request: web.Request) -> web.Response:
+    async def _proxy(self, request: web.Request) -> web.Response:
         """Relay the alarm engine's JSON unchanged, forwarding the known query parameters and rejecting others."""
         allowed = QUERIES[request.path]
         for name, value in request.query.items():
             if name not in allowed or not QUERY_VALUE.fullmatch(value):
-                self._metrics.refused("query")
+                self._metrics.count_rejection("query")
                 message = (
                     f"unknown or malformed query parameter: {name[:64]}; known here: {', '.join(allowed) or 'none'}"
                 )
                 return web.json_response({"error": message}, status=400)
         query = "&".join(f"{name}={request.query[name]}" for name in allowed if name in request.query)
-        response = await self._judgement.get(f"/v1/{request.path.removeprefix('/api/')}{'?' + query if query else ''}")
+        response = await self._engine.get(f"/v1/{request.path.removeprefix('/api/')}{'?' + query if query else ''}")
         if response.problem is not None:
             return web.json_response({"error": response.problem}, status=503)
         return web.Response(body=response.body, status=response.status, content_type="application/json")
 
     async def _own_metrics(self, _request: web.Request) -> web.Response:
         """Serve the console's own metrics."""
-        body, content_type = self._metrics.page()
+        body, content_type = self._metrics.render()
         return web.Response(body=body, headers={"Content-Type": content_type})
 
 
@@ -144,13 +148,13 @@ async def _add_default_headers(_request: web.Request, response: web.StreamRespon
         response.headers.setdefault(name, value)
 
 
-def _reason(answer: Answer) -> str:
+def _not_ready_reason(response: EngineResponse) -> str:
     """Return the alarm engine's stated reason for not being ready, or else describe its status code."""
     try:
-        reason = msgspec.json.decode(answer.body, type=dict[str, object]).get("reason")
+        reason = msgspec.json.decode(response.body, type=dict[str, object]).get("reason")
     except msgspec.DecodeError:
         reason = None
-    return str(reason) if reason else f"The alarm engine answered {answer.status}"
+    return str(reason) if reason else f"The alarm engine answered {response.status}"
 
 
 async def run(
@@ -158,16 +162,16 @@ async def run(
 ) -> None:
     """Serve the console until cancelled, setting ``ready`` once it listens. Raises OSError if the port is taken."""
     metrics = ConsoleMetrics(registry)
-    access = Access(read=Token("console.read_token_file", config.read_token_file), public=PUBLIC)
+    access = AccessPolicy(read=Token("console.read_token_file", config.read_token_file), public=PUBLIC)
     access.load()
-    options = Options(
+    options = ListenerOptions(
         connections_max=CONNECTIONS_MAX,
         headers=HEADERS,
-        on_dropped=lambda reason: metrics.refused(f"{reason}_connections"),
-        on_answer=lambda _request, status: metrics.answered(status),
+        on_dropped=lambda reason: metrics.count_rejection(f"{reason}_connections"),
+        on_answer=lambda _request, status: metrics.count_response(status),
     )
     async with aiohttp.ClientSession() as session:
-        engine = Judgement(config.cfa, session, config.cfa_token_file)
+        engine = AlarmEngineClient(config.cfa, session, config.cfa_token_file)
         app = Console(config, engine, metrics, access).application()
         try:
             async with listening(app, config.host, config.port, options):

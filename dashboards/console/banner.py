@@ -17,12 +17,12 @@ from dataclasses import dataclass
 
 from dashboards.console import wording
 from dashboards.console.overview import STALE_AFTER_SECONDS
-from dashboards.console.payloads import Cell, Incident, Status, title_of
+from dashboards.console.payloads import Cell, Incident, Status, service_title
 
 JUST_CLOSED_SECONDS = 60.0
 """The matrix covers the last minute, so its failures are attributed to an incident that closed within this time."""
 
-TRIES_ENOUGH = 20
+MIN_UNANSWERED_PROBES = 20
 """The probes in the last minute needed to report "never answered". With fewer, the canaries may have just started."""
 
 
@@ -40,7 +40,7 @@ class Banner:
     detail: str
 
 
-def judge(
+def choose_banner(
     status: Status | None,
     problem: str | None,
     open_incidents: Sequence[Incident],
@@ -51,21 +51,23 @@ def judge(
         return Banner("blind", "?", "No alarm engine", f"{problem or 'Not asked yet'}. The data below is old.")
     age = status.data_age_seconds
     if age is not None and age > STALE_AFTER_SECONDS:
-        return Banner("blind", "?", f"No data for {wording.duration(int(age))}", _blind_detail(status, open_incidents))
-    unanswered = _never_answered(status.matrix)
+        return Banner(
+            "blind", "?", f"No data for {wording.duration(int(age))}", _no_data_detail(status, open_incidents)
+        )
+    unanswered = _never_responded_banner(status.matrix)
     if unanswered and not any(incident.severity == "page" for incident in open_incidents):
         return unanswered
     if open_incidents or status.incidents_open:
-        return _hurt(status, open_incidents)
+        return _incident_banner(status, open_incidents)
     if not status.ready:
         title = f"Measuring… {status.cells_answered} of {wording.plural(status.cells_expected, 'cell')}"
         return Banner("warn", "…", title, "Every cell must answer once before anything is said of the region.")
-    return _calm(status.matrix, _recent(status), _just_closed(closed_incidents, status.at))
+    return _no_incident_banner(status.matrix, _recent_breach_note(status), _just_closed(closed_incidents, status.at))
 
 
-def _never_answered(matrix: Sequence[Cell]) -> Banner | None:
+def _never_responded_banner(matrix: Sequence[Cell]) -> Banner | None:
     """Return a banner for probed endpoints without any usable response, as when a key, table or function is missing."""
-    silent = [cell for cell in matrix if cell.last_at is None and cell.unobserved >= TRIES_ENOUGH]
+    silent = [cell for cell in matrix if cell.last_at is None and cell.unobserved >= MIN_UNANSWERED_PROBES]
     if not silent:
         return None
     names = wording.listing(sorted({cell.endpoint for cell in silent}))
@@ -73,7 +75,7 @@ def _never_answered(matrix: Sequence[Cell]) -> Banner | None:
     return Banner("hurt", "✕", f"{names} has never answered", detail)
 
 
-def _blind_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
+def _no_data_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
     """Return the detail text, with a hint on what to check, for when no canary results arrive."""
     before = f"{wording.plural(len(open_incidents), 'incident')} was open before. " if open_incidents else ""
     return (
@@ -81,13 +83,13 @@ def _blind_detail(status: Status, open_incidents: Sequence[Incident]) -> str:
     )
 
 
-def _hurt(status: Status, open_incidents: Sequence[Incident]) -> Banner:
+def _incident_banner(status: Status, open_incidents: Sequence[Incident]) -> Banner:
     """Return the banner for open incidents: a failure if one is paging, otherwise a warning."""
     count = len(open_incidents) or status.incidents_open
     paging = [incident for incident in open_incidents if incident.severity == "page"]
     shown = paging or list(open_incidents)
-    names = [title_of(incident) or wording.capital(wording.scope(incident.scope)) for incident in shown[:1]]
-    names += [title_of(incident) or wording.scope(incident.scope) for incident in shown[1:3]]
+    names = [service_title(incident) or wording.capital(wording.scope(incident.scope)) for incident in shown[:1]]
+    names += [service_title(incident) or wording.scope(incident.scope) for incident in shown[1:3]]
     detail = wording.listing(names) if shown else ""
     if shown and shown[0].first_failure_at is not None:
         detail += f", for {wording.duration(status.at - shown[0].first_failure_at)}"
@@ -98,7 +100,7 @@ def _hurt(status: Status, open_incidents: Sequence[Incident]) -> Banner:
     return Banner("warn", "!", wording.plural(count, kind, many), f"{detail}. Nobody was paged.")
 
 
-def _recent(status: Status) -> str:
+def _recent_breach_note(status: Status) -> str:
     """Return a sentence if the region's last five minutes are below the objective, otherwise ""."""
     rows = [row for row in status.availability if list(row.scope) == ["region"]]
     breached = sorted(row.side for row in rows if "5m" in row.windows and row.windows["5m"].verdict == "breach")
@@ -121,7 +123,7 @@ def _just_closed(closed_incidents: Sequence[Incident], now: float) -> Incident |
     return min(recently_closed, key=lambda incident: severity_rank.get(incident.severity, 2), default=None)
 
 
-def _calm(matrix: Sequence[Cell], recent: str, over: Incident | None) -> Banner:
+def _no_incident_banner(matrix: Sequence[Cell], recent: str, just_closed: Incident | None) -> Banner:
     """Return the banner when no incident is open, mentioning any unobserved or failing cells."""
     failing = sum(1 for cell in matrix if cell.bad)
     silent = [cell for cell in matrix if cell.good + cell.bad == 0]
@@ -134,9 +136,9 @@ def _calm(matrix: Sequence[Cell], recent: str, over: Incident | None) -> Banner:
         return Banner("warn", "!", "No incident, but not everything is seen", detail)
     if failing:
         saw = f"{wording.whole(failing)} of {cells} saw a failure in the last minute"
-        if over is not None:
-            name = (title_of(over) or wording.capital(wording.scope(over.scope))).partition(":")[0]
-            detail = f"{name} has recovered, closed at {wording.clock(over.closed_at)}; {saw}."
+        if just_closed is not None:
+            name = (service_title(just_closed) or wording.capital(wording.scope(just_closed.scope))).partition(":")[0]
+            detail = f"{name} has recovered, closed at {wording.clock(just_closed.closed_at)}; {saw}."
             return Banner("warn", "✓", "An incident is just over", detail)
         return Banner("warn", "!", "No incident, a few failures", f"{saw}; not enough for an alarm.")
     if silent:  # rarely probed cells that are not due yet

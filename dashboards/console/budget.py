@@ -27,7 +27,7 @@ LATE_SECONDS = 600.0
 
 
 @dataclass(frozen=True, slots=True)
-class Figure:
+class WindowDisplay:
     """The table cell for one rolling window.
 
     ``verdict`` selects the colour and ``mark`` the symbol. ``value`` is the availability, ``note`` the counts behind
@@ -54,14 +54,14 @@ class BudgetRow:
     first: bool
     late: str
     """A warning that gives the time to detect an outage, if that is long."""
-    figures: tuple[Figure, ...]
+    figures: tuple[WindowDisplay, ...]
     left: int | None
     left_text: str
     left_title: str
 
 
 @dataclass(frozen=True, slots=True)
-class Group:
+class BudgetGroup:
     """The rows of one kind of scope. ``open_at_first`` groups are expanded when the page loads."""
 
     kind: str
@@ -71,14 +71,14 @@ class Group:
     rows: tuple[BudgetRow, ...]
 
 
-def build(rows: Sequence[Availability]) -> tuple[Group, ...]:
+def build_groups(rows: Sequence[Availability]) -> tuple[BudgetGroup, ...]:
     """Return the table's groups in the order of :data:`KINDS`, followed by other kinds alphabetically."""
     by_kind: dict[str, list[Availability]] = {}
     for row in rows:
         by_kind.setdefault(kind_of(row.scope), []).append(row)
     names = dict(KINDS)
     order = [kind for kind, _ in KINDS if kind in by_kind] + sorted(set(by_kind) - set(names))
-    return tuple(_group(kind, names.get(kind, kind.capitalize()), by_kind[kind]) for kind in order)
+    return tuple(_build_group(kind, names.get(kind, kind.capitalize()), by_kind[kind]) for kind in order)
 
 
 def kind_of(scope: Mapping[str, str]) -> str:
@@ -89,7 +89,7 @@ def kind_of(scope: Mapping[str, str]) -> str:
     return " ".join(sorted(keys, key=lambda key: (key != "zone", key)))
 
 
-def _group(kind: str, name: str, rows: list[Availability]) -> Group:
+def _build_group(kind: str, name: str, rows: list[Availability]) -> BudgetGroup:
     """Build a group sorted by scope, reads before writes, with a note on how many scopes breach in any window."""
     rows = sorted(rows, key=lambda row: (_label(row.scope), row.side))
     breaching = {
@@ -99,9 +99,9 @@ def _group(kind: str, name: str, rows: list[Availability]) -> Group:
     shown, previous = [], None
     for row in rows:
         label = _label(row.scope)
-        shown.append(_row(row, label, first=label != previous))
+        shown.append(_build_row(row, label, first=label != previous))
         previous = label
-    return Group(kind.replace(" ", "-"), name, note, kind in ("region", "service", "zone"), tuple(shown))
+    return BudgetGroup(kind.replace(" ", "-"), name, note, kind in ("region", "service", "zone"), tuple(shown))
 
 
 def _label(scope: Mapping[str, str]) -> str:
@@ -113,34 +113,36 @@ def _label(scope: Mapping[str, str]) -> str:
     return (" / " if "partition" in scope else " × ").join(parts)
 
 
-def _row(row: Availability, label: str, *, first: bool) -> BudgetRow:
+def _build_row(row: Availability, label: str, *, first: bool) -> BudgetRow:
     """Build the row with all windows of one scope and side."""
-    figures = tuple(figure(row.windows.get(name)) for name in WINDOWS)
-    with_data = [name for name in WINDOWS if _valid(row.windows.get(name))]
+    figures = tuple(window_display(row.windows.get(name)) for name in WINDOWS)
+    with_data = [name for name in WINDOWS if _valid_attempts(row.windows.get(name))]
     longest = row.windows[with_data[-1]] if with_data else None
     if longest is None or longest.budget_remaining is None:
-        return BudgetRow(label, row.side, first, late(row), figures, None, wording.NOTHING, "budget unknown")
+        return BudgetRow(
+            label, row.side, first, late_detection_note(row), figures, None, wording.NOTHING, "budget unknown"
+        )
     left = longest.budget_remaining
     title = f"budget left over {with_data[-1]}, counted from what was observed"
     rounded = round(100 * min(1.0, max(0.0, left)))
-    return BudgetRow(label, row.side, first, late(row), figures, rounded, _left(left), title)
+    return BudgetRow(label, row.side, first, late_detection_note(row), figures, rounded, _format_budget(left), title)
 
 
-def late(row: Availability) -> str:
+def late_detection_note(row: Availability) -> str:
     """Return a warning if the scope is probed so rarely that an outage would long go unnoticed, otherwise ""."""
     after = row.outage_seen_after_seconds
     return f"an outage is seen after {wording.duration(after)}" if after and after > LATE_SECONDS else ""
 
 
-def _left(ratio: float) -> str:
+def _format_budget(ratio: float) -> str:
     """Format the remaining budget, or "overspent" if it is negative."""
     return wording.percent_short(ratio) if ratio >= 0 else "overspent"
 
 
-def figure(window: Window | None) -> Figure:
+def window_display(window: Window | None) -> WindowDisplay:
     """Build the cell for one window. A window without observations is never shown as healthy."""
-    if window is None or not _valid(window):
-        return Figure("unobserved", "–", "no data", "", "nothing was observed in this window")
+    if window is None or not _valid_attempts(window):
+        return WindowDisplay("unobserved", "–", "no data", "", "nothing was observed in this window")
     total = window.good + window.bad
     verdict = window.verdict if window.verdict in ("ok", "breach", "not_enough_evidence") else "unobserved"
     mark = {"ok": "✓", "breach": "✕", "not_enough_evidence": "≈"}.get(verdict, "–")
@@ -149,13 +151,13 @@ def figure(window: Window | None) -> Figure:
         title += f"; between {wording.percent(window.availability_low)} and {wording.percent(window.availability_high)}"
     title += f"; burn rate {wording.times(window.burn_rate)}"
     if window.budget_remaining is not None:
-        title += f"; budget left {_left(window.budget_remaining)}"
+        title += f"; budget left {_format_budget(window.budget_remaining)}"
     if verdict == "not_enough_evidence":
         title += "; not enough evidence for a verdict"
     note = f"n {wording.whole(total)}" if not window.bad else f"{wording.whole(window.bad)} of {wording.whole(total)}"
-    return Figure(verdict, mark, wording.percent(window.good / total), note, title)
+    return WindowDisplay(verdict, mark, wording.percent(window.good / total), note, title)
 
 
-def _valid(window: Window | None) -> int:
+def _valid_attempts(window: Window | None) -> int:
     """Return the number of good and bad attempts."""
     return window.good + window.bad if window else 0

@@ -47,7 +47,7 @@ def availability(series: Series, objective: float | None) -> Graph:
         (candidate for candidate in FLOORS if candidate < min(1.0 if lowest is None else lowest, objective or 1.0)), 0.0
     )
     return Graph(
-        lines={"availability": _line(ratios, floor, 1.0)},
+        lines={"availability": _svg_path(ratios, floor, 1.0)},
         bands=_bands(series, ratios),
         limit=None if objective is None else _height(objective, floor, 1.0),
         axis=[wording.objective(round(value, 6)) for value in (1.0, (1 + floor) / 2, floor)],
@@ -62,7 +62,7 @@ def latency(series: Series, slow_ms: float | None) -> Graph:
     decade = 10.0 ** math.floor(math.log10(needed))
     top = next(factor * decade for factor in (1.2, 2, 3, 4, 6, 8, 12) if factor * decade > needed)
     return Graph(
-        lines={"p50": _line(series.p50_ms, 0.0, top), "p99": _line(series.p99_ms, 0.0, top)},
+        lines={"p50": _svg_path(series.p50_ms, 0.0, top), "p99": _svg_path(series.p99_ms, 0.0, top)},
         bands=_bands(series, series.p99_ms),
         limit=None if slow_ms is None else _height(slow_ms, 0.0, top),
         axis=[wording.milliseconds(top), wording.milliseconds(top / 2), "0"],
@@ -121,7 +121,7 @@ def _runs(values: Sequence[float | None]) -> Iterator[tuple[float, float, list[f
         x += width
 
 
-def _line(values: Sequence[float | None], low: float, high: float) -> str:
+def _svg_path(values: Sequence[float | None], low: float, high: float) -> str:
     """Return a path through the middle of each interval, extended to a stretch's edges so that a lone point shows."""
     path = ""
     for x, width, run in _runs(values):

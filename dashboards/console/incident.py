@@ -5,7 +5,7 @@ import re
 from dataclasses import dataclass
 
 from dashboards.console import advice, wording
-from dashboards.console.payloads import Event, Example, Incident, title_of
+from dashboards.console.payloads import ExampleAttempt, Incident, TimelineEvent, service_title
 
 PHASES = (
     ("dns_", "name lookup"),
@@ -14,7 +14,7 @@ PHASES = (
     (("deadline", "connection_"), "waiting for the answer"),
 )
 """The phase in which an attempt failed, by reason prefix (``docs/reference/reasons.md``); otherwise the response."""
-FIGURES = re.compile(r", [^,]*% since .*|: \d+ of \d+ requests .*| since \d\d:\d\d:\d\d UTC$")
+STATISTICS_SUFFIX = re.compile(r", [^,]*% since .*|: \d+ of \d+ requests .*| since \d\d:\d\d:\d\d UTC$")
 FINDINGS = {
     "outage": "outage: clients fail and the servers fail requests, too",
     "gray_failure": "gray failure: clients fail while the servers call themselves well",
@@ -28,7 +28,7 @@ FINDINGS = {
     "durability": "durability at risk: nobody is hurt yet, but what is stored is in danger",
 }
 """Descriptions of findings, the combined diagnosis from canaries, customers and servers. Others are inconclusive."""
-SERVER_WORDS = {
+SERVER_VERDICT_TEXTS = {
     "silent": "The servers are silent",
     "bad": "The servers count errors too",
     "ok": "The servers are well by their own account",
@@ -47,7 +47,7 @@ class Fact:
 
 
 @dataclass(frozen=True, slots=True)
-class Share:
+class ReasonBar:
     """One failure reason with its count. ``width`` is its percentage of all failures, for the bar."""
 
     name: str
@@ -56,7 +56,7 @@ class Share:
 
 
 @dataclass(frozen=True, slots=True)
-class Shot:
+class AttemptRow:
     """One failed attempt, as a table row."""
 
     at: str
@@ -68,7 +68,7 @@ class Shot:
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class TimelineRow:
     """One row of the incident's timeline. ``since`` is the time since the first failure."""
 
     at: str
@@ -80,7 +80,7 @@ class Moment:
 
 
 @dataclass(frozen=True, slots=True)
-class Card:
+class IncidentCard:
     """An incident's summary card.
 
     ``mood`` selects the colour: ``hurt`` (paging), ``warn`` (open), ``well`` (recovered) or ``blind`` (closed without
@@ -102,7 +102,7 @@ class Card:
 
 
 @dataclass(frozen=True, slots=True)
-class Detail:
+class IncidentDetail:
     """The contents of an incident's page.
 
     ``came_back`` describes a typical failed attempt, and ``sure`` the statistical confidence. ``related`` lists other
@@ -111,7 +111,7 @@ class Detail:
     reasons, ``shots`` example attempts, ``moments`` the timeline, and ``blast`` the blast radius.
     """
 
-    card: Card
+    card: IncidentCard
     came_back: tuple[tuple[str, str], ...]
     sure: Fact
     related: tuple[tuple[str, str], ...]
@@ -122,19 +122,19 @@ class Detail:
     recused: str
     servers: str
     servers_detail: str
-    shares: tuple[Share, ...]
-    shots: tuple[Shot, ...]
-    moments: tuple[Moment, ...]
+    shares: tuple[ReasonBar, ...]
+    shots: tuple[AttemptRow, ...]
+    moments: tuple[TimelineRow, ...]
     blast: tuple[tuple[str, str], ...]
 
 
-def card(incident: Incident, now: float) -> Card:
+def card(incident: Incident, now: float) -> IncidentCard:
     """Build an incident's card: what fails, since when, how much, and who was notified."""
     is_open = incident.state == "open"
-    ended = "blind" if incident.may_go_on else "well"
+    ended = "blind" if incident.may_still_fail else "well"
     mood = ended if not is_open else "hurt" if incident.severity == "page" else "warn"
-    title = title_of(incident)
-    return Card(
+    title = service_title(incident)
+    return IncidentCard(
         id=incident.id,
         mood=mood,
         severity=incident.severity,
@@ -142,7 +142,12 @@ def card(incident: Incident, now: float) -> Card:
         title=headline(incident),
         brief=_brief(incident, now),
         summary=incident.summary.removeprefix(f"{title}; "),
-        facts=(_since(incident, now), _much(incident), _hurt(incident), _notified(incident)),
+        facts=(
+            _start_fact(incident, now),
+            _failure_ratio_fact(incident),
+            _impact_fact(incident),
+            _notified_fact(incident),
+        ),
         chips=_chips(incident),
         is_muted=bool(incident.muted_by) and incident.paged_at is None,
     )
@@ -150,8 +155,8 @@ def card(incident: Incident, now: float) -> Card:
 
 def headline(incident: Incident) -> str:
     """Return the incident's title: what is affected and how it fails, without statistics."""
-    if title := title_of(incident):
-        return FIGURES.sub("", title)
+    if title := service_title(incident):
+        return STATISTICS_SUFFIX.sub("", title)
     scope_text = wording.capital(wording.scope(incident.scope))
     symptom = FINDINGS.get(incident.finding, "").partition(":")[0]
     if incident.category == "availability":
@@ -171,14 +176,14 @@ def _brief(incident: Incident, now: float) -> str:
     parts = [wording.capital(wording.since(first, now))] if first else []
     if incident.evidence.attempts:
         verb = "are slow" if incident.category == "latency" else "fail"
-        parts.append(f"{_much(incident).answer} of these requests {verb}")
+        parts.append(f"{_failure_ratio_fact(incident).answer} of these requests {verb}")
     return " · ".join([*parts, *_chips(incident)])
 
 
-def _notified(incident: Incident) -> Fact:
+def _notified_fact(incident: Incident) -> Fact:
     """Return the fact that lists the destinations which have accepted the notification, and those still pending."""
     if not incident.told:
-        reason = "it is muted" if incident.muted_by else told(incident).partition(": ")[2]
+        reason = "it is muted" if incident.muted_by else notification_summary(incident).partition(": ")[2]
         return Fact("Notified", wording.NOTHING if incident.told is None else "Nobody", reason)
     reached = [name for name, at in incident.told.items() if at is not None]
     waiting = [name for name in incident.told if name not in reached]
@@ -186,13 +191,13 @@ def _notified(incident: Incident) -> Fact:
     return Fact("Notified", wording.listing(reached) if reached else "Nobody yet", support)
 
 
-def _came_back(incident: Incident) -> tuple[tuple[str, str], ...]:
+def _example_fields(incident: Incident) -> tuple[tuple[str, str], ...]:
     """Describe a typical failed attempt as (name, value) pairs."""
     example = incident.main_example
     if example is None:
         return ()
     lines = (
-        ("Request", example.asked or _shot(example).what),
+        ("Request", example.asked or _attempt_row(example).what),
         ("Address", example.address),
         ("Phase", next((phase for prefix, phase in PHASES if example.reason.startswith(prefix)), "answer")),
         ("Result", f"HTTP {example.status}" if example.status else wording.failure(example.reason)),
@@ -209,14 +214,14 @@ def _chips(incident: Incident) -> tuple[str, ...]:
         acknowledger = incident.acknowledged_by
         chips += [f"acknowledged by {acknowledger}, {wording.clock(incident.acknowledged_at)}"] if acknowledger else []
         chips += ["not acknowledged"] if not acknowledger and incident.paged_at is not None else []
-    mutes = [name for name in incident.muted_by if name not in _explaining(incident)]
+    mutes = [name for name in incident.muted_by if name not in _explaining_incidents(incident)]
     chips += [f"muted by {', '.join(mutes)}"] if mutes else []
-    chips += ["no page of its own: another incident explains it"] if _explaining(incident) else []
+    chips += ["no page of its own: another incident explains it"] if _explaining_incidents(incident) else []
     chips += [f"opened again {wording.plural(len(incident.earlier), 'time')}"] if incident.earlier else []
     return tuple(chips)
 
 
-def told(incident: Incident) -> str:
+def notification_summary(incident: Incident) -> str:
     """List the destinations that were notified. Empty if unknown, or if none is due (a watch or a muted incident)."""
     if incident.told:
         late = " (has not taken it yet)"
@@ -226,12 +231,12 @@ def told(incident: Incident) -> str:
     return f"told to nobody: no destination takes {incident.severity}s"
 
 
-def _explaining(incident: Incident) -> list[str]:
+def _explaining_incidents(incident: Incident) -> list[str]:
     """Return the paged incidents that explain this one. Other ids in ``muted_by`` are silences or maintenance."""
     return [name for name in incident.muted_by if name.startswith("i-")]
 
 
-def _recovery(incident: Incident) -> str:
+def _recovery_text(incident: Incident) -> str:
     """Describe the evidence of recovery. Empty if the incident is still open, or ended without any success."""
     recovery = incident.recovery
     if recovery is None or not recovery.successes:
@@ -239,7 +244,7 @@ def _recovery(incident: Incident) -> str:
     bound = (
         ""
         if recovery.share_at_most is None
-        else f"; at most {wording.share(recovery.share_at_most)} can still fail (95 %)"
+        else f"; at most {wording.small_percent(recovery.share_at_most)} can still fail (95 %)"
     )
     successes = f"{wording.plural(recovery.successes, 'success', 'successes')} by {wording.plural(len(recovery.hosts), 'witness', 'witnesses')}"
     return f"{successes} in {wording.duration(recovery.quiet_seconds)} since the last failure{bound}."
@@ -248,33 +253,33 @@ def _recovery(incident: Incident) -> str:
 def _related(incident: Incident) -> tuple[tuple[str, str], ...]:
     """Return the related incidents as (relation, id) pairs."""
     into = [("Part of", incident.folded_into)] if incident.folded_into else []
-    explained = [("Explained by", name) for name in _explaining(incident)]
+    explained = [("Explained by", name) for name in _explaining_incidents(incident)]
     return (*into, *explained, *(("Took over", child) for child in incident.children))
 
 
-def detail(incident: Incident, now: float) -> Detail:
+def build_detail(incident: Incident, now: float) -> IncidentDetail:
     """Build the incident's page, in the order in which an on-call engineer needs the information."""
     servers = incident.servers
-    return Detail(
+    return IncidentDetail(
         card=card(incident, now),
-        came_back=_came_back(incident),
-        sure=_sure(incident),
+        came_back=_example_fields(incident),
+        sure=_confidence_fact(incident),
         related=_related(incident),
-        recovery=_recovery(incident),
-        next_steps=advice.steps(incident),
+        recovery=_recovery_text(incident),
+        next_steps=advice.first_steps(incident),
         bad=wording.listing(incident.witnesses.bad or incident.evidence.hosts),
         good=wording.listing(incident.witnesses.good),
         recused=wording.listing(incident.witnesses.recused),
-        servers=SERVER_WORDS.get(servers.verdict, wording.phrase(servers.verdict).capitalize()),
+        servers=SERVER_VERDICT_TEXTS.get(servers.verdict, wording.phrase(servers.verdict).capitalize()),
         servers_detail=servers.detail,
-        shares=_shares(incident.reasons),
-        shots=tuple(_shot(example) for example in incident.examples[:50]),
-        moments=tuple(_moment(event, incident.first_failure_at) for event in incident.timeline),
-        blast=_blast(incident),
+        shares=_reason_bars(incident.reasons),
+        shots=tuple(_attempt_row(example) for example in incident.examples[:50]),
+        moments=tuple(_timeline_row(event, incident.first_failure_at) for event in incident.timeline),
+        blast=_blast_radius_fields(incident),
     )
 
 
-def _hurt(incident: Incident) -> Fact:
+def _impact_fact(incident: Incident) -> Fact:
     """Return the fact that names the affected services or operations."""
     operations = wording.listing([f"{wording.operation(name)}s" for name in incident.operations])
     only = f"on {incident.connection} connections only" if incident.connection else ""
@@ -285,26 +290,26 @@ def _hurt(incident: Incident) -> Fact:
     }
     has_server_verdict = incident.servers.verdict != "unknown"
     diagnosis = FINDINGS.get(incident.finding) or (side_texts.get(incident.side, "") if has_server_verdict else "")
-    support = "; ".join(part for part in (*_for_whom(incident), diagnosis, only) if part)
+    support = "; ".join(part for part in (*_affected_callers(incident), diagnosis, only) if part)
     affected = operations if incident.operations else "the monitoring" if incident.finding == "monitoring_blind" else ""
-    services = wording.listing(incident.services or incident.blast_radius.tables) if title_of(incident) else ""
+    services = wording.listing(incident.services or incident.blast_radius.tables) if service_title(incident) else ""
     return Fact("What is hurt", services or wording.capital(affected) or wording.NOTHING, support)
 
 
-def _for_whom(incident: Incident) -> list[str]:
+def _affected_callers(incident: Incident) -> list[str]:
     """Describe which requests are affected, and how many observers see failures."""
     place = incident.scope.get("router") or incident.scope.get("zone")
     bad, good = len(incident.witnesses.bad), len(incident.witnesses.good)
     callers = f"for requests served by {place}" if place else "for callers at every place that is watched"
     parts = (
         [callers]
-        if incident.evidence.attempts and (place or (incident.examples and not good and title_of(incident)))
+        if incident.evidence.attempts and (place or (incident.examples and not good and service_title(incident)))
         else []
     )
     return parts + ([f"seen by {bad} of {wording.plural(bad + good, 'observer')}"] if bad else [])
 
 
-def _since(incident: Incident, now: float) -> Fact:
+def _start_fact(incident: Incident, now: float) -> Fact:
     """Return the fact with the start time, the duration and the time to detection."""
     first = incident.first_failure_at if incident.first_failure_at is not None else incident.opened_at
     if first is None:
@@ -317,26 +322,28 @@ def _since(incident: Incident, now: float) -> Fact:
     return Fact("Since", wording.clock(first), f"UTC; {wording.duration(now - first)} now{paged}")
 
 
-def _much(incident: Incident) -> Fact:
+def _failure_ratio_fact(incident: Incident) -> Fact:
     """Return the fact with the failure ratio and the error budget spent."""
     evidence = incident.evidence
     if not evidence.attempts:
         return Fact("How much", wording.NOTHING, "not a matter of single attempts")
-    ratio = wording.share(evidence.share if evidence.share is not None else evidence.failures / evidence.attempts)
+    ratio = wording.small_percent(
+        evidence.share if evidence.share is not None else evidence.failures / evidence.attempts
+    )
     between = ""
     if evidence.share_low is not None and evidence.share_high is not None:
-        low, high = wording.share(evidence.share_low), wording.share(evidence.share_high)
+        low, high = wording.small_percent(evidence.share_low), wording.small_percent(evidence.share_high)
         between = f" (likely between {low} and {high})"
     burned = ""
     if evidence.budget_burned is not None:
-        burned = f"; {wording.share(evidence.budget_burned)} of a full month's budget"
+        burned = f"; {wording.small_percent(evidence.budget_burned)} of a full month's budget"
     counts = f"{wording.whole(evidence.failures)} of {wording.plural(evidence.attempts, 'attempt')}"
     return Fact(
         "How much is slow" if incident.category == "latency" else "How much fails", ratio, f"{counts}{between}{burned}"
     )
 
 
-def _sure(incident: Incident) -> Fact:
+def _confidence_fact(incident: Incident) -> Fact:
     """Return the fact that states how improbable the failures would be if the service were healthy."""
     evidence = incident.evidence
     if not evidence.log_threshold:
@@ -351,42 +358,46 @@ def _sure(incident: Incident) -> Fact:
     return Fact("How sure", wording.capital(rarity), f"by chance alone; {support}".rstrip("; "))
 
 
-def _shares(reasons: dict[str, int]) -> tuple[Share, ...]:
+def _reason_bars(reasons: dict[str, int]) -> tuple[ReasonBar, ...]:
     """Return bars for the 12 most frequent failure reasons, in descending order."""
     total = sum(reasons.values()) or 1
     ordered = sorted(reasons.items(), key=lambda item: (-item[1], item[0]))
-    return tuple(Share(name, wording.whole(count), max(1, round(100 * count / total))) for name, count in ordered[:12])
+    return tuple(
+        ReasonBar(name, wording.whole(count), max(1, round(100 * count / total))) for name, count in ordered[:12]
+    )
 
 
-def _shot(example: Example) -> Shot:
+def _attempt_row(example: ExampleAttempt) -> AttemptRow:
     """Format one failed attempt as a table row."""
     request = " ".join(
         part for part in (example.endpoint, example.asked or wording.operation(example.operation or "")) if part
     )
     reason = f"{example.reason}: {example.detail}" if example.asked and example.detail else example.reason
     request_id = example.request_id or ("none" if example.status else "none: never answered")
-    return Shot(wording.clock(example.at), wording.iso(example.at), example.host, request, reason, request_id)
+    return AttemptRow(wording.clock(example.at), wording.iso(example.at), example.host, request, reason, request_id)
 
 
-def _moment(event: Event, first: float | None) -> Moment:
+def _timeline_row(event: TimelineEvent, first: float | None) -> TimelineRow:
     """Format one event as a timeline row."""
     since = "" if first is None else f"+{wording.duration(event.at - first)}"
     reason = "" if event.reason in (event.event, "note") else wording.phrase(event.reason)
     severity = event.severity if event.event in ("opened", "reopened", "updated") else ""
     parts = [part for part in (severity, reason, f"by {event.by}" if event.by else "") if part]
     name, detail = wording.phrase(event.event), ", ".join(parts)
-    return Moment(wording.clock(event.at), wording.iso(event.at), since, name, detail, event.note or "")
+    return TimelineRow(wording.clock(event.at), wording.iso(event.at), since, name, detail, event.note or "")
 
 
-def _blast(incident: Incident) -> tuple[tuple[str, str], ...]:
+def _blast_radius_fields(incident: Incident) -> tuple[tuple[str, str], ...]:
     """Describe the blast radius as (name, value) pairs."""
     radius = incident.blast_radius
-    region_fraction = [("Share of the region", wording.share(radius.share_of_region))] if radius.share_of_region else []
+    region_fraction = (
+        [("Share of the region", wording.small_percent(radius.share_of_region))] if radius.share_of_region else []
+    )
     lists = (
-        ("Checks" if title_of(incident) else "Endpoints", wording.listing(radius.endpoints)),
+        ("Checks" if service_title(incident) else "Endpoints", wording.listing(radius.endpoints)),
         ("Operations", wording.listing([wording.operation(name) for name in radius.operations])),
         ("Tables", wording.listing(radius.tables)),
         ("Partitions", wording.whole(radius.partitions) if radius.partitions else wording.NOTHING),
     )
-    shown = lists[:1] if title_of(incident) else (*lists, *region_fraction)
+    shown = lists[:1] if service_title(incident) else (*lists, *region_fraction)
     return tuple((name, value) for name, value in shown if value != wording.NOTHING)

@@ -10,7 +10,7 @@ from dashboards.console import wording
 from dashboards.console.payloads import Cell
 
 MARKS = {"ok": "✓", "breach": "✕", "not_enough_evidence": "≈", "unobserved": "–"}
-VERDICT_WORDS = {
+VERDICT_LABELS = {
     "ok": "meets the objective",
     "breach": "breaches the objective",
     "not_enough_evidence": "failures, not enough evidence",
@@ -33,7 +33,7 @@ class Tile:
 
 
 @dataclass(frozen=True, slots=True)
-class Line:
+class OperationLine:
     """One operation, with a tile for each kind of connection."""
 
     name: str
@@ -42,22 +42,22 @@ class Line:
 
 
 @dataclass(frozen=True, slots=True)
-class Card:
+class EndpointCard:
     """One endpoint as probed from one zone. ``verdict`` is that of its worst tile."""
 
     endpoint: str
     verdict: str
-    lines: tuple[Line, ...]
+    lines: tuple[OperationLine, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Row:
+class ZoneRow:
     """One zone's cards, with the numbers of its breaching (``failing``) and unobserved (``unseen``) tiles."""
 
     zone: str
     failing: int
     unseen: int
-    cards: tuple[Card, ...]
+    cards: tuple[EndpointCard, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,12 +65,12 @@ class Matrix:
     """The complete matrix. ``observed`` of the ``expected`` cells had a result that counts."""
 
     connections: tuple[str, ...]
-    rows: tuple[Row, ...]
+    rows: tuple[ZoneRow, ...]
     observed: int
     expected: int
 
 
-NOT_ASKED = Tile("unasked", "", "", "", "not asked")
+NOT_PROBED = Tile("unasked", "", "", "", "not asked")
 """The tile for a combination that is deliberately not probed: a check has no writes and one kind of connection."""
 
 
@@ -81,7 +81,7 @@ def verdict_of(cell: Cell) -> str:
     return cell.verdict
 
 
-def tile(cell: Cell | None) -> Tile:
+def build_tile(cell: Cell | None) -> Tile:
     """Build the tile for a cell. ``cell`` is None if the alarm engine does not know it."""
     if cell is None:
         return Tile("unobserved", MARKS["unobserved"], "", "", "not measured")
@@ -99,12 +99,12 @@ def tile(cell: Cell | None) -> Tile:
         if number
     )
     latency = f"p50 {wording.milliseconds(cell.latency_ms_p50)}, p99 {wording.milliseconds(cell.latency_ms_p99)}"
-    title = f"{cell_name}: {VERDICT_WORDS[verdict]}; {counts}{extra} in the last 60 s; {latency}"
+    title = f"{cell_name}: {VERDICT_LABELS[verdict]}; {counts}{extra} in the last 60 s; {latency}"
     value = wording.percent_short(cell.good / total)
     return Tile(verdict, MARKS[verdict], value, wording.milliseconds(cell.latency_ms_p99), title)
 
 
-def build(cells: Sequence[Cell]) -> Matrix:
+def build_matrix(cells: Sequence[Cell]) -> Matrix:
     """Build the matrix in a stable order, whatever the order of ``cells``."""
     by_key = {(cell.zone, cell.endpoint, cell.operation, cell.connection): cell for cell in cells}
     zones = sorted({cell.zone for cell in cells})
@@ -115,29 +115,29 @@ def build(cells: Sequence[Cell]) -> Matrix:
 
     def tiles(zone: str, endpoint: str, operation: str) -> tuple[Tile, ...]:
         return tuple(
-            tile(by_key.get((zone, endpoint, operation, connection)))
+            build_tile(by_key.get((zone, endpoint, operation, connection)))
             if (endpoint, operation, connection) in probed
-            else NOT_ASKED
+            else NOT_PROBED
             for connection in connections
         )
 
-    def card(zone: str, endpoint: str) -> Card:
+    def card(zone: str, endpoint: str) -> EndpointCard:
         lines = tuple(
-            Line(wording.operation(operation), _short(operation), operation_tiles)
+            OperationLine(wording.operation(operation), _short_name(operation), operation_tiles)
             for operation in operations
-            if set(operation_tiles := tiles(zone, endpoint, operation)) != {NOT_ASKED}
+            if set(operation_tiles := tiles(zone, endpoint, operation)) != {NOT_PROBED}
         )
-        return Card(endpoint, _worst([entry.verdict for line in lines for entry in line.tiles]), lines)
+        return EndpointCard(endpoint, _worst_verdict([entry.verdict for line in lines for entry in line.tiles]), lines)
 
-    rows = tuple(_row(zone, tuple(card(zone, endpoint) for endpoint in endpoints)) for zone in zones)
+    rows = tuple(_zone_row(zone, tuple(card(zone, endpoint) for endpoint in endpoints)) for zone in zones)
     observed = sum(1 for cell in cells if cell.good + cell.bad)
     return Matrix(connections, rows, observed, len(cells))
 
 
-def _row(zone: str, cards: tuple[Card, ...]) -> Row:
+def _zone_row(zone: str, cards: tuple[EndpointCard, ...]) -> ZoneRow:
     """Build a zone's row, counting its breaching and unobserved tiles."""
     verdicts = [t.verdict for card in cards for line in card.lines for t in line.tiles]
-    return Row(zone, verdicts.count("breach"), verdicts.count("unobserved"), cards)
+    return ZoneRow(zone, verdicts.count("breach"), verdicts.count("unobserved"), cards)
 
 
 def _ordered(present: set[str], order: tuple[str, ...]) -> tuple[str, ...]:
@@ -145,12 +145,12 @@ def _ordered(present: set[str], order: tuple[str, ...]) -> tuple[str, ...]:
     return (*[name for name in order if name in present], *sorted(present - set(order)))
 
 
-def _short(operation: str) -> str:
+def _short_name(operation: str) -> str:
     """Abbreviate an operation for narrow screens."""
     return {"strong_read": "strong", "eventual_read": "eventual", "transaction": "transact."}.get(operation, operation)
 
 
-def _worst(verdicts: Sequence[str]) -> str:
+def _worst_verdict(verdicts: Sequence[str]) -> str:
     """Return the most severe verdict."""
     for verdict in ("breach", "not_enough_evidence", "unobserved"):
         if verdict in verdicts:

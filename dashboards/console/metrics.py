@@ -13,14 +13,14 @@ class ConsoleMetrics:
         )
         self._refused = Counter("console_refused", "Requests refused, by reason.", ["reason"], registry=self._registry)
 
-    def answered(self, status: int) -> None:
+    def count_response(self, status: int) -> None:
         """Count one response by its status."""
         self._requests.labels(str(status)).inc()
 
-    def refused(self, reason: str) -> None:
+    def count_rejection(self, reason: str) -> None:
         """Count one rejected request. ``reason`` must come from a bounded set, since it becomes a label."""
         self._refused.labels(reason).inc()
 
-    def page(self) -> tuple[bytes, str]:
+    def render(self) -> tuple[bytes, str]:
         """Return the metrics page and its content type."""
         return generate_latest(self._registry), CONTENT_TYPE_LATEST

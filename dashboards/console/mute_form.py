@@ -5,7 +5,7 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 import msgspec
 
-from fivenines_core.io.quantities import seconds_of
+from fivenines_core.io.quantities import parse_duration
 
 
 class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
@@ -20,19 +20,23 @@ class MuteForm(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     repeat: str = ""
 
 
-def request_of(form: MuteForm) -> dict[str, object]:
+def to_request_body(form: MuteForm) -> dict[str, object]:
     """Return the request body for the alarm engine. Raise ``ValueError`` with a hint if a field is invalid."""
     name = form.time_zone.strip()
     try:
         zone = ZoneInfo(name or "UTC")
     except (ZoneInfoNotFoundError, ValueError, OSError) as error:
         raise ValueError(f"'{name}' is not a time zone; write it like Europe/Berlin") from error
-    body = {"by": form.by, "scope": form.scope, "for_seconds": seconds_of(form.duration), "comment": form.text}
-    optional = {"starts_at": form.starts and _moment(form.starts, zone), "repeat": form.repeat, "time_zone": name}
+    body = {"by": form.by, "scope": form.scope, "for_seconds": parse_duration(form.duration), "comment": form.text}
+    optional = {
+        "starts_at": form.starts and _parse_local_time(form.starts, zone),
+        "repeat": form.repeat,
+        "time_zone": name,
+    }
     return {**body, **{key: value for key, value in optional.items() if value != ""}}
 
 
-def _moment(text: str, zone: ZoneInfo) -> float:
+def _parse_local_time(text: str, zone: ZoneInfo) -> float:
     """Parse a local time into epoch seconds. If a clock change repeats the time, use its first occurrence."""
     try:
         local = datetime.strptime(text, "%Y-%m-%dT%H:%M").replace(tzinfo=zone)

@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from dashboards.console import incident, wording
 from dashboards.console.payloads import Incident, Monitoring, Service, Services
 
-WELL_ROWS = 4
+HEALTHY_ROWS = 4
 STALE_AFTER_SECONDS = 5.0
 """The age at which data counts as stale. Canaries report every second."""
 
 
 @dataclass(frozen=True, slots=True)
-class State:
+class StateDisplay:
     """A state's colour and symbol (``mood``), and its label for operators (``word``) and customers (``public``)."""
 
     mood: str
@@ -21,11 +21,11 @@ class State:
 
 
 STATES = {
-    "failing": State("hurt", "Failing", "Disrupted"),
-    "degraded": State("warn", "Degraded", "Degraded"),
-    "unknown": State("blind", "No data", "No data"),
-    "maintenance": State("planned", "In maintenance", "Maintenance"),
-    "ok": State("well", "Well", "Operational"),
+    "failing": StateDisplay("hurt", "Failing", "Disrupted"),
+    "degraded": StateDisplay("warn", "Degraded", "Degraded"),
+    "unknown": StateDisplay("blind", "No data", "No data"),
+    "maintenance": StateDisplay("planned", "In maintenance", "Maintenance"),
+    "ok": StateDisplay("well", "Well", "Operational"),
 }
 """The display of each service state, worst first."""
 
@@ -40,16 +40,18 @@ class Headline:
     incident: Incident | None = None
 
 
-def state(service: Service) -> State:
+def state(service: Service) -> StateDisplay:
     """Return the display of a service's state. An unrecognised state shows as unknown, never as healthy."""
     return STATES.get(service.state, STATES["unknown"])
 
 
-def public_state(service: Service, found: Services) -> str:
+def public_state(service: Service, response: Services) -> str:
     """Return the state for customers, ignoring tickets without failed requests, such as an expiring certificate."""
-    if service.source != "counters" and is_stale(found.monitoring):
+    if service.source != "counters" and is_stale(response.monitoring):
         return "unknown"
-    harmless_ids = {ticket.id for ticket in found.incidents if not ticket.operations and not ticket.evidence.failures}
+    harmless_ids = {
+        ticket.id for ticket in response.incidents if not ticket.operations and not ticket.evidence.failures
+    }
     is_harmless = bool(service.incidents) and all(ticket.id in harmless_ids for ticket in service.incidents)
     return "ok" if is_harmless and service.state == "degraded" else service.state
 
@@ -59,50 +61,55 @@ def is_stale(monitoring: Monitoring) -> bool:
     return (monitoring.data_age_seconds or 0.0) > STALE_AFTER_SECONDS and monitoring.canaries.known > 0
 
 
-def headline(found: Services, problem: str | None) -> Headline:
+def headline(response: Services, problem: str | None) -> Headline:
     """Return the headline for the worst known problem. ``problem`` explains why the engine's response is missing."""
     if problem:
-        age_note = f" The figures below are from {wording.stamp(found.at)}." if found.services else ""
+        age_note = f" The figures below are from {wording.stamp(response.at)}." if response.services else ""
         return Headline("blind", "No alarm engine", f"{problem}.{age_note}")
-    if is_stale(found.monitoring):
-        title = f"No data for {wording.roughly(found.monitoring.data_age_seconds or 0.0)}"
-        reason = found.monitoring.feed_error or "check the canaries and the collector"
+    if is_stale(response.monitoring):
+        title = f"No data for {wording.roughly(response.monitoring.data_age_seconds or 0.0)}"
+        reason = response.monitoring.feed_error or "check the canaries and the collector"
         return Headline("blind", title, f"The figures below are old: {reason}.")
-    if found.incidents:
-        worst = min(found.incidents, key=_urgency)
-        card = incident.card(worst, found.at)
+    if response.incidents:
+        worst = min(response.incidents, key=_urgency)
+        card = incident.card(worst, response.at)
         return Headline(card.mood, card.title, card.brief, worst)
-    total = wording.plural(sum(found.counts.values()), "service")
+    total = wording.plural(sum(response.counts.values()), "service")
     for name, shown in STATES.items():
-        if name != "ok" and found.counts.get(name):
-            if found.counts[name] == 1 and (
-                service := next((row for row in found.services if row.state == name), None)
+        if name != "ok" and response.counts.get(name):
+            if response.counts[name] == 1 and (
+                service := next((row for row in response.services if row.state == name), None)
             ):
-                state_text = condition(service, found.at)
+                state_text = condition(service, response.at)
                 return Headline(
                     shown.mood, f"{service.name}: {shown.word.lower()}", f"{state_text}. No incident is open."
                 )
-            title = f"{shown.word}: {wording.whole(found.counts[name])} of {total}"
+            title = f"{shown.word}: {wording.whole(response.counts[name])} of {total}"
             return Headline(shown.mood, title, "No incident is open.")
-    if not found.counts.get("ok"):
+    if not response.counts.get("ok"):
         return Headline("blind", "Nothing is measured yet", "Add a service with: fivenines watch URL")
-    if monitoring_problems := problems(found.monitoring):
+    if monitoring_problems := problems(response.monitoring):
         return Headline("warn", "No incident, but the monitoring is incomplete", monitoring_problems[0])
     return Headline("well", "All well", f"{total}, no open incident.")
 
 
-def _urgency(one: Incident) -> tuple[bool, ...]:
+def _urgency(candidate: Incident) -> tuple[bool, ...]:
     """Return a sort key that puts pages first, and among those the ones that are neither muted nor acknowledged."""
-    return one.severity != "page", one.severity != "ticket", bool(one.muted_by), bool(one.acknowledged_by)
+    return (
+        candidate.severity != "page",
+        candidate.severity != "ticket",
+        bool(candidate.muted_by),
+        bool(candidate.acknowledged_by),
+    )
 
 
-def fold(services: Sequence[Service]) -> tuple[Sequence[Service], Sequence[Service]]:
+def split_rows(services: Sequence[Service]) -> tuple[Sequence[Service], Sequence[Service]]:
     """Split services into those that get a row and the healthy rest, which share a line.
 
     If all are healthy, the first few keep their rows.
     """
     troubled = sum(service.state != "ok" for service in services)
-    rows = troubled if troubled and len(services) > WELL_ROWS else WELL_ROWS
+    rows = troubled if troubled and len(services) > HEALTHY_ROWS else HEALTHY_ROWS
     return services[:rows], services[rows:]
 
 
@@ -115,10 +122,10 @@ def condition(service: Service, now: float) -> str:
     return f"{state(service).word} {wording.since(service.since, now)}"
 
 
-def cause(service: Service, known: Sequence[Incident]) -> str:
+def cause(service: Service, incidents: Sequence[Incident]) -> str:
     """Return the headline of the service's worst incident, without the service name that its row already shows."""
     worst = service.incidents[0]
-    full_incident = next((candidate for candidate in known if candidate.id == worst.id), None)
+    full_incident = next((candidate for candidate in incidents if candidate.id == worst.id), None)
     text = incident.headline(full_incident) if full_incident else worst.summary.partition(";")[0]
     return text.removeprefix(f"{service.name}, ").removeprefix(f"{service.name}: ")
 
@@ -158,7 +165,9 @@ def problems(monitoring: Monitoring) -> list[str]:
         for host in monitoring.recused
     ]
     if monitoring.targets_down:
-        messages.append(f"No metrics from {wording.listing(sorted(target.why for target in monitoring.targets_down))}")
+        messages.append(
+            f"No metrics from {wording.listing(sorted(target.description for target in monitoring.targets_down))}"
+        )
     if monitoring.feed_error and all(feed.ok for feed in monitoring.feeds):
         messages.insert(0, monitoring.feed_error)
     if monitoring.services_not_followed:

@@ -10,20 +10,20 @@ from urllib.parse import urlencode
 from aiohttp import web
 
 from dashboards.console import budget, incident, matrix, overview, payloads
-from dashboards.console.histories import Histories
+from dashboards.console.engine_client import LONG_TIMEOUT_SECONDS, AlarmEngineClient, Standby, Unavailable
+from dashboards.console.histories import HistoryCache
 from dashboards.console.rendering import Renderer, View, segment
-from dashboards.console.upstream import LONG_PATIENCE_SECONDS, Judgement, Standby, Unavailable
 
 PAGE_SIZE = 20
 SEARCH_LENGTH_MAX = 200
 RANGES = {"1h": "1 hour", "1d": "24 hours", "30d": "30 days"}
 
 
-class Pages:
+class OperatorPages:
     """The page handlers. The last home page data is kept, to show as outdated if the alarm engine is unreachable."""
 
-    def __init__(self, judgement: Judgement, histories: Histories, renderer: Renderer) -> None:
-        self._read = judgement.read
+    def __init__(self, engine: AlarmEngineClient, histories: HistoryCache, renderer: Renderer) -> None:
+        self._read = engine.read
         self._histories = histories
         self._renderer = renderer
         self._last: payloads.Services | None = None
@@ -45,9 +45,13 @@ class Pages:
             router.add_get(path, self._renderer.handler(viewer))
 
     async def _services(self, request: web.Request) -> View:
-        search, state, offset = _text(request, "q"), _choice(request, "state", overview.STATES), _offset(request)
+        search, state, offset = (
+            _text_param(request, "q"),
+            _choice_param(request, "state", overview.STATES),
+            _offset_param(request),
+        )
         is_first_screen = not (search or state or "offset" in request.query)
-        query, problem = _query(q=search, state=state, offset=offset), None
+        query, problem = _encode_query(q=search, state=state, offset=offset), None
         try:
             response = await self._read(f"/v1/services?{query}", payloads.Services)
             self._last = response if is_first_screen else self._last
@@ -55,46 +59,46 @@ class Pages:
             if isinstance(error, Standby) or not is_first_screen:
                 raise
             response, problem = self._last or payloads.Services(at=time.time()), str(error)
-        rows, folded = overview.fold(response.services) if is_first_screen else (response.services, [])
+        rows, folded = overview.split_rows(response.services) if is_first_screen else (response.services, [])
         names = [row.name for row in rows]
-        hours, days = await asyncio.gather(self._histories.of(names, "1d"), self._histories.of(names, "90d"))
+        hours, days = await asyncio.gather(self._histories.get(names, "1d"), self._histories.get(names, "90d"))
         values = {"found": response, "now": response.at, "problem": problem, "rows": rows, "folded": folded}
         paging = {"offset": offset, "size": PAGE_SIZE, "is_first_screen": is_first_screen}
         return View("services.html", {**values, **paging, "hours": hours, "days": days})
 
     async def _service(self, request: web.Request) -> View:
-        name, span = request.match_info["name"], _choice(request, "range", RANGES) or "1d"
+        name, span = request.match_info["name"], _choice_param(request, "range", RANGES) or "1d"
         service = await self._read(f"/v1/services/{segment(name)}", payloads.Service)
         past, series, days = await asyncio.gather(
-            self._read(f"/v1/incidents?{_query(state='all', service=name, limit=5)}", payloads.Incidents),
-            self._histories.of([name], span),
-            self._histories.of([name], "90d"),
+            self._read(f"/v1/incidents?{_encode_query(state='all', service=name, limit=5)}", payloads.Incidents),
+            self._histories.get([name], span),
+            self._histories.get([name], "90d"),
         )
         graphs = {"ranges": RANGES, "span": span, "series": series.get(name), "days": days.get(name)}
-        values = {"service": service, "now": service.at, "past": past, "matrix": matrix.build(service.matrix)}
+        values = {"service": service, "now": service.at, "past": past, "matrix": matrix.build_matrix(service.matrix)}
         return View("service.html", {**values, **graphs})
 
     async def _incidents(self, request: web.Request) -> View:
-        days = _choice(request, "days", ("1", "7", "30", "90"))
-        query = _query(
-            state=_choice(request, "state", ("open", "closed")) or "all",
-            severity=_choice(request, "severity", ("page", "ticket", "watch")),
+        days = _choice_param(request, "days", ("1", "7", "30", "90"))
+        query = _encode_query(
+            state=_choice_param(request, "state", ("open", "closed")) or "all",
+            severity=_choice_param(request, "severity", ("page", "ticket", "watch")),
             since=_days_ago(int(days)) if days else 0,
-            q=_text(request, "q"),
-            service=_text(request, "service"),
-            offset=_offset(request),
+            q=_text_param(request, "q"),
+            service=_text_param(request, "service"),
+            offset=_offset_param(request),
         )
         response = await self._read(f"/v1/incidents?{query}", payloads.Incidents)
-        return View("incidents.html", {"found": response, "offset": _offset(request), "size": PAGE_SIZE})
+        return View("incidents.html", {"found": response, "offset": _offset_param(request), "size": PAGE_SIZE})
 
     async def _incident(self, request: web.Request) -> View:
         fetched = await self._read(f"/v1/incidents/{segment(request.match_info['id'])}", payloads.Incident)
-        return View("incident.html", {"incident": fetched, "page": incident.detail(fetched, time.time())})
+        return View("incident.html", {"incident": fetched, "page": incident.build_detail(fetched, time.time())})
 
     async def _maintenance(self, _request: web.Request) -> View:
         windows = await self._read("/v1/maintenance", payloads.Mutes)
         silences = await self._read("/v1/silences", payloads.Mutes)
-        response = await self._read(f"/v1/services?{_query(limit=200)}", payloads.Services)
+        response = await self._read(f"/v1/services?{_encode_query(limit=200)}", payloads.Services)
         choices = {
             "names": sorted(row.name for row in response.services if row.kind == "service"),
             "zones": await asyncio.to_thread(_time_zones),
@@ -102,32 +106,32 @@ class Pages:
         return View("maintenance.html", {"windows": windows.maintenance, "silences": silences.silences, **choices})
 
     async def _monitoring(self, _request: web.Request) -> View:
-        response = await self._read(f"/v1/services?{_query()}", payloads.Services)
-        notices = await self._read(f"/v1/pages?since={_days_ago(7)}", payloads.Pages)
+        response = await self._read(f"/v1/services?{_encode_query()}", payloads.Services)
+        notices = await self._read(f"/v1/pages?since={_days_ago(7)}", payloads.Notifications)
         values = {"monitoring": response.monitoring, "now": response.at, "notices": notices.pages[:PAGE_SIZE]}
         return View("monitoring.html", values)
 
     async def _scopes(self, _request: web.Request) -> View:
-        status = await self._read("/v1/status", payloads.Status, LONG_PATIENCE_SECONDS)
-        groups = budget.build([*status.availability, *status.seen_late])
+        status = await self._read("/v1/status", payloads.Status, LONG_TIMEOUT_SECONDS)
+        groups = budget.build_groups([*status.availability, *status.seen_late])
         return View("scopes.html", {"groups": groups, "windows": budget.WINDOWS, "now": status.at})
 
 
-def _query(**values: str | int) -> str:
+def _encode_query(**values: str | int) -> str:
     return urlencode({"limit": PAGE_SIZE, **{name: value for name, value in values.items() if value}})
 
 
-def _text(request: web.Request, name: str) -> str:
+def _text_param(request: web.Request, name: str) -> str:
     return request.query.get(name, "").strip()[:SEARCH_LENGTH_MAX]
 
 
-def _choice(request: web.Request, name: str, choices: Collection[str]) -> str:
+def _choice_param(request: web.Request, name: str, choices: Collection[str]) -> str:
     """Return a query parameter if it is one of ``choices``. Otherwise return "", which the form shows as no filter."""
     return request.query[name] if request.query.get(name) in choices else ""
 
 
-def _offset(request: web.Request) -> int:
-    text = _text(request, "offset")
+def _offset_param(request: web.Request) -> int:
+    text = _text_param(request, "offset")
     return int(text) if text.isdecimal() and len(text) < 8 else 0
 
 

@@ -49,7 +49,7 @@ class Availability(msgspec.Struct, frozen=True, kw_only=True):
     outage_seen_after_seconds: float | None = None
 
 
-class Recused(msgspec.Struct, frozen=True, kw_only=True):
+class UntrustedHost(msgspec.Struct, frozen=True, kw_only=True):
     """A canary host that is unfit to measure. Its results are stored but not used."""
 
     host: str
@@ -70,7 +70,7 @@ class Target(msgspec.Struct, frozen=True, kw_only=True):
     """The reason that it is down, as a code such as ``connect_refused``."""
 
     @property
-    def why(self) -> str:
+    def description(self) -> str:
         """The target's name, with the reason if it is down."""
         return f"{self.target} ({self.detail.replace('_', ' ')})" if self.detail else self.target
 
@@ -136,7 +136,7 @@ class Status(msgspec.Struct, frozen=True, kw_only=True):
     availability: list[Availability] = []
     seen_late: list[Availability] = []
     """Tables that no canary probes, where an outage would be detected late."""
-    recused: list[Recused] = []
+    recused: list[UntrustedHost] = []
     targets: list[Target] = []
     feeds: list[Feed] = []
     incidents_open: int = 0
@@ -160,7 +160,7 @@ class Evidence(msgspec.Struct, frozen=True, kw_only=True):
     would_happen_once_in_years: float | None = None
 
 
-class Witnesses(msgspec.Struct, frozen=True, kw_only=True):
+class Observers(msgspec.Struct, frozen=True, kw_only=True):
     """The observers that saw failures (``bad``), sent the same requests and saw none (``good``), or are untrusted."""
 
     bad: list[str] = []
@@ -168,14 +168,14 @@ class Witnesses(msgspec.Struct, frozen=True, kw_only=True):
     recused: list[str] = []
 
 
-class Servers(msgspec.Struct, frozen=True, kw_only=True):
+class ServerVerdict(msgspec.Struct, frozen=True, kw_only=True):
     """The servers' own view of an incident."""
 
     verdict: str = ""
     detail: str = ""
 
 
-class Example(msgspec.Struct, frozen=True, kw_only=True):
+class ExampleAttempt(msgspec.Struct, frozen=True, kw_only=True):
     """One failed attempt. ``asked`` describes the request."""
 
     at: float
@@ -200,7 +200,7 @@ class BlastRadius(msgspec.Struct, frozen=True, kw_only=True):
     share_of_region: float | None = None
 
 
-class Event(msgspec.Struct, frozen=True, kw_only=True):
+class TimelineEvent(msgspec.Struct, frozen=True, kw_only=True):
     """One event in an incident's timeline."""
 
     at: float
@@ -245,10 +245,10 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     reason: str = ""
     summary: str = ""
     evidence: Evidence = Evidence()
-    witnesses: Witnesses = Witnesses()
-    servers: Servers = Servers()
+    witnesses: Observers = Observers()
+    servers: ServerVerdict = ServerVerdict()
     reasons: dict[str, int] = {}
-    examples: list[Example] = []
+    examples: list[ExampleAttempt] = []
     blast_radius: BlastRadius = BlastRadius()
     acknowledged_at: float | None = None
     acknowledged_by: str | None = None
@@ -258,10 +258,10 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
     folded_into: str | None = None
     recovery: Recovery | None = None
     earlier: list[dict[str, float | str | None]] = []
-    timeline: list[Event] = []
+    timeline: list[TimelineEvent] = []
 
     @property
-    def may_go_on(self) -> bool:
+    def may_still_fail(self) -> bool:
         """True if the incident was closed without evidence that the failures have ended."""
         return bool(self.folded_into) or (self.recovery is not None and not self.recovery.successes)
 
@@ -271,12 +271,12 @@ class Incident(msgspec.Struct, frozen=True, kw_only=True):
         return max(self.reasons, key=lambda reason: (self.reasons[reason], reason), default="")
 
     @property
-    def main_example(self) -> Example | None:
+    def main_example(self) -> ExampleAttempt | None:
         """A failed attempt, preferably one with the most frequent reason."""
         return min(self.examples, key=lambda example: example.reason != self.main_reason, default=None)
 
 
-def title_of(incident: Incident) -> str | None:
+def service_title(incident: Incident) -> str | None:
     """Return the first clause of the summary for an incident of a user's own service, and None for any other."""
     is_of_services = "service" in incident.scope or incident.blast_radius.operations == ["check"]
     return incident.summary.partition(";")[0] if is_of_services and incident.summary else None
@@ -289,7 +289,7 @@ class Incidents(msgspec.Struct, frozen=True, kw_only=True):
     total: int = 0
 
 
-class Page(msgspec.Struct, frozen=True, kw_only=True):
+class Notification(msgspec.Struct, frozen=True, kw_only=True):
     """One notification to a destination, with its delivery status."""
 
     incident: str
@@ -302,13 +302,13 @@ class Page(msgspec.Struct, frozen=True, kw_only=True):
     last_error: str | None = None
 
 
-class Pages(msgspec.Struct, frozen=True, kw_only=True):
+class Notifications(msgspec.Struct, frozen=True, kw_only=True):
     """The response of ``GET /v1/pages``."""
 
-    pages: list[Page] = []
+    pages: list[Notification] = []
 
 
-class Part(msgspec.Struct, frozen=True, kw_only=True):
+class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
     """A check, zone, address or route of a service."""
 
     vantage: str = "canary"
@@ -336,7 +336,7 @@ class Service(msgspec.Struct, frozen=True, kw_only=True):
     at: float = 0.0
     windows: dict[str, Window] = {}
     matrix: list[Cell] = []
-    parts: list[Part] = []
+    parts: list[ServiceComponent] = []
 
 
 class Canaries(msgspec.Struct, frozen=True, kw_only=True):
@@ -354,7 +354,7 @@ class Destination(msgspec.Struct, frozen=True, kw_only=True):
     last_error: str | None = None
 
 
-class Pair(msgspec.Struct, frozen=True, kw_only=True):
+class EnginePair(msgspec.Struct, frozen=True, kw_only=True):
     """An active/standby pair of alarm engines: ``name`` is this engine and ``holder`` the active one."""
 
     name: str
@@ -366,7 +366,7 @@ class Delivery(msgspec.Struct, frozen=True, kw_only=True):
     """The state of the destinations."""
 
     destinations: list[Destination] = []
-    pair: Pair | None = None
+    pair: EnginePair | None = None
 
 
 class Monitoring(msgspec.Struct, frozen=True, kw_only=True):
@@ -379,7 +379,7 @@ class Monitoring(msgspec.Struct, frozen=True, kw_only=True):
     feed_error: str | None = None
     services_not_followed: int = 0
     targets_down: list[Target] = []
-    recused: list[Recused] = []
+    recused: list[UntrustedHost] = []
     mutes: list[Mute] = []
     feeds: list[Feed] = []
     delivery: Delivery = Delivery()
@@ -398,7 +398,7 @@ class Services(msgspec.Struct, frozen=True, kw_only=True):
     monitoring: Monitoring = Monitoring()
 
 
-class Spell(msgspec.Struct, frozen=True, kw_only=True):
+class IncidentSpan(msgspec.Struct, frozen=True, kw_only=True):
     """The time span of an incident. ``end`` is None while it is open."""
 
     severity: str = "page"
@@ -416,7 +416,7 @@ class Series(msgspec.Struct, frozen=True, kw_only=True):
     bad: list[int | None] = []
     p50_ms: list[float | None] = []
     p99_ms: list[float | None] = []
-    incidents: list[Spell] = []
+    incidents: list[IncidentSpan] = []
 
 
 class History(msgspec.Struct, frozen=True, kw_only=True):

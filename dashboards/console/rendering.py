@@ -16,10 +16,10 @@ from aiohttp.typedefs import Handler
 
 from dashboards.config import ConsoleConfig
 from dashboards.console import graphs, incident, overview, wording
-from dashboards.console.upstream import NotFound, Standby, Unavailable
+from dashboards.console.engine_client import NotFound, Standby, Unavailable
 
-SHARED_SECONDS = 0.25
-TAKES_GZIP = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
+CACHE_SECONDS = 0.25
+ACCEPTS_GZIP = re.compile(r"\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))", re.IGNORECASE)
 """Matches an ``Accept-Encoding`` that allows gzip. ``gzip;q=0`` forbids it (RFC 9110 §12.5.3)."""
 
 segment = partial(quote, safe="")
@@ -66,7 +66,7 @@ class Renderer:
         self._templates.globals |= {"consoles": config.regions, "own_region": config.region}
         self._templates.filters["segment"] = segment
 
-    def text(self, view: View) -> str:
+    def render_text(self, view: View) -> str:
         """Render a view to text."""
         return self._templates.get_template(view.template).render(view.values)
 
@@ -79,14 +79,14 @@ class Renderer:
                 self._recent[request.raw_path] = asyncio.create_task(self._render(viewer, request))
             page = await asyncio.shield(self._recent[request.raw_path])
             headers = {"Content-Type": "text/html; charset=utf-8", "Vary": "Accept-Encoding"}
-            if TAKES_GZIP.search(request.headers.get("Accept-Encoding", "")):
+            if ACCEPTS_GZIP.search(request.headers.get("Accept-Encoding", "")):
                 headers["Content-Encoding"] = "gzip"
                 return web.Response(body=page.compressed, status=page.status, headers=headers)
             return web.Response(body=page.body, status=page.status, headers=headers)
 
         return handle
 
-    def forget(self) -> None:
+    def clear_cache(self) -> None:
         """Drop all cached pages, so that an operator's change shows at once."""
         self._recent.clear()
 
@@ -94,12 +94,12 @@ class Renderer:
         try:
             view = await viewer(request)
         except Unavailable as error:
-            view = problem(error, request)
+            view = error_view(error, request)
         values = {"url": request.rel_url, "now": time.time(), **view.values}
-        return _Rendered(view.status, self.text(View(view.template, values)).encode())
+        return _Rendered(view.status, self.render_text(View(view.template, values)).encode())
 
 
-def problem(error: Unavailable, request: web.Request) -> View:
+def error_view(error: Unavailable, request: web.Request) -> View:
     """Return the error page for a failed request to the alarm engine."""
     title, status = ("Not found", 404) if isinstance(error, NotFound) else ("No alarm engine", 503)
     link = None
@@ -112,4 +112,4 @@ def problem(error: Unavailable, request: web.Request) -> View:
 def _is_fresh(task: asyncio.Task[_Rendered]) -> bool:
     if not task.done():
         return True
-    return not task.cancelled() and not task.exception() and time.monotonic() - task.result().at < SHARED_SECONDS
+    return not task.cancelled() and not task.exception() and time.monotonic() - task.result().at < CACHE_SECONDS

@@ -2,9 +2,9 @@
 
 from aiohttp import web
 
+from dashboards.console.engine_client import AlarmEngineClient, NotFound, Unavailable
 from dashboards.console.payloads import Reports
-from dashboards.console.rendering import Renderer, View, problem, segment
-from dashboards.console.upstream import Judgement, NotFound, Unavailable
+from dashboards.console.rendering import Renderer, View, error_view, segment
 
 DOWNLOAD_SECONDS = 300.0
 POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
@@ -14,8 +14,8 @@ POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri
 class ReportPages:
     """The handlers for ``/reports`` and the paths below it."""
 
-    def __init__(self, judgement: Judgement, renderer: Renderer) -> None:
-        self._judgement = judgement
+    def __init__(self, engine: AlarmEngineClient, renderer: Renderer) -> None:
+        self._engine = engine
         self._renderer = renderer
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
@@ -25,15 +25,15 @@ class ReportPages:
         router.add_get("/reports/{period}/{name}", self._file, allow_head=False)
 
     async def _list(self, _request: web.Request) -> View:
-        return View("reports.html", {"found": await self._judgement.read("/v1/reports", Reports)})
+        return View("reports.html", {"found": await self._engine.read("/v1/reports", Reports)})
 
     async def _file(self, request: web.Request) -> web.StreamResponse:
         response = web.StreamResponse(headers={"Content-Security-Policy": POLICY})
         try:
-            path = await self._path(request.match_info["period"], request.match_info.get("name"))
+            path = await self._resolve_path(request.match_info["period"], request.match_info.get("name"))
             if "name" not in request.match_info:
                 return web.Response(status=302, headers={"Location": path})
-            async with self._judgement.stream(f"/v1{path}", DOWNLOAD_SECONDS) as source:
+            async with self._engine.stream(f"/v1{path}", DOWNLOAD_SECONDS) as source:
                 response.set_status(source.status)
                 for header in ("Content-Type", "Content-Disposition"):
                     if header in source.headers:
@@ -43,15 +43,15 @@ class ReportPages:
                     await response.write(chunk)
         except Unavailable as error:
             if not response.prepared:
-                view = problem(error, request)
-                return web.Response(text=self._renderer.text(view), status=view.status, content_type="text/html")
+                view = error_view(error, request)
+                return web.Response(text=self._renderer.render_text(view), status=view.status, content_type="text/html")
             if request.transport:
                 request.transport.abort()  # so that a truncated file does not look complete
         return response
 
-    async def _path(self, period: str, name: str | None) -> str:
+    async def _resolve_path(self, period: str, name: str | None) -> str:
         """Return the path of a listed report file, by default the report's HTML page. Raises :class:`NotFound`."""
-        listed = await self._judgement.read("/v1/reports", Reports)
+        listed = await self._engine.read("/v1/reports", Reports)
         files = [file for report in listed.reports if report.period == period for file in report.files]
         name = name or min(files, key=lambda file: (not file.endswith(".html"), len(file)), default="")
         if name not in files:

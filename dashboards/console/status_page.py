@@ -12,10 +12,10 @@ from msgspec.structs import replace
 
 from dashboards.config import ConsoleConfig
 from dashboards.console import overview, wording
-from dashboards.console.histories import Histories
+from dashboards.console.engine_client import TIMEOUT_SECONDS, AlarmEngineClient, Unavailable
+from dashboards.console.histories import HistoryCache
 from dashboards.console.payloads import Service, Services
 from dashboards.console.rendering import Renderer, View
-from dashboards.console.upstream import PATIENCE_SECONDS, Judgement, Unavailable
 
 SERVICES_MAX = 100
 DISRUPTIONS_MAX = 10
@@ -25,9 +25,11 @@ BADGE_HEADERS = {"Cross-Origin-Resource-Policy": "cross-origin", "Cache-Control"
 class StatusPage:
     """The status page's handlers. They show ``console.public_services``, or all services if that is empty."""
 
-    def __init__(self, config: ConsoleConfig, judgement: Judgement, histories: Histories, renderer: Renderer) -> None:
+    def __init__(
+        self, config: ConsoleConfig, engine: AlarmEngineClient, histories: HistoryCache, renderer: Renderer
+    ) -> None:
         self._config = config
-        self._judgement = judgement
+        self._engine = engine
         self._histories = histories
         self._renderer = renderer
 
@@ -38,8 +40,8 @@ class StatusPage:
         router.add_get("/status/badges/{name:[^/]+}/{kind:state|availability}.svg", self._badge)
 
     async def _page(self, _request: web.Request) -> View:
-        services, total = await self._services(self._config.public_services)
-        days = await self._histories.of([service.name for service in services], "90d", PATIENCE_SECONDS)
+        services, total = await self._fetch_services(self._config.public_services)
+        days = await self._histories.get([service.name for service in services], "90d", TIMEOUT_SECONDS)
         states = {overview.state(service) for service in services}
         paged = [(name, span) for name, series in days.items() for span in series.incidents if span.severity == "page"]
         values = {
@@ -56,7 +58,7 @@ class StatusPage:
         name = request.match_info["name"]
         if self._config.public_services and name not in self._config.public_services:
             raise web.HTTPNotFound
-        (service,), _ = await self._services([name])
+        (service,), _ = await self._fetch_services([name])
         state = overview.state(service)
         if request.match_info["kind"] == "state":
             mood, value = state.mood, state.public.lower()
@@ -65,17 +67,17 @@ class StatusPage:
         else:
             mood = "well" if service.availability >= (service.objective or 0.0) else "hurt"
             value = wording.percent(service.availability)
-        text = self._renderer.text(View("badge.svg", {"name": name, "mood": mood, "value": value}))
+        text = self._renderer.render_text(View("badge.svg", {"name": name, "mood": mood, "value": value}))
         return web.Response(text=text, content_type="image/svg+xml", headers=BADGE_HEADERS)
 
-    async def _services(self, names: Sequence[str]) -> tuple[list[Service], int]:
+    async def _fetch_services(self, names: Sequence[str]) -> tuple[list[Service], int]:
         """Return the named services, or the worst if none are named, and their total number.
 
         If the alarm engine is unavailable, customers see "no data" instead of an error message.
         """
         query = urlencode({"service": names, "limit": SERVICES_MAX}, doseq=True)
         try:
-            response = await self._judgement.read(f"/v1/services?{query}", Services)
+            response = await self._engine.read(f"/v1/services?{query}", Services)
         except Unavailable:
             response = Services(at=0.0)
         by_name = {

@@ -28,7 +28,7 @@ FAILURES = {
     "dns_empty": "the name has no address",
     "dns_nxdomain": "the name does not exist",
 }
-SCOPE_WORDS = {
+SCOPE_LABELS = {
     "region": "region",
     "service": "service",
     "zone": "zone",
@@ -67,7 +67,7 @@ def percent_short(ratio: float | None) -> str:
     return f"{text}{THIN}%"
 
 
-def share(ratio: float | None) -> str:
+def small_percent(ratio: float | None) -> str:
     """Format a failed or spent fraction briefly, never rounding it to 0 % or to 100 %."""
     return f"<0.01{THIN}%" if ratio is not None and 0 < ratio < 0.0001 else percent_short(ratio)
 
@@ -186,9 +186,9 @@ def scope(parts: Mapping[str, str]) -> str:
     """Format a scope, widest element first: ``{"zone": "az1"}`` → zone az1."""
     if not parts:
         return "somewhere"
-    known = [key for key in SCOPE_WORDS if key in parts]
-    unknown = sorted(set(parts) - set(SCOPE_WORDS))
-    return " × ".join(f"{SCOPE_WORDS.get(key, key)} {parts[key]}" for key in [*known, *unknown])
+    known = [key for key in SCOPE_LABELS if key in parts]
+    unknown = sorted(set(parts) - set(SCOPE_LABELS))
+    return " × ".join(f"{SCOPE_LABELS.get(key, key)} {parts[key]}" for key in [*known, *unknown])
 
 
 def capital(text: str) -> str:
@@ -201,9 +201,9 @@ def operation(name: str) -> str:
     return OPERATIONS.get(name, name.replace("_", " "))
 
 
-def plural(count: int, one: str, plural_form: str | None = None) -> str:
+def plural(count: int, singular: str, plural_form: str | None = None) -> str:
     """Format a count with its noun: ``1 incident``, ``2 incidents``."""
-    return f"{whole(count)} {one if count == 1 else plural_form or one + 's'}"
+    return f"{whole(count)} {singular if count == 1 else plural_form or singular + 's'}"
 
 
 def listing(names: list[str]) -> str:

@@ -3,14 +3,22 @@
 from decimal import Decimal
 from typing import Any
 
-from dashboards.rules.policy import ALERT_LEVELS, BURNS, CAUSE_FACTOR, EVALUATION_INTERVAL, FAILURES_MIN, LEVELS, Burn
+from dashboards.rules.policy import (
+    ALERT_LEVELS,
+    BURNS,
+    CAUSE_FACTOR,
+    EVALUATION_INTERVAL,
+    FAILURES_MIN,
+    LEVELS,
+    BurnRateAlert,
+)
 from dashboards.rules.recording import Rule, bad, valid
 
 
 def groups(objective: str) -> list[dict[str, Any]]:
     """Return the alert rule group for one objective, given as a percentage in text form."""
-    burns = [_burn(objective, level, burn) for level in ALERT_LEVELS for burn in BURNS]
-    rules = [*burns, _unobserved(objective)]
+    burns = [_burn_rule(objective, level, burn) for level in ALERT_LEVELS for burn in BURNS]
+    rules = [*burns, _unobserved_rule(objective)]
     return [{"name": f"fivenines_alerts_{objective}", "interval": EVALUATION_INTERVAL, "rules": rules}]
 
 
@@ -20,14 +28,14 @@ def threshold(objective: str, factor: float) -> str:
     return format((Decimal(str(factor)) * budget).normalize(), "f")
 
 
-def _burn(objective: str, level: str, burn: Burn) -> Rule:
+def _burn_rule(objective: str, level: str, burn: BurnRateAlert) -> Rule:
     limit = threshold(objective, burn.factor)
     conditions = [f"({bad(level, window)} / {valid(level, window)}) > {limit}" for window in (burn.long, burn.short)]
     subject = {"region": "region {{ $labels.region }}"}.get(level, f"{level} {{{{ $labels.{level} }}}}")
     expression = f"{conditions[0]} and {conditions[1]} and {bad(level, burn.long)} >= {FAILURES_MIN}"
     if level != "region":
         matching = f"on (region, {level})"
-        cause = f"{expression} and {matching} ({_stands_out(level, burn.short, limit)})"
+        cause = f"{expression} and {matching} ({_is_cause_expression(level, burn.short, limit)})"
         expression = f'label_replace({cause}, "cause", "true", "", "") or {matching} ({expression})'
     return {
         "alert": f"Fivenines{level.capitalize()}BudgetBurn",
@@ -43,7 +51,7 @@ def _burn(objective: str, level: str, burn: Burn) -> Rule:
     }
 
 
-def _stands_out(level: str, window: str, limit: str) -> str:
+def _is_cause_expression(level: str, window: str, limit: str) -> str:
     """Return PromQL for zones or endpoints that fail while a peer is healthy.
 
     Their alerts inhibit the others (``provisioning/alertmanager.yml``). A dead zone burns the budget of every endpoint,
@@ -57,7 +65,7 @@ def _stands_out(level: str, window: str, limit: str) -> str:
     return f"({ratio} > {limit}) > on ({peers}) group_left () {CAUSE_FACTOR} * (min by ({peers}) ({ratio}) <= {limit})"
 
 
-def _unobserved(objective: str) -> Rule:
+def _unobserved_rule(objective: str) -> Rule:
     """Return the alert for a zone whose canaries have stopped probing. It ends when they resume, or after 30 days."""
     by = ", ".join(LEVELS["zone"])
     had_probes = " or ".join(

@@ -33,7 +33,7 @@ LEVELS: dict[str, tuple[str, ...]] = {
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Burn:
+class BurnRateAlert:
     """One burn-rate alert: at ``factor`` times the allowed rate, ``share`` of a 30-day budget is spent in ``long``.
 
     The ``short`` window, a twelfth as long, confirms that the burn is still going on.
@@ -47,9 +47,9 @@ class Burn:
 
 
 BURNS = (
-    Burn(severity="page", long="1h", short="5m", factor=14.4, share="2 %"),
-    Burn(severity="page", long="6h", short="30m", factor=6.0, share="5 %"),
-    Burn(severity="ticket", long="3d", short="6h", factor=1.0, share="10 %"),
+    BurnRateAlert(severity="page", long="1h", short="5m", factor=14.4, share="2 %"),
+    BurnRateAlert(severity="page", long="6h", short="30m", factor=6.0, share="5 %"),
+    BurnRateAlert(severity="ticket", long="3d", short="6h", factor=1.0, share="10 %"),
 )
 
 FAILURES_MIN = 3

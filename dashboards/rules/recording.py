@@ -32,13 +32,13 @@ def availability(level: str, window: str) -> str:
 def groups() -> list[dict[str, Any]]:
     """Return one rule group per window, so that its rules run in order: counts by cell, then by level, then ratios."""
     return [
-        {"name": f"fivenines_availability_{window}", "interval": interval_of(window), "rules": _rules(window)}
+        {"name": f"fivenines_availability_{window}", "interval": interval_of(window), "rules": _window_rules(window)}
         for window in WINDOWS
     ]
 
 
-def _rules(window: str) -> list[Rule]:
-    rules = _cells(window)
+def _window_rules(window: str) -> list[Rule]:
+    rules = _cell_rules(window)
     for level, labels in LEVELS.items():
         if level != "cell":
             by = ", ".join(labels)
@@ -52,7 +52,7 @@ def _rules(window: str) -> list[Rule]:
     return rules
 
 
-def _cells(window: str) -> list[Rule]:
+def _cell_rules(window: str) -> list[Rule]:
     """Return the per-cell count rules. A probed cell without failures records zero; an unprobed one nothing."""
     if step := STEPS.get(window):
         return [

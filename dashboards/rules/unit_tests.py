@@ -14,56 +14,56 @@ _CELL = {"region": "eu", "zone": "az1", "endpoint": "standard", "operation": "wr
 def cases(objective: str) -> list[Case]:
     """Return the test cases for the recording rules and for the alerts of one objective."""
     return [
-        _figures(),
-        _healthy(objective),
-        _zone_down(objective),
-        _few(objective),
-        _silent(objective),
+        _recording_case(),
+        _healthy_case(objective),
+        _zone_down_case(objective),
+        _single_failure_case(objective),
+        _unobserved_zone_case(objective),
     ]
 
 
 def slow_cases(objective: str) -> list[Case]:
     """Return the test cases that span days, which are evaluated every five minutes."""
-    return [_slow(objective)]
+    return [_slow_burn_case(objective)]
 
 
-def _series(outcome: str, values: str, **changes: str) -> Case:
+def _input_series(outcome: str, values: str, **changes: str) -> Case:
     labels = {**_CELL, "vantage": "canary", "recused": "false", "outcome": outcome, **changes}
     inside = ", ".join(f'{name}="{value}"' for name, value in labels.items())
     return {"series": f"{ATTEMPTS}{{{inside}}}", "values": values}
 
 
-def _value(record: str, level: str, value: float, **changes: str) -> Case:
+def _expected_sample(record: str, level: str, value: float, **changes: str) -> Case:
     labels = {name: changes.get(name, _CELL[name]) for name in LEVELS[level]}
     inside = ", ".join(f'{name}="{value}"' for name, value in labels.items())
     return {"labels": f"{record}{{{inside}}}", "value": value}
 
 
-def _asked(record: str, at: str, samples: Iterable[Case]) -> Case:
+def _expression_test(record: str, at: str, samples: Iterable[Case]) -> Case:
     return {"expr": record, "eval_time": at, "exp_samples": list(samples)}
 
 
-def _figures() -> Case:
+def _recording_case() -> Case:
     """Test the recorded counts and ratios of two zones, ignoring throttled, untrusted and server counts."""
     other = {"zone": "az2"}
     return {
         "name": "counts are added up, ratios are made last",
         "interval": "1m",
         "input_series": [
-            _series("success", "0+90x60"),
-            _series("timeout", "0+10x60"),
-            _series("throttled", "0+500x60"),
-            _series("unreachable", "0+500x60", recused="true"),
-            _series("server_fault", "0+500x60", vantage="server"),
-            _series("success", "0+100x60", **other),
+            _input_series("success", "0+90x60"),
+            _input_series("timeout", "0+10x60"),
+            _input_series("throttled", "0+500x60"),
+            _input_series("unreachable", "0+500x60", recused="true"),
+            _input_series("server_fault", "0+500x60", vantage="server"),
+            _input_series("success", "0+100x60", **other),
         ],
         "promql_expr_test": [
-            _asked(bad("cell", "5m"), "30m", [_value(bad("cell", "5m"), "cell", 50), _value(bad("cell", "5m"), "cell", 0, **other)]),
-            _asked(valid("region", "5m"), "30m", [_value(valid("region", "5m"), "region", 1000)]),
-            _asked(availability("zone", "5m"), "30m", [
-                _value(availability("zone", "5m"), "zone", 0.9), _value(availability("zone", "5m"), "zone", 1, **other),
+            _expression_test(bad("cell", "5m"), "30m", [_expected_sample(bad("cell", "5m"), "cell", 50), _expected_sample(bad("cell", "5m"), "cell", 0, **other)]),
+            _expression_test(valid("region", "5m"), "30m", [_expected_sample(valid("region", "5m"), "region", 1000)]),
+            _expression_test(availability("zone", "5m"), "30m", [
+                _expected_sample(availability("zone", "5m"), "zone", 0.9), _expected_sample(availability("zone", "5m"), "zone", 1, **other),
             ]),
-            _asked(availability("region", "30m"), "40m", [_value(availability("region", "30m"), "region", 0.95)]),
+            _expression_test(availability("region", "30m"), "40m", [_expected_sample(availability("region", "30m"), "region", 0.95)]),
         ],
     }  # fmt: skip
 
@@ -73,17 +73,17 @@ def _no_alerts(objective: str, at: str) -> list[Case]:
     return [{"eval_time": at, "alertname": name, "exp_alerts": []} for name in names]
 
 
-def _healthy(objective: str) -> Case:
+def _healthy_case(objective: str) -> Case:
     """Test that no alert fires without failures."""
     return {
         "name": f"{objective} %: no failure, no alert",
         "interval": "1m",
-        "input_series": [_series("success", "0+600x100")],
+        "input_series": [_input_series("success", "0+600x100")],
         "alert_rule_test": _no_alerts(objective, "95m"),
     }
 
 
-def _expected(objective: str, level: str, long_window: str) -> Case:
+def _expected_alert(objective: str, level: str, long_window: str) -> Case:
     matching_rule = next(
         rule
         for group in alert_groups(objective)
@@ -93,74 +93,77 @@ def _expected(objective: str, level: str, long_window: str) -> Case:
     return {"exp_labels": {**matching_rule["labels"], **{name: _CELL[name] for name in LEVELS[level]}}}
 
 
-def _fires(objective: str, level: str, long_windows: tuple[str, ...], *, cause: bool) -> list[str]:
+def _firing_series(objective: str, level: str, long_windows: tuple[str, ...], *, cause: bool) -> list[str]:
     """Return the ``ALERTS`` series of the firing alerts, which avoids comparing annotations that contain a ratio."""
     series = []
     for window in long_windows:
         labels = {
             "alertname": f"Fivenines{level.capitalize()}BudgetBurn", "alertstate": "firing",
-            **_expected(objective, level, window)["exp_labels"], **({"cause": "true"} if cause else {}),
+            **_expected_alert(objective, level, window)["exp_labels"], **({"cause": "true"} if cause else {}),
         }  # fmt: skip
         series.append("ALERTS{" + ", ".join(f'{name}="{labels[name]}"' for name in sorted(labels)) + "}")
     return series
 
 
-def _firing(objective: str, level: str, at: str, *long_windows: str, cause: bool = False) -> Case:
+def _firing_test(objective: str, level: str, at: str, *long_windows: str, cause: bool = False) -> Case:
     name = f"Fivenines{level.capitalize()}BudgetBurn"
-    return _asked(
+    return _expression_test(
         f'ALERTS{{alertname="{name}", alertstate="firing"}}',
         at,
-        [{"labels": labels, "value": 1} for labels in _fires(objective, level, long_windows, cause=cause)],
+        [{"labels": labels, "value": 1} for labels in _firing_series(objective, level, long_windows, cause=cause)],
     )
 
 
-def _zone_down(objective: str) -> Case:
+def _zone_down_case(objective: str) -> Case:
     """Test an outage of one of two zones: the zone, endpoint and region page within minutes, and later stop."""
     return {
         "name": f"{objective} %: a zone is down for half an hour",
         "interval": "1m",
         "input_series": [
-            _series("success", "0+600x60 36000x30 36000+600x60"),
-            _series("unreachable", "0x60 0+600x30 18000x60"),
-            _series("success", "0+600x150", zone="az2"),
+            _input_series("success", "0+600x60 36000x30 36000+600x60"),
+            _input_series("unreachable", "0x60 0+600x30 18000x60"),
+            _input_series("success", "0+600x150", zone="az2"),
         ],
         "promql_expr_test": [
-            _firing(objective, "zone", "59m"),
-            _firing(objective, "zone", "63m", "1h", cause=True),
-            _firing(objective, "region", "63m", "1h"),
-            _firing(objective, "endpoint", "63m", "1h"),
-            _firing(objective, "zone", "67m", "1h", "6h", cause=True),
-            _firing(objective, "zone", "100m", "6h", cause=True),
-            _firing(objective, "zone", "125m", "3d", cause=True),
+            _firing_test(objective, "zone", "59m"),
+            _firing_test(objective, "zone", "63m", "1h", cause=True),
+            _firing_test(objective, "region", "63m", "1h"),
+            _firing_test(objective, "endpoint", "63m", "1h"),
+            _firing_test(objective, "zone", "67m", "1h", "6h", cause=True),
+            _firing_test(objective, "zone", "100m", "6h", cause=True),
+            _firing_test(objective, "zone", "125m", "3d", cause=True),
         ],
     }
 
 
-def _slow(objective: str) -> Case:
+def _slow_burn_case(objective: str) -> Case:
     """Test that twice the allowed failure rate for three days opens a ticket but does not page."""
     bad_each_5m = 2 if objective == "99.99" else 0.2
     return {
         "name": f"{objective} %: twice the budget for days",
         "interval": "5m",
         "input_series": [
-            _series("success", f"0+{10_000 - bad_each_5m:g}x1000"),
-            _series("server_fault", f"0+{bad_each_5m:g}x1000"),
+            _input_series("success", f"0+{10_000 - bad_each_5m:g}x1000"),
+            _input_series("server_fault", f"0+{bad_each_5m:g}x1000"),
         ],
-        "promql_expr_test": [_firing(objective, "region", "78h", "3d"), _firing(objective, "zone", "78h", "3d")],
+        "promql_expr_test": [
+            _firing_test(objective, "region", "78h", "3d"),
+            _firing_test(objective, "zone", "78h", "3d"),
+        ],
     }
 
 
-def _few(objective: str) -> Case:
+def _single_failure_case(objective: str) -> Case:
     """Test that one failed probe in an hour of low traffic raises no alert."""
     return {
         "name": f"{objective} %: a single failure",
         "interval": "1m",
-        "input_series": [_series("success", "0+10x80"), _series("timeout", "0x60 1x20")],
+        "input_series": [_input_series("success", "0+10x80"), _input_series("timeout", "0x60 1x20")],
         "alert_rule_test": _no_alerts(objective, "62m"),
     }
 
 
-def _silent(objective: str) -> Case:
+def _unobserved_zone_case(objective: str) -> Case:
     """Test that a zone whose canaries stop is reported as unobserved, not as failing."""
     alert = "FiveninesZoneUnobserved"
     labels = {"alertname": alert, "alertstate": "firing", "severity": "ticket", "objective": objective, "scope": "zone"}
@@ -170,16 +173,18 @@ def _silent(objective: str) -> Case:
         "name": f"{objective} %: nobody asks any more",
         "interval": "1m",
         "input_series": [
-            _series("success", "0+600x30 stale _x300 0+600x20"),
-            _series("success", "0+600x400", zone="az2"),
+            _input_series("success", "0+600x30 stale _x300 0+600x20"),
+            _input_series("success", "0+600x400", zone="az2"),
         ],
         "promql_expr_test": [
-            _asked(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "29m", []),
-            _asked(
+            _expression_test(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "29m", []),
+            _expression_test(
                 f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "40m", [{"labels": alert_series, "value": 1}]
             ),
-            _asked(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "5h", [{"labels": alert_series, "value": 1}]),
-            _asked(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "345m", []),
-            _firing(objective, "zone", "40m"),
+            _expression_test(
+                f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "5h", [{"labels": alert_series, "value": 1}]
+            ),
+            _expression_test(f'ALERTS{{alertname="{alert}", alertstate="firing"}}', "345m", []),
+            _firing_test(objective, "zone", "40m"),
         ],
     }

@@ -14,20 +14,20 @@ from typing import Any, Self
 
 from cfa.config import CfaConfig
 from dashboards.console.banner import JUST_CLOSED_SECONDS
-from fivenines_core.io.secret_file import token_in
+from fivenines_core.io.secret_file import read_token
 
-MAX_ANSWER_BYTES = 64 * 1024 * 1024
+MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 
 
-class Unreachable(Exception):
+class EngineUnreachable(Exception):
     """The alarm engine cannot be reached or used; the message gives its address and a suggested fix."""
 
 
-class NotDone(Exception):
+class RequestRejected(Exception):
     """The alarm engine rejected a request; the message is its reason."""
 
 
-class JudgementClient:
+class AlarmEngineClient:
     """Client for the alarm engine at ``base_url``, e.g. ``http://127.0.0.1:8082``.
 
     ``token`` is sent as a bearer token; operator actions need the operator token.
@@ -40,21 +40,21 @@ class JudgementClient:
         self._opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     @classmethod
-    def of(
+    def from_config(
         cls, settings: CfaConfig, url: str | None = None, token: str | None = None, timeout_seconds: float = 3.0
     ) -> Self:
         """Create a client for the configured engine; ``token`` defaults to the least privileged readable token."""
         for file in (settings.read_token_file, settings.operator_token_file):
             if token is None and file is not None:
                 with contextlib.suppress(OSError, ValueError):
-                    token = token_in(file)
+                    token = read_token(file)
         return cls(url or f"http://{settings.host}:{settings.port}", timeout_seconds, token)
 
     def status(self) -> dict[str, Any]:
-        """Return ``GET /v1/status``; raise :class:`Unreachable` if this engine is the standby of a pair."""
+        """Return ``GET /v1/status``; raise :class:`EngineUnreachable` if this engine is the standby of a pair."""
         status = self._get("/v1/status")
         if "at" not in status and (pair := status.get("delivery", {}).get("pair")):
-            raise Unreachable(
+            raise EngineUnreachable(
                 f"The alarm engine {pair['name']} is the standby; the active one is {pair['holder'] or 'not chosen yet'}. "
                 "Run this on its machine, or pass its URL with --cfa."
             )
@@ -75,14 +75,14 @@ class JudgementClient:
         return self._get("/v1/services")
 
     def service(self, name: str) -> dict[str, Any]:
-        """Return ``GET /v1/services/NAME``; raise :class:`NotDone` if there is no such service."""
+        """Return ``GET /v1/services/NAME``; raise :class:`RequestRejected` if there is no such service."""
         return self._get(f"/v1/services/{urllib.parse.quote(name, safe='')}")
 
     def gate(self, query: dict[str, Any]) -> dict[str, Any]:
-        """Return the deployment decision of ``GET /v1/gate``; raise :class:`NotDone` if the query is invalid."""
+        """Return the deployment decision of ``GET /v1/gate``; raise :class:`RequestRejected` if the query is invalid."""
         return self._get(f"/v1/gate?{urllib.parse.urlencode(query)}")
 
-    def now(self) -> tuple[dict[str, Any], list[dict[str, Any]]]:
+    def status_and_incidents(self) -> tuple[dict[str, Any], list[dict[str, Any]]]:
         """Return the status, and the incidents that are open or closed in the minute before it."""
         status = self.status()
         return status, self.incidents("all", status["at"] - JUST_CLOSED_SECONDS)
@@ -106,46 +106,48 @@ class JudgementClient:
         return self._get("/v1/fire-drills")
 
     def begin_fire_drill(self, by: str) -> dict[str, Any]:
-        """Send a test page now; raise :class:`NotDone` while a real page is open."""
-        return self._ask("POST", "/v1/fire-drills", {"by": by})
+        """Send a test page now; raise :class:`RequestRejected` while a real page is open."""
+        return self._request("POST", "/v1/fire-drills", {"by": by})
 
     def incident(self, name: str) -> dict[str, Any]:
-        """Return ``GET /v1/incidents/ID``; raise :class:`NotDone` if there is no such incident."""
+        """Return ``GET /v1/incidents/ID``; raise :class:`RequestRejected` if there is no such incident."""
         return self._get(f"/v1/incidents/{urllib.parse.quote(name, safe='')}")
 
     def tables(self, order: str, limit: int) -> dict[str, Any]:
-        """Return ``GET /v1/tables``; raise :class:`NotDone` if the engine evaluates no per-table counters."""
+        """Return ``GET /v1/tables``; raise :class:`RequestRejected` if the engine evaluates no per-table counters."""
         return self._get(f"/v1/tables?{urllib.parse.urlencode({'order': order, 'limit': limit})}")
 
     def table(self, name: str) -> dict[str, Any]:
         """Return ``GET /v1/tables/NAME``."""
         return self._get(f"/v1/tables/{urllib.parse.quote(name, safe='')}")
 
-    def about(self, name: str, kind: str, by: str, text: str) -> dict[str, Any]:
+    def update_incident(self, name: str, kind: str, by: str, text: str) -> dict[str, Any]:
         """Acknowledge, annotate or resolve an incident, depending on ``kind``, and return the updated incident."""
         path = f"/v1/incidents/{urllib.parse.quote(name, safe='')}/{kind}"
-        return self._ask("POST", path, {"by": by, "text": text})
+        return self._request("POST", path, {"by": by, "text": text})
 
     def mutes(self, kind: str, *, everything: bool) -> list[dict[str, Any]]:
         """Return the silences or maintenance windows; ``kind`` is ``silences`` or ``maintenance``."""
         mutes: list[dict[str, Any]] = self._get(f"/v1/{kind}?state={'all' if everything else 'active'}")[kind]
         return mutes
 
-    def mute(self, kind: str, wanted: dict[str, Any]) -> dict[str, Any]:
+    def mute(self, kind: str, fields: dict[str, Any]) -> dict[str, Any]:
         """Create a silence or maintenance window and return it."""
-        return self._ask("POST", f"/v1/{kind}", wanted)
+        return self._request("POST", f"/v1/{kind}", fields)
 
     def expire(self, kind: str, name: str, by: str) -> dict[str, Any]:
         """End a silence or maintenance window now and return it."""
         query = urllib.parse.urlencode({"by": by})
-        return self._ask("DELETE", f"/v1/{kind}/{urllib.parse.quote(name, safe='')}?{query}")
+        return self._request("DELETE", f"/v1/{kind}/{urllib.parse.quote(name, safe='')}?{query}")
 
     def _get(self, path: str) -> dict[str, Any]:
-        return self._ask("GET", path)
+        return self._request("GET", path)
 
-    def _ask(self, method: str, path: str, value: dict[str, Any] | None = None) -> dict[str, Any]:
+    def _request(self, method: str, path: str, value: dict[str, Any] | None = None) -> dict[str, Any]:
         if "@" in self._base_url:
-            raise Unreachable("The alarm engine takes no user or password in its URL. Set cfa.read_token_file instead.")
+            raise EngineUnreachable(
+                "The alarm engine takes no user or password in its URL. Set cfa.read_token_file instead."
+            )
         # urllib encodes headers as Latin-1, but the other components send and compare tokens as UTF-8.
         headers = {name: text.encode().decode("latin-1") for name, text in self.headers.items()}
         if value is not None:
@@ -154,25 +156,25 @@ class JudgementClient:
         request = urllib.request.Request(self._base_url + path, body, headers, method=method)  # noqa: S310 -- the alarm engine's own address
         try:
             with self._opener.open(request, timeout=self._timeout_seconds) as response:
-                decoded: dict[str, Any] = json.loads(response.read(MAX_ANSWER_BYTES))
+                decoded: dict[str, Any] = json.loads(response.read(MAX_RESPONSE_BYTES))
                 return decoded
         except urllib.error.HTTPError as error:
             if error.code == 401 and method == "GET":
-                raise Unreachable(
+                raise EngineUnreachable(
                     f"The alarm engine at {self._base_url} needs its read token. Set cfa.read_token_file to a file that you can read."
                 ) from error
-            raise NotDone(_reason(error)) from error
+            raise RequestRejected(_rejection_reason(error)) from error
         except (http.client.HTTPException, OSError, ValueError) as error:
             reason = getattr(error, "reason", error)
-            raise Unreachable(
+            raise EngineUnreachable(
                 f"Cannot reach the alarm engine at {self._base_url} ({reason}). Start `fivenines cfa run` or pass --cfa."
             ) from error
 
 
-def _reason(error: urllib.error.HTTPError) -> str:
+def _rejection_reason(error: urllib.error.HTTPError) -> str:
     """Return the reason in an error response, with a hint about the token for status 401."""
     try:
-        body = json.loads(error.read(MAX_ANSWER_BYTES))
+        body = json.loads(error.read(MAX_RESPONSE_BYTES))
         reason = str(body.get("detail") or body.get("error"))
     except (ValueError, AttributeError, OSError):
         reason = f"HTTP {error.code}"

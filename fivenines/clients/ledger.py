@@ -6,16 +6,16 @@ from typing import Any
 import aiohttp
 import msgspec
 
-from fivenines_core.io.secret_file import token_in
+from fivenines_core.io.secret_file import read_token
 
-SECONDS = 120.0
+TIMEOUT_SECONDS = 120.0
 
 
-class NoCollector(OSError):
+class CollectorUnreachable(OSError):
     """No collector accepts connections at the address."""
 
 
-class LedgerRefused(OSError):
+class LedgerRequestFailed(OSError):
     """The collector rejected a request, or the request failed in another way; the message says why."""
 
 
@@ -27,31 +27,33 @@ class LedgerClient:
         self._token_file = token_file
 
     async def get(self, path: str, parameters: dict[str, str]) -> Any:
-        """Send a GET and return the JSON response; raise :class:`NoCollector` or :class:`LedgerRefused`."""
-        return await self._ask("GET", path, params=parameters)
+        """Send a GET and return the JSON response; raise :class:`CollectorUnreachable` or :class:`LedgerRequestFailed`."""
+        return await self._request("GET", path, params=parameters)
 
     async def post(self, path: str, value: dict[str, Any]) -> Any:
         """POST ``value`` as JSON and return the JSON response; raise the same errors as :meth:`get`."""
-        return await self._ask("POST", path, json=value)
+        return await self._request("POST", path, json=value)
 
-    async def _ask(self, method: str, path: str, **what: Any) -> Any:
+    async def _request(self, method: str, path: str, **options: Any) -> Any:
         headers = {}
         if self._token_file is not None and self._token_file.exists():
             try:
-                headers["Authorization"] = f"Bearer {token_in(self._token_file)}"
+                headers["Authorization"] = f"Bearer {read_token(self._token_file)}"
             except (OSError, ValueError) as error:
-                raise LedgerRefused(f"collector.token_file: {error}") from error
-        timeout = aiohttp.ClientTimeout(total=SECONDS, connect=3.0)
+                raise LedgerRequestFailed(f"collector.token_file: {error}") from error
+        timeout = aiohttp.ClientTimeout(total=TIMEOUT_SECONDS, connect=3.0)
         try:
             async with (
                 aiohttp.ClientSession(timeout=timeout, headers=headers) as session,
-                session.request(method, self._url + path, **what) as response,
+                session.request(method, self._url + path, **options) as response,
             ):
                 body = await response.read()
         except (aiohttp.ClientConnectorError, ConnectionRefusedError) as error:
-            raise NoCollector(f"Cannot reach the collector at {self._url}. Start `fivenines collector run`.") from error
+            raise CollectorUnreachable(
+                f"Cannot reach the collector at {self._url}. Start `fivenines collector run`."
+            ) from error
         except (aiohttp.ClientError, TimeoutError) as error:
-            raise LedgerRefused(f"{self._url}: {error or 'no answer'}") from error
+            raise LedgerRequestFailed(f"{self._url}: {error or 'no answer'}") from error
         if response.status >= 300:
-            raise LedgerRefused(f"HTTP {response.status}: {body[:300].decode(errors='replace')}")
+            raise LedgerRequestFailed(f"HTTP {response.status}: {body[:300].decode(errors='replace')}")
         return msgspec.json.decode(body)

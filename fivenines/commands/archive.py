@@ -21,10 +21,18 @@ from cluster.archive.opening import open_address, open_configured
 from cluster.archive.restore import NotArchived, Restored, read_table
 from cluster.archive.store import ArchiveUnavailable, ObjectStore
 from cluster.storage.worker import ThreadWorker
-from fivenines.commands.names import there_are
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
-from fivenines.commands.progress import working
-from fivenines.commands.restoring import RestoreFailed, instant_of, write_table
+from fivenines.commands.name_checks import suggest_names
+from fivenines.commands.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
+from fivenines.commands.progress import spinner
+from fivenines.commands.restore_writer import RestoreFailed, parse_restore_time, write_table
 from fivenines.config import Config
 from fivenines.embedded import secrets
 
@@ -44,7 +52,7 @@ GroupOption = Annotated[
 
 
 @archive.callback()
-def _family() -> None:
+def _group() -> None:
     """Group the archive commands."""
 
 
@@ -62,8 +70,8 @@ def list_(
 
     Example: fivenines cluster archive list --json
     """
-    store = _open(resolved(config), address)
-    _report(_run(_audits(store, group, thorough=False)), as_json)
+    store = _open_archive(load_effective_config(config), address)
+    _print_audits(_run(_audit_groups(store, group, thorough=False)), as_json)
 
 
 @archive.command("verify")
@@ -80,8 +88,8 @@ def verify_(
 
     Example: fivenines cluster archive verify --archive s3://backups/fivenines
     """
-    store = _open(resolved(config), address)
-    _report(_run(_audits(store, group, thorough=True)), as_json)
+    store = _open_archive(load_effective_config(config), address)
+    _print_audits(_run(_audit_groups(store, group, thorough=True)), as_json)
 
 
 def restore(
@@ -102,25 +110,27 @@ def restore(
 
     Example: fivenines cluster restore --table orders --at 2026-11-24T12:00:00Z --as orders-before
     """
-    settings = resolved(config)
+    settings = load_effective_config(config)
     try:
-        moment = instant_of(at)
+        moment = parse_restore_time(at)
     except ValueError as error:
         fail(f"fivenines cluster restore: {error}")
-    _warn(settings, moment)
+    _check_restore_time(settings, moment)
     url = endpoint or next(iter(settings.traffic.routers), None)
     if url is None:
         fail("fivenines cluster restore: no running stack found here; give the store's URL with --endpoint")
-    restored = _run(_read(_open(settings, address), table, moment))
-    _say(f"writing {restored.count} items to {as_}")
-    count = _run(write_table(restored, as_, endpoint=url, signer=_signer(settings), progress=_progress(restored.count)))
+    restored = _run(_read_table(_open_archive(settings, address), table, moment))
+    _print_progress(f"writing {restored.count} items to {as_}")
+    count = _run(
+        write_table(restored, as_, endpoint=url, signer=_signer(settings), progress=_progress_printer(restored.count))
+    )
     if as_json:
         print_json(_summary(restored, as_, at, count))
     else:
         typer.echo(f"{as_}: {count} items of {table} as of {at}")
 
 
-def _warn(settings: Config, moment: float | None) -> None:
+def _check_restore_time(settings: Config, moment: float | None) -> None:
     """Reject a time in the future, and warn if it is so recent that writes may not be archived yet."""
     if moment is None:
         return
@@ -128,7 +138,7 @@ def _warn(settings: Config, moment: float | None) -> None:
     if age < 0:
         fail("fivenines cluster restore: --at lies in the future; use --at latest")
     if age < 2 * TAKE_OVER * settings.cluster.archive.seal_seconds:
-        _say(f"warning: {age:.0f} s ago is very recent: writes that are not archived yet are missing")
+        _print_progress(f"warning: {age:.0f} s ago is very recent: writes that are not archived yet are missing")
 
 
 def _summary(restored: Restored, name: str, at: str, count: int) -> dict[str, Any]:
@@ -150,44 +160,44 @@ def _summary(restored: Restored, name: str, at: str, count: int) -> dict[str, An
     }
 
 
-async def _read(store: ObjectStore, table: str, moment: float | None) -> Restored:
+async def _read_table(store: ObjectStore, table: str, moment: float | None) -> Restored:
     worker = ThreadWorker("restore")
     try:
-        restored = await read_table(store, table, worker, at=moment, progress=_say)
+        restored = await read_table(store, table, worker, at=moment, progress=_print_progress)
     finally:
         await worker.close()
     for partition, reference in zip(restored.table.partitions, restored.references, strict=True):
         if not reference.complete:
-            _say(_ends_early(partition.id, reference.at, asked=moment is not None))
+            _print_progress(_early_end_message(partition.id, reference.at, asked=moment is not None))
     return restored
 
 
-def _ends_early(partition: str, at: float, *, asked: bool) -> str:
+def _early_end_message(partition: str, at: float, *, asked: bool) -> str:
     """Return the message for a partition whose archive may be incomplete; a warning if a time was requested.
 
     Each partition has its own archive, so later entries of other partitions prove nothing about this one.
     """
-    end = f"the archive of partition {partition} ends {f'at {_time(at)}' if at else 'before its first write'}"
+    end = f"the archive of partition {partition} ends {f'at {_format_time(at)}' if at else 'before its first write'}"
     return f"{'warning: ' if asked else ''}{end}: if anything was written after that, it is missing"
 
 
-async def _audits(store: ObjectStore, prefix: str | None, *, thorough: bool) -> list[GroupAudit]:
+async def _audit_groups(store: ObjectStore, prefix: str | None, *, thorough: bool) -> list[GroupAudit]:
     worker = ThreadWorker("audit")
     try:
         known = await archived_groups(store)
         groups = [group for group in known if group.startswith(prefix or "")]
         if prefix and not groups:
-            fail(f"fivenines cluster archive: no group begins with {prefix!r}. {there_are(prefix, known)}")
+            fail(f"fivenines cluster archive: no group begins with {prefix!r}. {suggest_names(prefix, known)}")
         audits = []
         for number, group in enumerate(groups, start=1):
-            _say(f"{group} ({number} of {len(groups)})")
+            _print_progress(f"{group} ({number} of {len(groups)})")
             audits.append(await (verify(store, group, worker) if thorough else summarize(store, group)))
         return audits
     finally:
         await worker.close()
 
 
-def _report(audits: list[GroupAudit], as_json: bool) -> None:
+def _print_audits(audits: list[GroupAudit], as_json: bool) -> None:
     findings = [finding for audit in audits for finding in audit.findings]
     if as_json:
         print_json([_as_json(audit) for audit in audits])
@@ -196,7 +206,7 @@ def _report(audits: list[GroupAudit], as_json: bool) -> None:
             span = f"LSN {audit.first}-{audit.last}"
             typer.echo(
                 f"{audit.group:<32} {audit.table:<16} {audit.segments:>6} segments {audit.snapshots:>4} snapshots "
-                f"{span:<24} {audit.size / 1024:>10.0f} KiB  {_time(audit.first_at)} to {_time(audit.last_at)}"
+                f"{span:<24} {audit.size / 1024:>10.0f} KiB  {_format_time(audit.first_at)} to {_format_time(audit.last_at)}"
             )
         for finding in findings:
             typer.echo(str(finding))
@@ -222,15 +232,15 @@ def _as_json(audit: GroupAudit) -> dict[str, Any]:
     }
 
 
-def _time(at: float | None) -> str:
+def _format_time(at: float | None) -> str:
     return "-" if at is None else datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def _open(settings: Config, address: str | None) -> ObjectStore:
+def _open_archive(settings: Config, address: str | None) -> ObjectStore:
     try:
         store = open_address(address, settings.cluster.archive) if address else open_configured(settings.cluster)
     except ArchiveUnavailable as error:
-        _refuse(error)
+        _fail_with(error)
     if store is None:
         fail("fivenines cluster archive: the archive is off (cluster.archive.store); give one with --archive")
     return store
@@ -242,7 +252,7 @@ def _signer(settings: Config) -> Signer:
     return Signer(key, secret, settings.cluster.region)
 
 
-def _progress(total: int) -> Any:
+def _progress_printer(total: int) -> Any:
     step = max(1, total // 20)
     last_reported = 0
 
@@ -250,24 +260,24 @@ def _progress(total: int) -> Any:
         nonlocal last_reported
         if written - last_reported >= step or written == total:
             last_reported = written
-            _say(f"{written} of {total} items")
+            _print_progress(f"{written} of {total} items")
 
     return report_progress
 
 
-def _run(work: Any) -> Any:
+def _run(coroutine: Any) -> Any:
     try:
-        with working("working on the archive"):
-            return asyncio.run(work)
+        with spinner("working on the archive"):
+            return asyncio.run(coroutine)
     except (ArchiveUnavailable, NotArchived, RestoreFailed) as error:
-        _refuse(error)
+        _fail_with(error)
     except Damage as damage:
         fail(f"fivenines cluster archive: {damage}; see: fivenines cluster archive verify", FINDING)
 
 
-def _refuse(error: Exception) -> NoReturn:
+def _fail_with(error: Exception) -> NoReturn:
     fail(f"fivenines cluster archive: {error}")
 
 
-def _say(text: str) -> None:
+def _print_progress(text: str) -> None:
     sys.stderr.write(f"{text}\n")  # appears above the spinner; typer.echo would write into the spinner's line

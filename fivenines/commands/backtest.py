@@ -17,18 +17,26 @@ import aiohttp
 import msgspec
 import typer
 
-from cfa.backtest import WARM_SECONDS, Finding, Page, Trial
+from cfa.backtest import WARM_SECONDS, Backtest, BacktestPage, BacktestResult
 from cfa.config import CfaConfig
 from cfa.feeds.port import FeedUnavailable
-from cfa.feeds.rebuilding import Numbered
+from cfa.feeds.rebuilding import EntrySequencer
 from cfa.incidents.incident import Incident
-from fivenines.clients.alarm_engine import JudgementClient, Unreachable
-from fivenines.commands.backtest_policy import policy_of
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
-from fivenines.commands.times import moment_of
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
+from fivenines.commands.backtest_policy import apply_policy
+from fivenines.commands.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
+from fivenines.commands.times import parse_time
 from fivenines.config import Config
-from fivenines.config.durations import seconds_of
-from fivenines_core.io.text_file import text_in
+from fivenines.config.durations import parse_duration
+from fivenines_core.io.text_file import read_text_file
 
 PROGRESS_SECONDS = 2.0
 
@@ -62,82 +70,82 @@ def backtest(
 
     Example: fivenines backtest --policy new.yaml --from 2026-11-24T06:00:00Z --to 2026-11-24T12:00:00Z
     """
-    settings = resolved(config)
+    settings = load_effective_config(config)
     now = time.time()
-    since, until = _moment(from_, now), _moment(to, now)
+    since, until = _parse_time_or_age(from_, now), _parse_time_or_age(to, now)
     if since >= until:
         fail("fivenines backtest: --from must be before --to")
-    trials = [Trial("current", settings.cfa, since=since, until=until)]
+    trials = [Backtest("current", settings.cfa, since=since, until=until)]
     if policy is not None:
-        trials.append(Trial("new", _new(settings.cfa, policy), since=since, until=until))
+        trials.append(Backtest("new", _load_policy(settings.cfa, policy), since=since, until=until))
     try:
-        recorded = _recorded(settings, since, until, offline=offline)
+        recorded = _recorded_incidents(settings, since, until, offline=offline)
         original_ratio = asyncio.run(_replay(settings, trials, since, until, offline=offline))
-    except (OSError, ValueError, aiohttp.ClientError, Unreachable, FeedUnavailable) as error:
+    except (OSError, ValueError, aiohttp.ClientError, EngineUnreachable, FeedUnavailable) as error:
         fail(f"fivenines backtest: {error}")
-    findings = [trial.finding(recorded) for trial in trials]
+    findings = [trial.result(recorded) for trial in trials]
     if not findings[0].entries:
         fail("fivenines backtest: the ledger has no data for that time")
-    _tell(findings, since, until, original_ratio, as_json=as_json)
+    _print_findings(findings, since, until, original_ratio, as_json=as_json)
     if findings[-1].missed or findings[-1].false_pages:
         raise typer.Exit(FINDING)
 
 
-def _moment(text: str, now: float) -> float:
+def _parse_time_or_age(text: str, now: float) -> float:
     with contextlib.suppress(ValueError):
-        return now if text == "now" else now - seconds_of(text.removesuffix(" ago"))
+        return now if text == "now" else now - parse_duration(text.removesuffix(" ago"))
     try:
-        return moment_of(text)
+        return parse_time(text)
     except ValueError:
         fail(f"fivenines backtest: {text!r} is neither a time like 2026-11-24T12:00:00Z nor a duration like 6h")
 
 
-def _new(current: CfaConfig, path: Path) -> CfaConfig:
+def _load_policy(current: CfaConfig, path: Path) -> CfaConfig:
     try:
-        return policy_of(current, text_in(path), str(path))
+        return apply_policy(current, read_text_file(path), str(path))
     except ValueError as error:
         fail(f"fivenines backtest: {error}")
 
 
-def _recorded(settings: Config, since: float, until: float, *, offline: bool) -> list[Incident]:
-    from fivenines.commands.backtest_sources import recorded_offline  # noqa: PLC0415
+def _recorded_incidents(settings: Config, since: float, until: float, *, offline: bool) -> list[Incident]:
+    from fivenines.commands.backtest_sources import read_recorded_incidents  # noqa: PLC0415
 
     if offline:
-        return recorded_offline(settings.cfa.data_dir, since, until)
-    client = JudgementClient.of(settings.cfa)
+        return read_recorded_incidents(settings.cfa.data_dir, since, until)
+    client = AlarmEngineClient.from_config(settings.cfa)
     return [Incident.from_json(incident) for incident in client.incidents(since=since)]
 
 
-async def _replay(settings: Config, trials: Sequence[Trial], since: float, until: float, *, offline: bool) -> float:
+async def _replay(settings: Config, trials: Sequence[Backtest], since: float, until: float, *, offline: bool) -> float:
     """Feed every entry to all trials; return the fraction of entries that were originals and not rebuilt."""
-    from fivenines.commands.backtest_sources import merged  # noqa: PLC0415
+    from fivenines.commands.backtest_sources import merge_entries  # noqa: PLC0415
 
     originals = total = 0
     last_progress_at = time.monotonic()
-    numbered = Numbered()
-    async with _sources(settings, offline=offline) as sources:
-        async for source_entry, is_original in merged(sources, since - WARM_SECONDS, until):
+    numbered = EntrySequencer()
+    async with _open_sources(settings, offline=offline) as sources:
+        async for source_entry, is_original in merge_entries(sources, since - WARM_SECONDS, until):
             entry = numbered.next(source_entry)
             total, originals = total + 1, originals + is_original
             for trial in trials:
-                trial.take(entry)
+                trial.ingest(entry)
             if time.monotonic() - last_progress_at > PROGRESS_SECONDS:
                 last_progress_at = time.monotonic()
                 done = (entry.received_at - since + WARM_SECONDS) / (until - since + WARM_SECONDS)
-                typer.echo(f"  {done:.0%}, {total:,} entries, {_shown(entry.received_at)}", err=True)
+                typer.echo(f"  {done:.0%}, {total:,} entries, {_format_time(entry.received_at)}", err=True)
     return originals / total if total else 0.0
 
 
 @contextlib.asynccontextmanager
-async def _sources(settings: Config, *, offline: bool) -> AsyncIterator[list[Any]]:
-    from cfa.feeds.feed import CollectorClient  # noqa: PLC0415
+async def _open_sources(settings: Config, *, offline: bool) -> AsyncIterator[list[Any]]:
+    from cfa.feeds.collector_client import CollectorClient  # noqa: PLC0415
     from collector.history.retention import open_history  # noqa: PLC0415
-    from collector.ledger.file import database_of  # noqa: PLC0415
+    from collector.ledger.file import database_path  # noqa: PLC0415
     from fivenines.commands.backtest_sources import FolderSource, HttpSource  # noqa: PLC0415
 
     if offline:
-        if not database_of(settings.collector.data_dir).exists():
-            raise OSError(f"{database_of(settings.collector.data_dir)} does not exist: set collector.data_dir")
+        if not database_path(settings.collector.data_dir).exists():
+            raise OSError(f"{database_path(settings.collector.data_dir)} does not exist: set collector.data_dir")
         folder = FolderSource(settings.collector.data_dir, open_history(settings.collector))
         try:
             yield [folder]
@@ -156,23 +164,27 @@ async def _sources(settings: Config, *, offline: bool) -> AsyncIterator[list[Any
 # --- printing --------------------------------------------------------------------------------------------------------------------
 
 
-def _tell(findings: Sequence[Finding], since: float, until: float, whole: float, *, as_json: bool) -> None:
+def _print_findings(
+    findings: Sequence[BacktestResult], since: float, until: float, original_ratio: float, *, as_json: bool
+) -> None:
     if as_json:
         policies = [
             {**msgspec.to_builtins(finding), "missed": [m.incident for m in finding.missed]} for finding in findings
         ]
-        print_json({"from": since, "to": until, "share_of_entries_kept_whole": whole, "policies": policies})
+        print_json({"from": since, "to": until, "share_of_entries_kept_whole": original_ratio, "policies": policies})
         return
     out = sys.stdout.write
-    out(f"{_shown(since)} – {_shown(until)}: {findings[0].entries:,} entries, {whole:.0%} of them kept whole")
-    out("" if whole == 1.0 else ", the others rebuilt from five-minute intervals (docs/reference/backtest.md)")
+    out(
+        f"{_format_time(since)} – {_format_time(until)}: {findings[0].entries:,} entries, {original_ratio:.0%} of them kept whole"
+    )
+    out("" if original_ratio == 1.0 else ", the others rebuilt from five-minute intervals (docs/reference/backtest.md)")
     out("\n\n")
     head = f"{'recorded incident':<46} {'recorded':>9}"
     out(head + "".join(f" {finding.policy:>14}" for finding in findings) + "\n")
     for rows in zip(*(finding.incidents for finding in findings), strict=True):
         first = rows[0]
-        out(f"{first.incident[:46]:<46} {_seconds(first.recorded_delay_seconds):>9}")
-        out("".join(f" {_verdict(row):>14}" for row in rows) + "\n")
+        out(f"{first.incident[:46]:<46} {_format_delay(first.recorded_delay_seconds):>9}")
+        out("".join(f" {_format_verdict(row):>14}" for row in rows) + "\n")
     if not findings[0].incidents:
         out("(none)\n")
     out("\n")
@@ -181,21 +193,27 @@ def _tell(findings: Sequence[Finding], since: float, until: float, whole: float,
             f"{finding.policy}: {len(finding.pages)} pages, {len(finding.missed)} missed, {len(finding.false_pages)} false\n"
         )
         for page in finding.pages:
-            out(f"  {_line(page, is_false=page in finding.false_pages)}\n")
+            out(f"  {_format_page(page, is_false=page in finding.false_pages)}\n")
 
 
-def _verdict(row: Any) -> str:
-    return _seconds(row.delay_seconds) if row.verdict == "paged" else "MISSED" if row.verdict == "missed" else "no page"
+def _format_verdict(row: Any) -> str:
+    return (
+        _format_delay(row.delay_seconds)
+        if row.verdict == "paged"
+        else "MISSED"
+        if row.verdict == "missed"
+        else "no page"
+    )
 
 
-def _seconds(value: float | None) -> str:
+def _format_delay(value: float | None) -> str:
     return "no page" if value is None else f"{value:.1f} s"
 
 
-def _line(page: Page, *, is_false: bool) -> str:
+def _format_page(page: BacktestPage, *, is_false: bool) -> str:
     scope = " ".join(f"{key}={value}" for key, value in page.scope.items())
-    return f"{_shown(page.at)}  {scope} ({page.side}){'  FALSE: no recorded incident' if is_false else ''}"
+    return f"{_format_time(page.at)}  {scope} ({page.side}){'  FALSE: no recorded incident' if is_false else ''}"
 
 
-def _shown(at: float) -> str:
+def _format_time(at: float) -> str:
     return datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -6,29 +6,29 @@ from typing import Any
 from pydantic import ValidationError
 
 from cfa.config import CfaConfig
-from fivenines_core.io.validation_errors import explained
-from fivenines_core.io.yaml_tree import document
+from fivenines_core.io.validation_errors import explain_errors
+from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import shape_of, values_of
 
 
-def policy_of(current: CfaConfig, text: str, file: str = "policy") -> CfaConfig:
+def apply_policy(current: CfaConfig, text: str, file: str = "policy") -> CfaConfig:
     """Return ``current`` with the changes in ``text``: keys of the ``cfa`` section, or a full ``fivenines.yaml``.
 
     Mappings are merged key by key; other values are replaced. Raises ValueError naming each invalid key.
     """
-    root, shape = document(text, file), shape_of(CfaConfig)
+    root, shape = parse_document(text, file), shape_of(CfaConfig)
     changes = root.mapping().get("cfa", root)
     if changes.is_null or not changes.mapping():
-        raise changes.refuse("the section cfa is empty", "say what is to be changed")
+        raise changes.error("the section cfa is empty", "say what is to be changed")
     try:
-        return CfaConfig.model_validate(_merged(current.model_dump(), values_of(changes, shape)))
+        return CfaConfig.model_validate(_deep_merge(current.model_dump(), values_of(changes, shape)))
     except ValidationError as error:
-        raise ValueError(explained(error.errors(), changes, shape)) from None
+        raise ValueError(explain_errors(error.errors(), changes, shape)) from None
 
 
-def _merged(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
+def _deep_merge(base: Mapping[str, Any], changes: Mapping[str, Any]) -> dict[str, Any]:
     merged = dict(base)
     for key, value in changes.items():
         both_mappings = isinstance(value, Mapping) and isinstance(merged.get(key), Mapping)
-        merged[key] = _merged(merged[key], value) if both_mappings else value
+        merged[key] = _deep_merge(merged[key], value) if both_mappings else value
     return merged

@@ -13,12 +13,12 @@ import aiohttp
 import msgspec
 
 from cfa.config import CfaConfig
-from cfa.feeds.feed import CollectorClient, bearer
+from cfa.feeds.collector_client import CollectorClient, bearer_header
 from cfa.feeds.port import FeedGap
-from cfa.feeds.rebuilding import rebuilt
+from cfa.feeds.rebuilding import rebuild_interval
 from cfa.incidents.incident import Incident
 from collector.history.reading import History
-from collector.queries.ledger import Reader
+from collector.queries.ledger import LedgerReader
 from fivenines_core.wire.codec import FailureRow, HealthSpan, IntervalRow, decode_feed, decode_intervals
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 from fivenines_core.wire.series import FeedEntry
@@ -28,7 +28,7 @@ FAILURES_MAX = 10_000
 HTTP_SECONDS = 120.0
 
 
-class Source(Protocol):
+class BacktestSource(Protocol):
     """Read access to one collector's recorded results."""
 
     async def feed(self, after: int) -> list[FeedEntry]:
@@ -49,10 +49,10 @@ class Source(Protocol):
 
 
 class FolderSource:
-    """A :class:`Source` that reads a collector's data directory, whether or not the collector is running."""
+    """A :class:`BacktestSource` that reads a collector's data directory, whether or not the collector is running."""
 
     def __init__(self, folder: Path, history: History | None) -> None:
-        self._reader = Reader(folder, history)
+        self._reader = LedgerReader(folder, history)
 
     async def feed(self, after: int) -> list[FeedEntry]:
         """Return retained feed entries after the cursor ``after``."""
@@ -78,7 +78,7 @@ class FolderSource:
 
 
 class HttpSource:
-    """A :class:`Source` that queries a running collector over HTTP."""
+    """A :class:`BacktestSource` that queries a running collector over HTTP."""
 
     def __init__(self, url: str, config: CfaConfig, session: aiohttp.ClientSession, client: CollectorClient) -> None:
         self._url = url.rstrip("/")
@@ -106,9 +106,9 @@ class HttpSource:
         """Return the health of the canary hosts during the interval."""
         return msgspec.json.decode(await self._get("/v1/health_spans", start), type=list[HealthSpan])
 
-    async def _get(self, path: str, start: int, **more: str) -> bytes:
-        params = {"start": str(start), "end": str(start + INTERVAL_SECONDS), **more}
-        headers = bearer(self._config.collector_token_file)
+    async def _get(self, path: str, start: int, **extra_params: str) -> bytes:
+        params = {"start": str(start), "end": str(start + INTERVAL_SECONDS), **extra_params}
+        headers = bearer_header(self._config.collector_token_file)
         timeout = aiohttp.ClientTimeout(total=HTTP_SECONDS)
         async with self._session.get(self._url + path, params=params, headers=headers, timeout=timeout) as response:
             body = await response.read()
@@ -117,7 +117,7 @@ class HttpSource:
             return body
 
 
-async def entries(source: Source, since: float, until: float) -> AsyncIterator[tuple[FeedEntry, bool]]:
+async def read_entries(source: BacktestSource, since: float, until: float) -> AsyncIterator[tuple[FeedEntry, bool]]:
     """Yield the entries of ``[since, until)``, each with True if it is an original and False if it was rebuilt.
 
     Entries that the feed no longer retains are rebuilt from the five-minute intervals.
@@ -128,7 +128,7 @@ async def entries(source: Source, since: float, until: float) -> AsyncIterator[t
         if start >= min(feed_start, until):
             break
         rows = await source.intervals(start)
-        for entry in rebuilt(start, rows, await source.failures(start), await source.spans(start)):
+        for entry in rebuild_interval(start, rows, await source.failures(start), await source.spans(start)):
             if since <= entry.received_at < min(feed_start, until):
                 yield entry, False
     while retained:
@@ -140,9 +140,11 @@ async def entries(source: Source, since: float, until: float) -> AsyncIterator[t
         retained = await source.feed(retained[-1].cursor)
 
 
-async def merged(sources: Sequence[Source], since: float, until: float) -> AsyncIterator[tuple[FeedEntry, bool]]:
+async def merge_entries(
+    sources: Sequence[BacktestSource], since: float, until: float
+) -> AsyncIterator[tuple[FeedEntry, bool]]:
     """Yield the entries of several collectors in the order in which they were received."""
-    streams = [entries(source, since, until) for source in sources]
+    streams = [read_entries(source, since, until) for source in sources]
     heads = [await anext(stream, None) for stream in streams]
     while True:
         candidates = [(head[0].received_at, index) for index, head in enumerate(heads) if head is not None]
@@ -155,7 +157,7 @@ async def merged(sources: Sequence[Source], since: float, until: float) -> Async
         heads[index] = await anext(streams[index], None)
 
 
-def recorded_offline(folder: Path, since: float, until: float) -> list[Incident]:
+def read_recorded_incidents(folder: Path, since: float, until: float) -> list[Incident]:
     """Return the incidents of the period from the alarm engine's data directory; empty if it has no database."""
     path = folder / "cfa.sqlite"
     if not path.exists():

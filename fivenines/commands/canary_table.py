@@ -10,9 +10,9 @@ from canary.client.credentials import MissingBotocore
 from canary.config import CanaryConfig
 from canary.config.tables import Table, tables
 from canary.table import TableFailed, TableMaker, policy
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json, resolved
-from fivenines.commands.progress import working
-from fivenines.commands.times import duration
+from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, load_effective_config, print_json
+from fivenines.commands.progress import spinner
+from fivenines.commands.times import parse_duration_option
 
 
 def table(
@@ -37,36 +37,40 @@ def table(
 
     Example: fivenines canary table --service carts --profile admin
     """
-    canary, seconds = resolved(config).canary, duration("--wait", wait, "s")
+    canary, seconds = load_effective_config(config).canary, parse_duration_option("--wait", wait, "s")
     selected = [spec for spec in tables(canary) if service in (None, spec.service)]
     if not selected:
         known = ", ".join(sorted({spec.service for spec in tables(canary) if spec.service})) or "none"
         fail(f"fivenines canary table: no such DynamoDB service in canary.endpoints; there: {known}")
     results = []
     for spec in selected:
-        outcome = {"policy": policy(spec, canary.operations)} if print_policy else _made(spec, canary, profile, seconds)
+        outcome = (
+            {"policy": policy(spec, canary.operations)}
+            if print_policy
+            else _create_table(spec, canary, profile, seconds)
+        )
         results.append({"service": spec.service, "table": spec.name, **outcome})
         if not json_:
-            _tell(spec, outcome)
+            _print_outcome(spec, outcome)
     if json_:
         print_json(results)
     if any("error" in result for result in results):
         raise typer.Exit(FINDING)
 
 
-def _made(one: Table, canary: CanaryConfig, profile: str | None, seconds: float) -> dict[str, Any]:
+def _create_table(spec: Table, canary: CanaryConfig, profile: str | None, seconds: float) -> dict[str, Any]:
     try:
-        with working(f"waiting for {one.label}"):
-            is_new, arn = asyncio.run(TableMaker(one, canary, profile).make(seconds))
+        with spinner(f"waiting for {spec.label}"):
+            is_new, arn = asyncio.run(TableMaker(spec, canary, profile).make(seconds))
     except (TableFailed, MissingBotocore, OSError) as error:
         return {"error": str(error)}
-    return {"created": is_new, "arn": arn, "policy": policy(one, canary.operations, arn)}
+    return {"created": is_new, "arn": arn, "policy": policy(spec, canary.operations, arn)}
 
 
-def _tell(one: Table, found: dict[str, Any]) -> None:
-    if "error" in found:
-        typer.echo(f"{one.label}: {found['error']}", err=True)
+def _print_outcome(spec: Table, outcome: dict[str, Any]) -> None:
+    if "error" in outcome:
+        typer.echo(f"{spec.label}: {outcome['error']}", err=True)
         return
-    if "created" in found:
-        typer.echo(f"{one.label}: {'created' if found['created'] else 'is there already'}, active", err=True)
-    typer.echo(json.dumps(found["policy"], indent=2))
+    if "created" in outcome:
+        typer.echo(f"{spec.label}: {'created' if outcome['created'] else 'is there already'}, active", err=True)
+    typer.echo(json.dumps(outcome["policy"], indent=2))

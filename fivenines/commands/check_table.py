@@ -14,7 +14,7 @@ from canary.config.tables import Table, tables
 from canary.table import TableFailed, TableMaker
 
 
-class Looked(msgspec.Struct, frozen=True):
+class TableCheckResult(msgspec.Struct, frozen=True):
     """The result for one endpoint; ``error`` is None if the table exists and is defined correctly."""
 
     endpoint: str
@@ -22,16 +22,16 @@ class Looked(msgspec.Struct, frozen=True):
     error: str | None = None
 
 
-async def look(canary: CanaryConfig) -> list[Looked]:
+async def check_tables(canary: CanaryConfig) -> list[TableCheckResult]:
     """Check the table through all endpoints concurrently."""
     per_endpoint = [replace(table, endpoints=(endpoint,)) for table in tables(canary) for endpoint in table.endpoints]
-    return await asyncio.gather(*(_look(table, canary) for table in per_endpoint))
+    return await asyncio.gather(*(_check_table(table, canary) for table in per_endpoint))
 
 
-async def _look(table: Table, canary: CanaryConfig) -> Looked:
+async def _check_table(table: Table, canary: CanaryConfig) -> TableCheckResult:
     error = None
     try:
-        await TableMaker(table, canary).look()
+        await TableMaker(table, canary).verify()
     except (TableFailed, MissingBotocore, OSError) as failure:
         error = str(failure)
-    return Looked(table.endpoints[0].name, table.label, error)
+    return TableCheckResult(table.endpoints[0].name, table.label, error)

@@ -7,22 +7,22 @@ from typing import Annotated
 import typer
 
 from cfa.delivery.destinations.by_apprise import MissingPackage
-from fivenines.commands.answers import FAILS
+from fivenines.commands.check_results import FAILS
 from fivenines.commands.options import FINDING, USAGE, ConfigOption, JsonOption, fail, print_json
-from fivenines.commands.options_operators import who
-from fivenines.commands.preflight import Tried, try_once
-from fivenines.commands.progress import working
-from fivenines.config import USUAL_FILES, Config, ConfigError, default_file, json_schema, parse, text_of
-from fivenines.embedded.config_files import SECTIONS, mistakes
-from fivenines_core.io.validation_errors import listed
-from fivenines_core.io.yaml_tree import document
+from fivenines.commands.options_operators import operator_name
+from fivenines.commands.preflight import PreflightResults, run_preflight
+from fivenines.commands.progress import spinner
+from fivenines.config import DEFAULT_FILES, Config, ConfigError, default_file, json_schema, parse, read_config_text
+from fivenines.embedded.config_files import SECTIONS, find_problems
+from fivenines_core.io.validation_errors import format_error_list
+from fivenines_core.io.yaml_tree import parse_document
 
 app = typer.Typer(
     help="Check or reload the configuration file, or print its schema.\n\nExample: fivenines config check --config fivenines.yaml",
     no_args_is_help=True,
 )
 
-ELSEWHERE = "\nIf these files are on other machines, add --files-of none, or --files-of SECTION."
+REMOTE_FILES_HINT = "\nIf these files are on other machines, add --files-of none, or --files-of SECTION."
 
 AskOption = Annotated[
     bool,
@@ -57,13 +57,13 @@ def check(
     if unknown := sorted({*sections} - {*SECTIONS, "none"}):
         fail(f"fivenines config check: --files-of takes none, {', '.join(SECTIONS)}; not {', '.join(unknown)}")
     path = config or default_file()
-    if not config and all(candidate.exists() for candidate in USUAL_FILES):
-        typer.echo(f"{USUAL_FILES[1]} is not read, because {USUAL_FILES[0]} is there too.", err=True)
-    loaded, problems = _checked(path, sections) if path else (Config(), "")
+    if not config and all(candidate.exists() for candidate in DEFAULT_FILES):
+        typer.echo(f"{DEFAULT_FILES[1]} is not read, because {DEFAULT_FILES[0]} is there too.", err=True)
+    loaded, problems = _validate(path, sections) if path else (Config(), "")
     if problems:
-        typer.echo(problems + (ELSEWHERE if loaded and "cannot be read" in problems else ""), err=True)
-    with working("asking checks, servers and destinations"):
-        results = asyncio.run(_tried(loaded)) if asks and loaded else Tried()
+        typer.echo(problems + (REMOTE_FILES_HINT if loaded and "cannot be read" in problems else ""), err=True)
+    with spinner("asking checks, servers and destinations"):
+        results = asyncio.run(_run_preflight(loaded)) if asks and loaded else PreflightResults()
     if as_json:
         file = str(path) if path else None
         print_json({"valid": not problems, "file": file, "problems": problems.splitlines(), **results.as_json()})
@@ -73,31 +73,31 @@ def check(
         if path and loaded == Config():
             typer.echo("It changes none of the defaults.")
         if asks:
-            typer.echo("\n".join(_aligned(results.rows())) or "It names nothing to ask and no destinations.")
+            typer.echo("\n".join(_align_columns(results.rows())) or "It names nothing to ask and no destinations.")
     if any(row[0] == FAILS for row in results.rows()):
         raise typer.Exit(FINDING)
     if problems:
         raise typer.Exit(USAGE)
 
 
-def _checked(path: Path, files_of: list[str]) -> tuple[Config | None, str]:
+def _validate(path: Path, files_of: list[str]) -> tuple[Config | None, str]:
     """Return the configuration, or None if it does not load, and its problems as text."""
     try:
-        text = text_of(path)
+        text = read_config_text(path)
         config = parse(text, str(path))
     except ConfigError as error:
         return None, str(error)
-    return config, listed(mistakes(config, document(text, str(path)), files_of))
+    return config, format_error_list(find_problems(config, parse_document(text, str(path)), files_of))
 
 
-async def _tried(config: Config) -> Tried:
+async def _run_preflight(config: Config) -> PreflightResults:
     try:
-        return await try_once(config, who(None))
+        return await run_preflight(config, operator_name(None))
     except (MissingPackage, OSError, ValueError) as error:
         fail(f"fivenines config check: {error}")
 
 
-def _aligned(rows: list[tuple[str, ...]]) -> list[str]:
+def _align_columns(rows: list[tuple[str, ...]]) -> list[str]:
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     return ["  ".join(map(str.ljust, row, widths)).rstrip() for row in rows]
 

@@ -4,14 +4,14 @@ import asyncio
 
 import typer
 
-from fivenines.commands.follow import follow, reloader_of, say
+from fivenines.commands.foreground import make_reloader, print_progress, run_in_foreground
 from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
-from fivenines.embedded.preflight import InTheWay
+from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.reloading import Reloader
 from fivenines.embedded.stack import Stack, StackFailed
-from fivenines.embedded.stack_reload import reloadable
+from fivenines.embedded.stack_reload import reloadable_stack
 
-NOT_BESIDE_SERVICES = (
+SERVICES_CONFIGURED_MESSAGE = (
     "fivenines.yaml names services of your own, and their figures are kept here. "
     "Drills and faults are for the bundled store: start `fivenines demo` in an empty folder, and run them there."
 )
@@ -25,18 +25,20 @@ def demo(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Q
 
     Example: fivenines demo
     """
-    reloader = reloader_of(config, state_dir)
+    reloader = make_reloader(config, state_dir)
     loaded = reloader.config
     if loaded.services:
-        fail(f"fivenines demo: {NOT_BESIDE_SERVICES}")
+        fail(f"fivenines demo: {SERVICES_CONFIGURED_MESSAGE}")
     run_demo(reloader, quiet=quiet)
 
 
 def run_demo(reloader: Reloader, *, quiet: bool) -> None:
     """Run the bundled store and its monitoring until Ctrl-C."""
     try:
-        asyncio.run(follow(reloadable(reloader, say), _greet, reloader, quiet=quiet))
-    except (InTheWay, StackFailed) as error:
+        asyncio.run(
+            run_in_foreground(reloadable_stack(reloader, print_progress), _print_welcome, reloader, quiet=quiet)
+        )
+    except (StartupConflict, StackFailed) as error:
         fail(f"fivenines up: {error}")
     except ExceptionGroup as group:
         fail(f"fivenines up: {first_cause(group)}")
@@ -44,7 +46,7 @@ def run_demo(reloader: Reloader, *, quiet: bool) -> None:
         raise typer.Exit from None
 
 
-def _greet(stack: Stack) -> None:
+def _print_welcome(stack: Stack) -> None:
     consoles = [f"{name} {url}" for name, url in stack.config.console.regions.items()]
     drill = "region-power-off" if len(consoles) > 1 else "zone-power-off"
     typer.echo(f"\n  Console   {' · '.join(consoles) or stack.state()['console']}")

@@ -13,21 +13,29 @@ from typing import Annotated
 
 import typer
 
-from fivenines.commands.demo import NOT_BESIDE_SERVICES
+from fivenines.commands.demo import SERVICES_CONFIGURED_MESSAGE
 from fivenines.commands.fire_drill import page
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, configured, fail, first_cause, print_json
+from fivenines.commands.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    fail,
+    first_cause,
+    load_config_or_exit,
+    print_json,
+)
 from fivenines.config import Config
-from fivenines.config.durations import seconds_of
-from fivenines.drills.chart import chart as drawn
+from fivenines.config.durations import parse_duration
+from fivenines.drills.chart import render_chart as drawn
 from fivenines.drills.region_loss import NEEDS_REGIONS
-from fivenines.drills.report import Row, lines, table
-from fivenines.drills.run import a_stack
-from fivenines.drills.scenario import Scenario, ScenarioError, not_built
-from fivenines.drills.start import from_file, named, names, run_one
+from fivenines.drills.report import DrillRow, format_table, format_verdict
+from fivenines.drills.run import use_or_start_stack
+from fivenines.drills.scenario import Scenario, ScenarioError, unsupported_faults
+from fivenines.drills.start import builtin_names, load_builtin, load_file, run_scenario
 from fivenines.drills.verdict import could_not_run
 from fivenines.drills.watch import DrillFailed
 from fivenines.embedded.control import ControlError, NotRunning
-from fivenines.embedded.preflight import InTheWay
+from fivenines.embedded.preflight import StartupConflict
 from fivenines.embedded.stack import StackFailed
 
 app = typer.Typer(
@@ -55,7 +63,7 @@ def list_(as_json: JsonOption = False) -> None:
 
     Example: fivenines drill list
     """
-    scenarios = [named(name) for name in names()]
+    scenarios = [load_builtin(name) for name in builtin_names()]
     if as_json:
         return print_json([{"name": s.name, "about": s.about} for s in scenarios])
     for scenario in scenarios:
@@ -92,25 +100,25 @@ def run_(
 
     Example: fivenines drill run all --simulated --seed 1 --repeat 5
     """
-    loaded = configured(config)
+    loaded = load_config_or_exit(config)
     if loaded.services:
-        fail(f"fivenines drill: {NOT_BESIDE_SERVICES}")
+        fail(f"fivenines drill: {SERVICES_CONFIGURED_MESSAGE}")
     try:
-        chosen = _some_of(_chosen(name, file, lasts), only or [], skip or [])
+        chosen = _filter_scenarios(_load_scenarios(name, file, lasts), only or [], skip or [])
         if chart is not None:
             _check_chart(chart, chosen * repeat)
         if simulated:
             replay_options = {"--file": file, "--lasts": lasts, "--config": config}
-            rows, real_seconds = _simulated(chosen, loaded, replay_options, seed=seed, repeat=repeat, trace=trace)
+            rows, real_seconds = _run_simulated(chosen, loaded, replay_options, seed=seed, repeat=repeat, trace=trace)
         else:
             rows, real_seconds = asyncio.run(_run_all(loaded, chosen * repeat, seed)), None
-    except (ScenarioError, ValueError, InTheWay, StackFailed, NotRunning, ControlError, DrillFailed) as error:
+    except (ScenarioError, ValueError, StartupConflict, StackFailed, NotRunning, ControlError, DrillFailed) as error:
         fail(f"fivenines drill: {error}")
     except ExceptionGroup as group:
         fail(f"fivenines drill: {first_cause(group)}")
-    _report(rows, as_json, real_seconds)
+    _print_results(rows, as_json, real_seconds)
     if chart is not None:
-        _draw(chart, chosen[0], rows[0])
+        _write_chart(chart, chosen[0], rows[0])
     raise typer.Exit(0 if all(row.verdict is None or row.verdict.passed for row in rows) else FINDING)
 
 
@@ -118,13 +126,13 @@ def _check_chart(path: Path, runs: list[Scenario]) -> None:
     if len(runs) != 1:
         raise ScenarioError("--chart draws one run of one drill: name it, and leave out --repeat")
     if not runs[0].figures:
-        drawable = ", ".join(name for name in names() if named(name).figures)
+        drawable = ", ".join(name for name in builtin_names() if load_builtin(name).figures)
         raise ScenarioError(f"--chart: {runs[0].name} has no 'figures'; these drills have some: {drawable}")
     if path.suffix.lower() != ".svg" or not path.parent.is_dir():
         raise ScenarioError(f"--chart {path}: name an .svg file in a folder that exists")
 
 
-def _draw(path: Path, scenario: Scenario, row: Row) -> None:
+def _write_chart(path: Path, scenario: Scenario, row: DrillRow) -> None:
     if row.verdict is None or row.verdict.figures is None:
         fail(f"fivenines drill: no chart, because the drill did not run: {row.reason}")
     try:
@@ -134,40 +142,46 @@ def _draw(path: Path, scenario: Scenario, row: Row) -> None:
     typer.echo(f"Wrote {path}", err=True)
 
 
-def _simulated(
+def _run_simulated(
     chosen: list[Scenario],
     config: Config,
-    given: Mapping[str, object],
+    replay_options: Mapping[str, object],
     *,
     seed: int,
     repeat: int,
     trace: Path | None,
-) -> tuple[list[Row], float | None]:
+) -> tuple[list[DrillRow], float | None]:
     """Run the drills in virtual time; return their results and the real seconds taken.
 
     ``replay_options`` are repeated in the command that is printed for replaying a failed drill.
     """
     from fivenines.commands.drill_simulated import run_all  # noqa: PLC0415 (imports the whole stack)
 
-    replay_args = [text for option, value in given.items() if value is not None for text in (option, str(value))]
-    return run_all(chosen, config, seed=seed, repeat=repeat, trace=trace, again=replay_args)
+    replay_args = [
+        text for option, value in replay_options.items() if value is not None for text in (option, str(value))
+    ]
+    return run_all(chosen, config, seed=seed, repeat=repeat, trace=trace, replay_args=replay_args)
 
 
-def _chosen(name: str | None, file: Path | None, lasts: str | None) -> list[Scenario]:
+def _load_scenarios(name: str | None, file: Path | None, lasts: str | None) -> list[Scenario]:
     if (name is None) == (file is None):
         raise ScenarioError("give a name of 'fivenines drill list', 'all', or --file FILE")
     if file is not None:
-        scenarios = [from_file(file)]
+        scenarios = [load_file(file)]
     else:
-        scenarios = [named(scenario_name) for scenario_name in names()] if name == "all" else [named(name or "")]
+        scenarios = (
+            [load_builtin(scenario_name) for scenario_name in builtin_names()]
+            if name == "all"
+            else [load_builtin(name or "")]
+        )
     if lasts is None:
         return scenarios
-    seconds = seconds_of(lasts)
+    seconds = parse_duration(lasts)
     # With "all", only scenarios that set a duration are changed; the others end by themselves.
     return [s.model_copy(update={"lasts": seconds}) if s.lasts or name != "all" else s for s in scenarios]
 
 
-def _some_of(scenarios: list[Scenario], only: list[str], skip: list[str]) -> list[Scenario]:
+def _filter_scenarios(scenarios: list[Scenario], only: list[str], skip: list[str]) -> list[Scenario]:
     unknown = sorted({*only, *skip} - {scenario.name for scenario in scenarios})
     if unknown:
         raise ScenarioError(f"--only and --skip name scenarios that are to be run; there is no {', '.join(unknown)}")
@@ -177,44 +191,44 @@ def _some_of(scenarios: list[Scenario], only: list[str], skip: list[str]) -> lis
     return selected
 
 
-async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list[Row]:
+async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list[DrillRow]:
     def progress(line: str) -> None:
         typer.echo(f"  {line}", err=True)
 
-    rows: list[Row] = []
-    async with a_stack(config, progress) as environment:
+    rows: list[DrillRow] = []
+    async with use_or_start_stack(config, progress) as environment:
         for scenario in scenarios:
             typer.echo(f"{scenario.name}: {scenario.about}", err=True)
             started = time.monotonic()
-            missing = not_built(scenario)
+            missing = unsupported_faults(scenario)
             if missing:
-                rows.append(Row(scenario.name, None, f"{', '.join(missing)} is not built yet", 0.0))
+                rows.append(DrillRow(scenario.name, None, f"{', '.join(missing)} is not built yet", 0.0))
                 continue
             if scenario.expect.mitigated and (mode := environment.judgement.mitigation()["mode"]) != "act":
-                rows.append(Row(scenario.name, None, f"cfa.mitigation.mode is {mode}, not act", 0.0))
+                rows.append(DrillRow(scenario.name, None, f"cfa.mitigation.mode is {mode}, not act", 0.0))
                 continue
             if scenario.expect.region_loss and not environment.others:
-                rows.append(Row(scenario.name, None, NEEDS_REGIONS, 0.0))
+                rows.append(DrillRow(scenario.name, None, NEEDS_REGIONS, 0.0))
                 continue
             try:
-                verdict = await run_one(scenario, environment, seed=seed, progress=progress)
+                verdict = await run_scenario(scenario, environment, seed=seed, progress=progress)
             except (DrillFailed, ControlError, ExceptionGroup) as error:
                 reason = first_cause(error)
                 if len(scenarios) == 1 or not isinstance(reason, DrillFailed | ControlError):
                     raise
                 verdict = could_not_run(scenario, seed, str(reason))
-            rows.append(Row(scenario.name, verdict, verdict.reason, time.monotonic() - started))
+            rows.append(DrillRow(scenario.name, verdict, verdict.reason, time.monotonic() - started))
             progress(f"{'pass' if verdict.passed else 'FAIL'} {scenario.name}: {verdict.reason}")
     return rows
 
 
-def _report(rows: list[Row], as_json: bool, real_seconds: float | None) -> None:
+def _print_results(rows: list[DrillRow], as_json: bool, real_seconds: float | None) -> None:
     if as_json:
         for row in rows:
             record = {"scenario": row.scenario, "skipped": row.reason} if row.verdict is None else row.verdict.to_json()
             sys.stdout.write(json.dumps(record) + "\n")
         return
     if len(rows) == 1 and rows[0].verdict is not None:
-        typer.echo("\n".join(lines(rows[0].verdict)))
+        typer.echo("\n".join(format_verdict(rows[0].verdict)))
         return
-    typer.echo("\n".join(table(rows, real_seconds)))
+    typer.echo("\n".join(format_table(rows, real_seconds)))

@@ -8,7 +8,7 @@ from fivenines.embedded import secrets
 from fivenines.embedded.wiring import ACCESS_KEY_ID, secrets_dir
 
 
-def listing(config: Config) -> dict[str, Any]:
+def list_endpoints(config: Config) -> dict[str, Any]:
     """Return the store's credentials and its endpoints.
 
     Each endpoint has its host name for DNS and TLS, and one plain HTTP URL per router for clients that do not use the
@@ -37,7 +37,7 @@ def listing(config: Config) -> dict[str, Any]:
     }
 
 
-def shell_lines(listed: dict[str, Any]) -> list[str]:
+def export_lines(listed: dict[str, Any]) -> list[str]:
     """Return shell ``export`` lines that point AWS SDKs and the AWS CLI at the bundled store."""
     return [
         f"export AWS_ACCESS_KEY_ID={listed['access_key_id']}",

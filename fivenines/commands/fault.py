@@ -8,10 +8,10 @@ import typer
 from pydantic import ValidationError
 
 from cluster.faults.fault import NOT_BUILT_YET, Fault, FaultKind, fields_of, places_of
-from fivenines.commands.options import ConfigOption, JsonOption, configured, fail, print_json
-from fivenines.commands.progress import working
-from fivenines.config.durations import seconds_of
-from fivenines.embedded.control import ControlError, NotRunning, explain
+from fivenines.commands.options import ConfigOption, JsonOption, fail, load_config_or_exit, print_json
+from fivenines.commands.progress import spinner
+from fivenines.config.durations import parse_duration
+from fivenines.embedded.control import ControlError, NotRunning, describe_error
 from fivenines.embedded.region_faults import RegionFaults
 
 app = typer.Typer(
@@ -42,7 +42,7 @@ def list_(
             places = "|".join(row["places"]).replace("from", "from,to") or "-"
             typer.echo(f"{row['kind']:<15} {places:<28} {' '.join(row['fields'])}{built}")
         return None
-    active = _run(RegionFaults(configured(config)).faults())
+    active = _run(RegionFaults(load_config_or_exit(config)).faults())
     if as_json:
         return print_json(active)
     for fault in active:
@@ -72,17 +72,17 @@ def add(
     Example: fivenines fault add dns endpoint=standard answer=empty --for 20s
     """
     try:
-        values = _pairs(settings or [], "=")
+        values = _parse_pairs(settings or [], "=")
         for end in ("from", "to"):
             if values.get(end, "").count("-") < 2 and end in values:
-                values[end] = _pairs(values[end].split(","), ":")  # from=zone:az1,role:router
+                values[end] = _parse_pairs(values[end].split(","), ":")  # from=zone:az1,role:router
         fault = Fault.model_validate({"kind": kind, **values})
-        seconds = seconds_of(lasts) if lasts else None
+        seconds = parse_duration(lasts) if lasts else None
     except ValidationError as error:
-        fail(f"fivenines fault add: {explain(error)}")
+        fail(f"fivenines fault add: {describe_error(error)}")
     except ValueError as error:
         fail(f"fivenines fault add: settings are name=value, --for is a duration like 30s ({error})")
-    added = _run(RegionFaults(configured(config)).add(fault, seconds))
+    added = _run(RegionFaults(load_config_or_exit(config)).add(fault, seconds))
     if as_json:
         return print_json(added)
     typer.echo(f"{added['id']} is active. End it with: fivenines fault clear {added['id']}")
@@ -99,7 +99,7 @@ def clear(
 
     Example: fivenines fault clear
     """
-    client = RegionFaults(configured(config))
+    client = RegionFaults(load_config_or_exit(config))
 
     async def remove_faults() -> list[dict[str, Any]]:
         fault_ids = ids or [fault["id"] for fault in await client.faults()]
@@ -112,25 +112,25 @@ def clear(
     return None
 
 
-def _pairs(words: list[str], separator: str) -> dict[str, Any]:
+def _parse_pairs(pairs: list[str], separator: str) -> dict[str, Any]:
     """Parse ``name<separator>value`` strings into a dictionary; raise ValueError if a separator is missing."""
     values: dict[str, Any] = {}
-    for pair in words:
+    for pair in pairs:
         name, has_separator, value = (part.strip() for part in pair.partition(separator))
         if not has_separator:
             raise ValueError(f"{pair!r} has no {separator}")
         if name in values:
             fail(f"fivenines fault add: {name} is given twice. Add one fault for each.")
-        values[name] = _quantity(name, value)
+        values[name] = _parse_value(name, value)
     return values
 
 
-def _quantity(name: str, value: str) -> str | float:
+def _parse_value(name: str, value: str) -> str | float:
     """Convert values such as ``probability=5 %``, ``seconds=-5 min`` and ``ms=2s`` to numbers; leave others as text."""
     if name == "probability" and value.endswith("%"):
         return float(value[:-1].replace(",", ".")) / 100
     if name in ("seconds", "ms") and value[-1:].isalpha():
-        return seconds_of(value.lstrip("+-")) * (-1 if value.startswith("-") else 1) * (1000 if name == "ms" else 1)
+        return parse_duration(value.lstrip("+-")) * (-1 if value.startswith("-") else 1) * (1000 if name == "ms" else 1)
     return value
 
 
@@ -143,9 +143,9 @@ def _describe(kind: FaultKind) -> dict[str, Any]:
     }
 
 
-def _run(work: Coroutine[Any, Any, T]) -> T:
+def _run(coroutine: Coroutine[Any, Any, T]) -> T:
     try:
-        with working("waiting for the running parts"):
-            return asyncio.run(work)
+        with spinner("waiting for the running parts"):
+            return asyncio.run(coroutine)
     except (NotRunning, ControlError) as error:
         fail(f"fivenines fault: {error}")

@@ -6,11 +6,11 @@ from typing import Annotated, Any
 
 import typer
 
-from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, fail, print_json
-from fivenines.commands.options_operators import ByOption, CfaOption, judgement, who
+from fivenines.commands.options_operators import ByOption, CfaOption, operator_client, operator_name
 
-LOOK_SECONDS = 0.5
+POLL_SECONDS = 0.5
 GRACE_SECONDS = 5.0
 """Extra wait beyond the delivery objective, so that the alarm engine can record which destinations were late."""
 
@@ -29,21 +29,21 @@ def page(
 
     Example: fivenines drill page --now
     """
-    client = judgement(config, cfa)
+    client = operator_client(config, cfa)
     try:
-        drill_id = client.begin_fire_drill(who(by))["id"] if now else None
-        response = client.fire_drills() if drill_id is None else _judged(client, drill_id)
-    except (Unreachable, NotDone) as error:
+        drill_id = client.begin_fire_drill(operator_name(by))["id"] if now else None
+        response = client.fire_drills() if drill_id is None else _wait_for_result(client, drill_id)
+    except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines drill page: {error}")
     drills = response["drills"] if drill_id is None else response["drills"][:1]
     if as_json:
         print_json({**response, "drills": drills})
     else:
-        typer.echo("\n".join(_lines(response, drills)))
+        typer.echo("\n".join(_format_drills(response, drills)))
     raise typer.Exit(FINDING if drills and drills[0]["passed"] is False else 0)
 
 
-def _judged(client: JudgementClient, name: str) -> dict[str, Any]:
+def _wait_for_result(client: AlarmEngineClient, name: str) -> dict[str, Any]:
     """Poll until every destination has received the test page or is late; return the last response."""
     deadline = None
     while True:
@@ -52,33 +52,33 @@ def _judged(client: JudgementClient, name: str) -> dict[str, Any]:
         deadline = deadline or time.monotonic() + response["objective_seconds"] + GRACE_SECONDS
         if drill["id"] != name or drill["passed"] is not None or drill["ended_at"] or time.monotonic() > deadline:
             return response
-        time.sleep(LOOK_SECONDS)
+        time.sleep(POLL_SECONDS)
 
 
-def _lines(found: dict[str, Any], drills: list[dict[str, Any]]) -> list[str]:
-    upcoming = found["next_at"]
-    planned = "no schedule (cfa.fire_drill)" if upcoming is None else f"next {_utc(upcoming)}"
-    lines = [f"{planned}; a page must arrive within {found['objective_seconds']:g} s"]
+def _format_drills(response: dict[str, Any], drills: list[dict[str, Any]]) -> list[str]:
+    upcoming = response["next_at"]
+    planned = "no schedule (cfa.fire_drill)" if upcoming is None else f"next {_format_utc(upcoming)}"
+    lines = [f"{planned}; a page must arrive within {response['objective_seconds']:g} s"]
     for drill in drills:
         verdict = {True: "in time", False: "LATE", None: "not judged"}[drill["passed"]]
         scope = ", ".join(f"{key} {value}" for key, value in drill["scope"].items())
-        lines.append(f"{_utc(drill['began_at'])}  {verdict:<10} {scope}{_answered(drill)}")
-        lines += [f"    {_place(destination)}" for destination in drill["destinations"]]
+        lines.append(f"{_format_utc(drill['began_at'])}  {verdict:<10} {scope}{_format_acknowledgement(drill)}")
+        lines += [f"    {_format_destination(destination)}" for destination in drill["destinations"]]
     return lines if drills else [*lines, "No test pages yet. Send one: fivenines drill page --now"]
 
 
-def _place(place: dict[str, Any]) -> str:
-    delivery = "has not taken it" if place["seconds"] is None else f"{place['seconds']:.2f} s"
-    late = " LATE" if place["in_time"] is False else ""
-    error = f"  ({place['error']})" if place["error"] else ""
-    return f"{place['name']:<20} {delivery}{late}{error}"
+def _format_destination(destination: dict[str, Any]) -> str:
+    delivery = "has not taken it" if destination["seconds"] is None else f"{destination['seconds']:.2f} s"
+    late = " LATE" if destination["in_time"] is False else ""
+    error = f"  ({destination['error']})" if destination["error"] else ""
+    return f"{destination['name']:<20} {delivery}{late}{error}"
 
 
-def _answered(drill: dict[str, Any]) -> str:
+def _format_acknowledgement(drill: dict[str, Any]) -> str:
     if drill["acknowledged_at"] is None:
         return ""
     return f"; {drill['acknowledged_by']} answered after {drill['acknowledged_at'] - drill['began_at']:.0f} s"
 
 
-def _utc(at: float) -> str:
+def _format_utc(at: float) -> str:
     return dt.datetime.fromtimestamp(at, tz=dt.UTC).strftime("%a %Y-%m-%d %H:%M:%SZ")

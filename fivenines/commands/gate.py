@@ -10,17 +10,17 @@ from typing import Annotated, Any
 import typer
 
 from cfa.deployments.gate.decision import BAKE_SECONDS, TOLERANCE, percent
-from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
-from fivenines.commands.options_operators import CfaOption, pasted
-from fivenines.commands.times import duration, moment
-from fivenines.config.durations import seconds_of
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
+from fivenines.commands.options_operators import CfaOption, escape_invalid_utf8
+from fivenines.commands.times import parse_duration_option, parse_time_option
+from fivenines.config.durations import parse_duration
 
 EXIT_STATUS = {"promote": 0, "roll_back": 1, "hold": 3}
 POLL_SECONDS, PROGRESS_SECONDS = 1.0, 10.0
 TIMEOUT_SECONDS = 30.0
 """Long enough that a pipeline does not roll back because the alarm engine was briefly busy."""
-EPOCH_LEAST = 1e9
+MIN_EPOCH_SECONDS = 1e9
 """A smaller ``--since`` is not a Unix time, but a duration that lacks its unit."""
 
 
@@ -56,15 +56,19 @@ def gate(
     """
     if version is None and since is None:
         fail("fivenines gate: pass --version VERSION, or --since TIME for a service that reports no version")
-    query = {"service": pasted(service), "bake": duration("--bake", bake), "tolerance": _share(tolerance)}
+    query = {
+        "service": escape_invalid_utf8(service),
+        "bake": parse_duration_option("--bake", bake),
+        "tolerance": _parse_ratio(tolerance),
+    }
     if version is not None:
-        query["version"] = pasted(version)
+        query["version"] = escape_invalid_utf8(version)
     if since is not None:
-        query["since"] = _since(since)
-    client = JudgementClient.of(resolved(config).cfa, cfa, timeout_seconds=TIMEOUT_SECONDS)
+        query["since"] = _parse_since(since)
+    client = AlarmEngineClient.from_config(load_effective_config(config).cfa, cfa, timeout_seconds=TIMEOUT_SECONDS)
     try:
-        response = _decided(client, query, duration("--wait", wait) if wait else 0.0)
-    except (Unreachable, NotDone) as error:
+        response = _wait_for_decision(client, query, parse_duration_option("--wait", wait) if wait else 0.0)
+    except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines gate: {error}")
     if as_json:
         print_json(response)
@@ -72,11 +76,11 @@ def gate(
         subject = " ".join(filter(None, (response["service"], response["version"])))
         typer.echo(f"{response['decision'].replace('_', ' ').upper()} {subject}: {response['reason']}")
         for finding in response["evidence"]:
-            typer.echo(_line(finding))
+            typer.echo(_format_evidence(finding))
     raise typer.Exit(EXIT_STATUS[response["decision"]])
 
 
-def _decided(client: JudgementClient, query: dict[str, Any], seconds: float) -> dict[str, Any]:
+def _wait_for_decision(client: AlarmEngineClient, query: dict[str, Any], seconds: float) -> dict[str, Any]:
     """Poll for up to ``seconds`` until the decision is not "hold", and return the last response.
 
     After the first response, errors are tolerated until the time is up, because the alarm engine may be restarting.
@@ -91,27 +95,27 @@ def _decided(client: JudgementClient, query: dict[str, Any], seconds: float) -> 
         try:
             response = client.gate(query)
             reason = response["reason"]
-        except (Unreachable, NotDone) as error:
+        except (EngineUnreachable, RequestRejected) as error:
             if time.monotonic() - began >= seconds:
                 raise
             reason = str(error)
     return response
 
 
-def _since(text: str) -> float:
+def _parse_since(text: str) -> float:
     if text.strip().lower() == "now":
         return time.time()
     with contextlib.suppress(ValueError):
-        return float(text) if float(text) >= EPOCH_LEAST else time.time() - duration("--since", text)
+        return float(text) if float(text) >= MIN_EPOCH_SECONDS else time.time() - parse_duration_option("--since", text)
     with contextlib.suppress(ValueError):
-        return time.time() - seconds_of(text.removesuffix(" ago"))
-    at = moment("--since", text)
+        return time.time() - parse_duration(text.removesuffix(" ago"))
+    at = parse_time_option("--since", text)
     if at > time.time() + 60:
         fail(f"--since: {text} is in the future. A time without a zone is UTC.")
     return at
 
 
-def _share(text: str) -> float:
+def _parse_ratio(text: str) -> float:
     number = text.strip().replace(",", ".")
     try:
         return float(number[:-1]) / 100 if number.endswith("%") else float(number)
@@ -119,12 +123,12 @@ def _share(text: str) -> float:
         fail(f"--tolerance: {text!r} is no share; write 1% or 0.01")
 
 
-def _line(one: dict[str, Any]) -> str:
-    criterion = "failed" if one["limit_ms"] is None else f"over {one['limit_ms']:g} ms"
-    observed = f"{one['bad']} of {one['total']}"
+def _format_evidence(evidence: dict[str, Any]) -> str:
+    criterion = "failed" if evidence["limit_ms"] is None else f"over {evidence['limit_ms']:g} ms"
+    observed = f"{evidence['bad']} of {evidence['total']}"
     baseline = (
-        f"{one['baseline']} {one['baseline_bad']} of {one['baseline_total']}"
-        if one["baseline_total"]
+        f"{evidence['baseline']} {evidence['baseline_bad']} of {evidence['baseline_total']}"
+        if evidence["baseline_total"]
         else "no baseline"
     )
-    return f"  {one['source']:<13} {criterion:<12} {observed:<14} {baseline:<26} allowed {percent(one['allowed']):<8} {one['result']}"
+    return f"  {evidence['source']:<13} {criterion:<12} {observed:<14} {baseline:<26} allowed {percent(evidence['allowed']):<8} {evidence['result']}"

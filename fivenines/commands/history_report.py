@@ -8,11 +8,11 @@ import time
 from pathlib import Path
 
 from cfa.config import CfaConfig
-from cfa.reports.compute import week_report
-from cfa.reports.figures import Report
+from cfa.reports.compute import compute_report
+from cfa.reports.model import Report
 from cfa.reports.period import Period
 from collector.history.reading import History
-from collector.history.store import Store
+from collector.history.store import HistoryStore
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.totals import Totals
 
@@ -32,22 +32,22 @@ class HistorySource:
         return []
 
 
-def _is_new(store: Store) -> bool:
+def _is_empty_folder(store: HistoryStore) -> bool:
     """Return True for an empty local folder, which is taken to be the history of a collector that just started."""
     return Path(store.address).is_dir() and not store.list()
 
 
-async def history_report(config: CfaConfig, store: Store, week: str) -> Report:
+async def build_history_report(config: CfaConfig, store: HistoryStore, week: str) -> Report:
     """Build the report of a week or month; raise ValueError for a bad period, OSError for an unreadable history."""
     history = History(store)
     try:
         await asyncio.to_thread(history.refresh)
-        if not history.known.ledgers() and not await asyncio.to_thread(_is_new, store):
+        if not history.catalog.ledgers() and not await asyncio.to_thread(_is_empty_folder, store):
             raise FileNotFoundError(
                 f"no hour of a ledger in {store.address}: give what collector.history.url names (by default the folder history"
                 " in collector.data_dir). An hour is there about 15 minutes after its end; until then leave out --history"
             )
         period = Period.parse(week, config.report_zone)
-        return await week_report(config, period, HistorySource(history), None, time.time())
+        return await compute_report(config, period, HistorySource(history), None, time.time())
     finally:
         await asyncio.to_thread(history.close)

@@ -7,13 +7,19 @@ import typer
 from rich.console import Console
 
 from cfa.incidents.incident import Severity
-from fivenines.clients.alarm_engine import NotDone, Unreachable
+from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
 from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json
-from fivenines.commands.options_operators import ByOption, CfaOption, judgement, pasted, who
+from fivenines.commands.options_operators import (
+    ByOption,
+    CfaOption,
+    escape_invalid_utf8,
+    operator_client,
+    operator_name,
+)
 from fivenines.commands.views import incident_table, incident_text
 
-DOES = {"ack": "acknowledge", "note": "note", "resolve": "resolve"}
-FORMS = "list · show ID · ack ID · note ID TEXT · resolve ID"
+API_ACTIONS = {"ack": "acknowledge", "note": "note", "resolve": "resolve"}
+USAGE_FORMS = "list · show ID · ack ID · note ID TEXT · resolve ID"
 
 
 def incidents(
@@ -50,47 +56,59 @@ def incidents(
     Example: fivenines incidents ack i-20261124-090000-zone-az1 --comment "looking at it"
     """
     arguments = what or ["list"]
-    client = judgement(config, cfa)
+    client = operator_client(config, cfa)
     try:
         match arguments:
             case ["list"]:
-                filters = {"q": pasted(search), "service": pasted(service), "severity": severity or ""}
-                _list(client.search({**filters, "state": state, "limit": limit}), state, as_json)
+                filters = {
+                    "q": escape_invalid_utf8(search),
+                    "service": escape_invalid_utf8(service),
+                    "severity": severity or "",
+                }
+                _print_list(client.search({**filters, "state": state, "limit": limit}), state, as_json)
             case ["show", name]:
-                _show(client.incident(name), as_json)
+                _print_incident(client.incident(name), as_json)
             case ["note", name, *text] if text:
-                _told(client.about(name, "note", who(by), pasted(" ".join(text))), "note added to", as_json)
+                _print_confirmation(
+                    client.update_incident(name, "note", operator_name(by), escape_invalid_utf8(" ".join(text))),
+                    "note added to",
+                    as_json,
+                )
             case ["ack" | "resolve" as verb, name]:
                 message = {"ack": "acknowledged:", "resolve": "resolved until something fails anew:"}[verb]
-                _told(client.about(name, DOES[verb], who(by), pasted(comment)), message, as_json)
+                _print_confirmation(
+                    client.update_incident(name, API_ACTIONS[verb], operator_name(by), escape_invalid_utf8(comment)),
+                    message,
+                    as_json,
+                )
             case _:
-                fail(f"fivenines incidents: expected one of: {FORMS}")
-    except (Unreachable, NotDone) as error:
+                fail(f"fivenines incidents: expected one of: {USAGE_FORMS}")
+    except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines incidents: {error}")
 
 
-def _list(answer: dict[str, Any], state: str, as_json: bool) -> NoReturn:
-    matches = answer["incidents"]
+def _print_list(response: dict[str, Any], state: str, as_json: bool) -> NoReturn:
+    matches = response["incidents"]
     if as_json:
         print_json(matches)
     elif matches:
         Console().print(incident_table(matches))
     else:
         typer.echo(f"no {'' if state == 'all' else state + ' '}incidents")
-    if answer.get("total", 0) > len(matches):
-        typer.echo(f"These are the newest {len(matches):,} of {answer['total']:,}.", err=True)
+    if response.get("total", 0) > len(matches):
+        typer.echo(f"These are the newest {len(matches):,} of {response['total']:,}.", err=True)
     raise typer.Exit(FINDING if any(incident["state"] == "open" for incident in matches) else 0)
 
 
-def _show(incident: dict[str, Any], as_json: bool) -> NoReturn:
+def _print_incident(incident: dict[str, Any], as_json: bool) -> NoReturn:
     console = Console()
     text = incident_text(incident, console.width) if console.is_terminal else incident_text(incident)
     typer.echo(json.dumps(incident, indent=2) if as_json else text)
     raise typer.Exit(FINDING if incident["state"] == "open" else 0)
 
 
-def _told(incident: dict[str, Any], done: str, as_json: bool) -> None:
+def _print_confirmation(incident: dict[str, Any], message: str, as_json: bool) -> None:
     if as_json:
         print_json(incident)
     else:
-        typer.echo(f"{done} {incident['id']} ({incident['state']}, {incident['severity']})")
+        typer.echo(f"{message} {incident['id']} ({incident['state']}, {incident['severity']})")

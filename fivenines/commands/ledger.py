@@ -13,13 +13,21 @@ from typing import Annotated, Any
 
 import typer
 
-from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
-from fivenines.commands.names import AnywayOption, check_place
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
-from fivenines.commands.options_operators import pasted, who
-from fivenines.commands.progress import working
-from fivenines.commands.times import duration, from_until, moment
-from fivenines.commands.views import percent, visible
+from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
+from fivenines.commands.name_checks import AnywayOption, check_exclusion_filters
+from fivenines.commands.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    RegionOption,
+    fail,
+    load_effective_config,
+    print_json,
+)
+from fivenines.commands.options_operators import escape_invalid_utf8, operator_name
+from fivenines.commands.progress import spinner
+from fivenines.commands.times import format_time_range, parse_duration_option, parse_time_option
+from fivenines.commands.views import escape_for_terminal, format_percent
 from fivenines.config import Config
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
@@ -45,7 +53,7 @@ HistoryOption = Annotated[
 
 
 @ledger.callback()
-def _family() -> None:
+def _group() -> None:
     """Group the ledger commands."""
 
 
@@ -65,15 +73,15 @@ def verify_(
     """
     from collector.audit.verify import verify  # noqa: PLC0415
 
-    settings = resolved(config)
+    settings = load_effective_config(config)
     collector = settings.collector
     try:
-        stores = [_store(settings, address) for address in history or ()]
+        stores = [_open_history_store(settings, address) for address in history or ()]
         if empty := [store.address for store in stores if not store.list()]:
             fail(f"fivenines ledger verify: nothing to verify: {', '.join(empty)} is empty or does not exist")
         folders = data_dir or ([] if history else [collector.data_dir])
-        ledgers = [(folder, None if history else _store_of(settings, folder)) for folder in folders]
-        with working("verifying the ledger"):
+        ledgers = [(folder, None if history else _collector_history_store(settings, folder)) for folder in folders]
+        with spinner("verifying the ledger"):
             audit = verify(ledgers, stores)
     except (OSError, ValueError) as error:
         fail(f"fivenines ledger verify: {error}")
@@ -113,28 +121,30 @@ def exclude(
 
     Example: fivenines ledger exclude --start 2026-11-24T12:00:00Z --end 2026-11-24T13:00:00Z --zone az1 --reason "power works"
     """
-    settings = resolved(config)
+    settings = load_effective_config(config)
     if list_:
-        _list(settings, as_json)
+        _list_exclusions(settings, as_json)
         return
     if not reason:
         fail("fivenines ledger exclude: say why with --reason")
-    request: dict[str, Any] = {"reason": pasted(reason), "who": who(by)}
+    request: dict[str, Any] = {"reason": escape_invalid_utf8(reason), "who": operator_name(by)}
     options = {"zone": zone, "endpoint": endpoint, "host": host, "table": table, "operation": operation, "vantage": vantage}  # fmt: skip
     filters = {name: value for name, value in options.items() if value is not None}
     if undo is not None and not (start or end or filters):
         request["undoes"], description = undo, f"undoes {undo}"
     elif start and end and undo is None:
-        first, last = moment("--start", start), moment("--end", end)
+        first, last = parse_time_option("--start", start), parse_time_option("--end", end)
         request |= {"start": first, "end": last, "where": filters}
-        description = from_until(interval_of(first), interval_of(last - 1e-6) + INTERVAL_SECONDS)
+        description = format_time_range(interval_of(first), interval_of(last - 1e-6) + INTERVAL_SECONDS)
         try:
-            check_place({} if anyway else filters, first, last, _client(settings), settings.collector.data_dir)
+            check_exclusion_filters(
+                {} if anyway else filters, first, last, _client(settings), settings.collector.data_dir
+            )
         except OSError as error:
             fail(f"fivenines ledger exclude: {error}")
     else:
         fail("fivenines ledger exclude: give either --start and --end, or --undo NUMBER, or --list")
-    exclusion_id = _asked(settings, request)
+    exclusion_id = _submit_exclusion(settings, request)
     if as_json:
         print_json({"id": exclusion_id})
     else:
@@ -162,22 +172,22 @@ def availability(
 
     Example: fivenines ledger availability --table orders --days 30
     """
-    settings = resolved(config)
-    now, lookback = time.time(), duration("--days", days, "d")
+    settings = load_effective_config(config)
+    now, lookback = time.time(), parse_duration_option("--days", days, "d")
     if not INTERVAL_SECONDS <= lookback <= 400 * 86400:
         fail("--days: give between 5 minutes and 400 days")
     params = {"start": f"{now - lookback:.0f}", "end": f"{now:.0f}"}
     params |= {"table": table} if table else {}
     params |= {"version": str(version)} if version is not None else {}
     try:
-        with working("reading the ledger"):
+        with spinner("reading the ledger"):
             rows = asyncio.run(_client(settings).get("/v1/availability", params))
-    except (NoCollector, LedgerRefused) as error:
+    except (CollectorUnreachable, LedgerRequestFailed) as error:
         fail(f"fivenines ledger availability: {error}")
     if as_json:
         print_json(rows)
     for row in () if as_json else rows:
-        ratio = "nothing seen" if row["availability"] is None else percent(row["availability"], 5)
+        ratio = "nothing seen" if row["availability"] is None else format_percent(row["availability"], 5)
         omitted = "".join(f", {row[name]:,} {name}" for name in ("recused", "excluded") if row[name])
         versions = ", ".join(f"{count} at version {number}" for number, count in row["versions"].items())
         typer.echo(
@@ -193,22 +203,22 @@ def _client(settings: Config) -> LedgerClient:
     return LedgerClient(f"http://{collector.host}:{collector.port}", collector.token_file)
 
 
-def _asked(settings: Config, wanted: dict[str, Any]) -> int:
+def _submit_exclusion(settings: Config, request: dict[str, Any]) -> int:
     """Send the exclusion to the collector, or write it to the data directory if none is running; return its id."""
     from fivenines.commands.ledger_offline import exclude_offline  # noqa: PLC0415 (imports the Parquet reader)
 
     try:
-        return int(asyncio.run(_client(settings).post("/v1/exclusions", wanted))["id"])
-    except NoCollector:
+        return int(asyncio.run(_client(settings).post("/v1/exclusions", request))["id"])
+    except CollectorUnreachable:
         try:
-            return exclude_offline(settings.collector.data_dir, json.dumps(wanted).encode(), at=time.time())
+            return exclude_offline(settings.collector.data_dir, json.dumps(request).encode(), at=time.time())
         except (ValueError, OSError) as error:
             fail(f"fivenines ledger exclude: {error}")
-    except LedgerRefused as error:
+    except LedgerRequestFailed as error:
         fail(f"fivenines ledger exclude: {error}")
 
 
-def _list(settings: Config, as_json: bool) -> None:
+def _list_exclusions(settings: Config, as_json: bool) -> None:
     from fivenines.commands.ledger_offline import exclusions_offline  # noqa: PLC0415
 
     try:
@@ -222,33 +232,33 @@ def _list(settings: Config, as_json: bool) -> None:
         description = (
             f"undoes {exclusion['undoes']}"
             if exclusion["undoes"]
-            else f"{_shown(exclusion['start'])} – {_shown(exclusion['end'])}"
+            else f"{_format_time(exclusion['start'])} – {_format_time(exclusion['end'])}"
         )
         filters = " ".join(f"{name}={value}" for name, value in exclusion["where"].items()) or "everything"
         state = "" if exclusion["in_force"] or exclusion["undoes"] else " (undone)"
         typer.echo(
-            visible(
-                f"{exclusion['id']}{state}: {description}, {filters}: {exclusion['reason']} ({exclusion['who']}, {_shown(exclusion['made_at'])})"
+            escape_for_terminal(
+                f"{exclusion['id']}{state}: {description}, {filters}: {exclusion['reason']} ({exclusion['who']}, {_format_time(exclusion['made_at'])})"
             )
         )
     if not exclusions:
         typer.echo("No exclusions.")
 
 
-def _shown(at: float) -> str:
+def _format_time(at: float) -> str:
     return datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
-def _store(settings: Config, address: str) -> Any:
+def _open_history_store(settings: Config, address: str) -> Any:
     from collector.history.store import open_store  # noqa: PLC0415
 
     history = settings.collector.history
     return open_store(address, endpoint_url=history.endpoint_url, region=history.region)
 
 
-def _store_of(settings: Config, folder: Path) -> Any:
+def _collector_history_store(settings: Config, folder: Path) -> Any:
     """Open the history store of the collector whose data is in ``folder``; return None if history is disabled."""
     history = settings.collector.history
     if history.url:
-        return _store(settings, history.url)
-    return _store(settings, str(folder / "history")) if history.enabled else None
+        return _open_history_store(settings, history.url)
+    return _open_history_store(settings, str(folder / "history")) if history.enabled else None

@@ -11,8 +11,8 @@ from typing import Any
 
 import msgspec
 
-from collector.api.ledger import ExclusionRequest, listed, statement_of
-from collector.ledger.file import LedgerError, database_of
+from collector.api.ledger import ExclusionRequest, build_exclusion, serialise_exclusions
+from collector.ledger.file import LedgerError, database_path
 from collector.ledger.ledger import Ledger
 from collector.ledger.sealing import read_exclusions
 
@@ -24,32 +24,32 @@ def exclude_offline(folder: Path, body: bytes, *, at: float) -> int:
     """
     try:
         request = msgspec.json.decode(body, type=ExclusionRequest)
-        ledger = Ledger(_existing(folder))
+        ledger = Ledger(_require_ledger(folder))
     except (LedgerError, msgspec.DecodeError) as error:
         raise ValueError(str(error)) from error
     try:
         with ledger.transaction() as database:
             existing = read_exclusions(database)
-        return ledger.exclude(statement_of(request, existing, at=at))
+        return ledger.exclude(build_exclusion(request, existing, at=at))
     finally:
         ledger.close()
 
 
 def exclusions_offline(folder: Path) -> list[dict[str, Any]]:
     """Return all recorded exclusions, including the entries that undo others."""
-    with _reading(folder) as database:
-        return listed(read_exclusions(database))
+    with _open_read_only(folder) as database:
+        return serialise_exclusions(read_exclusions(database))
 
 
 def names_offline(folder: Path, dimension: str) -> set[str]:
     """Return every value that the ledger has for ``dimension``, such as all zones, endpoints, hosts or tables."""
-    with _reading(folder) as database:
+    with _open_read_only(folder) as database:
         return {name for (name,) in database.execute(f"SELECT DISTINCT [{dimension}] FROM series") if name}  # noqa: S608 -- the column name is not user input
 
 
 @contextmanager
-def _reading(folder: Path) -> Iterator[sqlite3.Connection]:
-    uri = f"{database_of(_existing(folder)).absolute().as_uri()}?mode=ro"
+def _open_read_only(folder: Path) -> Iterator[sqlite3.Connection]:
+    uri = f"{database_path(_require_ledger(folder)).absolute().as_uri()}?mode=ro"
     database = sqlite3.connect(uri, uri=True)
     try:
         yield database
@@ -59,9 +59,9 @@ def _reading(folder: Path) -> Iterator[sqlite3.Connection]:
         database.close()
 
 
-def _existing(folder: Path) -> Path:
-    if not database_of(folder).exists():
+def _require_ledger(folder: Path) -> Path:
+    if not database_path(folder).exists():
         raise FileNotFoundError(
-            f"{database_of(folder)} does not exist: set collector.data_dir, or start a collector first"
+            f"{database_path(folder)} does not exist: set collector.data_dir, or start a collector first"
         )
     return folder

@@ -11,11 +11,11 @@ from zoneinfo import ZoneInfo
 
 import typer
 
-from cfa.incidents.recurrence import Repeat, zone_named
-from fivenines.clients.alarm_engine import NotDone, Unreachable
-from fivenines.clients.ledger import LedgerClient, LedgerRefused, NoCollector
-from fivenines.commands.names import AnywayOption, check_scope
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
+from cfa.incidents.recurrence import Repeat, canonical_time_zone
+from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
+from fivenines.clients.ledger import CollectorUnreachable, LedgerClient, LedgerRequestFailed
+from fivenines.commands.name_checks import AnywayOption, check_scope
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
 from fivenines.commands.options_operators import (
     AllOption,
     ByOption,
@@ -25,14 +25,14 @@ from fivenines.commands.options_operators import (
     ForOption,
     ScopeOption,
     StartOption,
-    judgement,
-    pasted,
-    scope_of,
-    span,
-    who,
+    escape_invalid_utf8,
+    operator_client,
+    operator_name,
+    parse_scope,
+    parse_time_span,
 )
-from fivenines.commands.times import from_until
-from fivenines.commands.views import mute_text, repeats
+from fivenines.commands.times import format_time_range
+from fivenines.commands.views import format_recurrence, mute_text
 
 maintenance = typer.Typer(
     help="Schedule and manage maintenance windows.\n\nA window covers a service, zone, router or node. Failures within it do not page; failures elsewhere page sooner.\n\nExample: fivenines maintenance add --scope zone=az1 --for 2h",
@@ -63,32 +63,34 @@ def add(
     Example: fivenines maintenance add --scope service=shop --start "sun 02:00" --for 1h --repeat weekly --time-zone Europe/Berlin
     """
     try:
-        zone = ZoneInfo(zone_named(time_zone))
+        zone = ZoneInfo(canonical_time_zone(time_zone))
     except ValueError as error:
         fail(f"--time-zone: {error}")
     if repeat and exclude:
         fail("--exclude is for one window. Leave out --repeat, or exclude each with 'fivenines ledger exclude'.")
-    target, client = scope_of(scope), judgement(config, cfa)
-    request: dict[str, Any] = {"by": who(by), "scope": target, "comment": pasted(comment)} | span(
-        lasts, start, end, zone
-    )
+    target, client = parse_scope(scope), operator_client(config, cfa)
+    request: dict[str, Any] = {
+        "by": operator_name(by),
+        "scope": target,
+        "comment": escape_invalid_utf8(comment),
+    } | parse_time_span(lasts, start, end, zone)
     request |= {"repeat": repeat, "time_zone": zone.key} if repeat else {}
     try:
         if not anyway:
-            check_scope(target, client, resolved(config))
+            check_scope(target, client, load_effective_config(config))
         if exclude:
-            request["exclusion"] = _excluded(config, request, target)
+            request["exclusion"] = _exclude_window(config, request, target)
         created = client.mute("maintenance", request)
-    except (Unreachable, NotDone, NoCollector, LedgerRefused) as error:
+    except (EngineUnreachable, RequestRejected, CollectorUnreachable, LedgerRequestFailed) as error:
         if request.get("exclusion") is not None:
-            _undo(config, request["exclusion"], request["by"])
+            _undo_exclusion(config, request["exclusion"], request["by"])
         fail(f"fivenines maintenance add: {error}")
     if as_json:
         print_json(created)
     else:
         exclusion_note = f"; exclusion {created['exclusion']} of the ledger" if created["exclusion"] else ""
         window = created.get("next") or created
-        when = repeats(created) + from_until(window["starts_at"], window["ends_at"])
+        when = format_recurrence(created) + format_time_range(window["starts_at"], window["ends_at"])
         typer.echo(
             f"{created['id']}{exclusion_note}: {when}; end it with: fivenines maintenance expire {created['id']}"
         )
@@ -107,8 +109,8 @@ def list_(
     Example: fivenines maintenance list
     """
     try:
-        windows = judgement(config, cfa).mutes("maintenance", everything=everything)
-    except (Unreachable, NotDone) as error:
+        windows = operator_client(config, cfa).mutes("maintenance", everything=everything)
+    except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines maintenance list: {error}")
     if as_json:
         print_json(windows)
@@ -133,10 +135,10 @@ def expire(
     Example: fivenines maintenance expire m-1f2e3d4c
     """
     try:
-        ended = judgement(config, cfa).expire("maintenance", name, who(by))
+        ended = operator_client(config, cfa).expire("maintenance", name, operator_name(by))
         if ended["exclusion"] is not None:
-            _shorten(config, ended, who(by))
-    except (Unreachable, NotDone, NoCollector, LedgerRefused) as error:
+            _shorten_exclusion(config, ended, operator_name(by))
+    except (EngineUnreachable, RequestRejected, CollectorUnreachable, LedgerRequestFailed) as error:
         fail(f"fivenines maintenance expire: {error}")
     if as_json:
         print_json(ended)
@@ -144,43 +146,50 @@ def expire(
         typer.echo(f"{name} has ended")
 
 
-def _excluded(config: Path | None, wanted: dict[str, Any], place: dict[str, str]) -> int:
+def _exclude_window(config: Path | None, request: dict[str, Any], scope: dict[str, str]) -> int:
     """Exclude the maintenance window from the ledger's availability, and return the exclusion's id."""
-    start = float(wanted.get("starts_at", time.time()))
-    end = float(wanted["ends_at"]) if "ends_at" in wanted else start + float(wanted["for_seconds"])
-    where = _where(place)
+    start = float(request.get("starts_at", time.time()))
+    end = float(request["ends_at"]) if "ends_at" in request else start + float(request["for_seconds"])
+    where = _ledger_filter(scope)
     if (
-        len(place) > 1
+        len(scope) > 1
         or any(letter in value for value in where.values() for letter in "*?[")
         or not all(where.values())
     ):
         # The ledger filters only by exact service, zone or host, so it would exclude more than a narrower scope covers.
         fail("fivenines maintenance add: --exclude needs one service, zone, router or node by its name alone")
-    return _exclude(config, wanted["by"], wanted["comment"] or "maintenance", start=start, end=end, where=where)
+    return _post_exclusion(
+        config, request["by"], request["comment"] or "maintenance", start=start, end=end, where=where
+    )
 
 
-def _where(place: dict[str, str]) -> dict[str, str]:
+def _ledger_filter(scope: dict[str, str]) -> dict[str, str]:
     """Return the ledger filter for a maintenance scope: a service, a zone or one server."""
-    filters: dict[str, str] = {key: place[key] for key in ("service", "zone") if key in place}
-    return filters or {"host": place.get("router") or place.get("node") or ""}
+    filters: dict[str, str] = {key: scope[key] for key in ("service", "zone") if key in scope}
+    return filters or {"host": scope.get("router") or scope.get("node") or ""}
 
 
-def _exclude(config: Path | None, by: str, reason: str, **what: Any) -> int:
-    collector = resolved(config).collector
+def _post_exclusion(config: Path | None, by: str, reason: str, **fields: Any) -> int:
+    collector = load_effective_config(config).collector
     client = LedgerClient(f"http://{collector.host}:{collector.port}", collector.token_file)
-    return int(asyncio.run(client.post("/v1/exclusions", {"who": by, "reason": reason, **what}))["id"])
+    return int(asyncio.run(client.post("/v1/exclusions", {"who": by, "reason": reason, **fields}))["id"])
 
 
-def _undo(config: Path | None, number: int, by: str) -> None:
+def _undo_exclusion(config: Path | None, exclusion_id: int, by: str) -> None:
     try:
-        _exclude(config, by, "the maintenance was not announced after all", undoes=number)
-    except (NoCollector, LedgerRefused) as error:
-        typer.echo(f"exclusion {number} is still there: fivenines ledger exclude --undo {number} ({error})", err=True)
+        _post_exclusion(config, by, "the maintenance was not announced after all", undoes=exclusion_id)
+    except (CollectorUnreachable, LedgerRequestFailed) as error:
+        typer.echo(
+            f"exclusion {exclusion_id} is still there: fivenines ledger exclude --undo {exclusion_id} ({error})",
+            err=True,
+        )
 
 
-def _shorten(config: Path | None, ended: dict[str, Any], by: str) -> None:
+def _shorten_exclusion(config: Path | None, ended: dict[str, Any], by: str) -> None:
     """Replace the exclusion of a window that ended early with one that ends at the same time."""
-    _exclude(config, by, f"maintenance {ended['id']} ended early", undoes=ended["exclusion"])
+    _post_exclusion(config, by, f"maintenance {ended['id']} ended early", undoes=ended["exclusion"])
     if ended["expired_at"] > ended["starts_at"]:
         reason = ended["comment"] or "maintenance"
-        _exclude(config, by, reason, start=ended["starts_at"], end=ended["expired_at"], where=_where(ended["scope"]))
+        _post_exclusion(
+            config, by, reason, start=ended["starts_at"], end=ended["expired_at"], where=_ledger_filter(ended["scope"])
+        )

@@ -5,8 +5,8 @@ from typing import Any
 
 import typer
 
-from fivenines.clients.alarm_engine import JudgementClient, Unreachable
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
 
 
 def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_json: JsonOption = False) -> None:
@@ -16,10 +16,10 @@ def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_jso
 
     Example: fivenines mitigation
     """
-    cfa = resolved(config).cfa
+    cfa = load_effective_config(config).cfa
     try:
-        view = JudgementClient.of(cfa).mitigation()
-    except Unreachable as error:
+        view = AlarmEngineClient.from_config(cfa).mitigation()
+    except EngineUnreachable as error:
         fail(f"fivenines mitigation: {error}")
     if as_json:
         return print_json(view)
@@ -28,13 +28,13 @@ def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_jso
     for decision in view["decisions"]:
         typer.echo(f"{decision['incident']}: {decision['reason'].replace('_', ' ')}")
     for action in view["actions"]:
-        typer.echo(_line(action))
+        typer.echo(_format_action(action))
     if not view["actions"]:
         typer.echo("No actions yet.")
     return None
 
 
-def _line(action: dict[str, Any]) -> str:
+def _format_action(action: dict[str, Any]) -> str:
     """Format one action as a line: time, hook, incident and outcome."""
     began = dt.datetime.fromtimestamp(action["decided_at"], tz=dt.UTC).strftime("%Y-%m-%d %H:%M:%S")
     if action["dry_run"]:

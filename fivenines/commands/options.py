@@ -9,8 +9,8 @@ from typing import Annotated, Any, NoReturn
 import typer
 
 from fivenines.config import Config, ConfigError, load
-from fivenines.config.regions import is_witness, regions
-from fivenines.embedded.resolved import read
+from fivenines.config.regions import is_witness, region_configs
+from fivenines.embedded.resolved import read_resolved
 
 ConfigOption = Annotated[
     Path | None,
@@ -40,7 +40,7 @@ def _choose_region(context: typer.Context, name: str | None) -> None:
 RegionOption = Annotated[
     str | None, typer.Option("--region", callback=_choose_region, help="Use this region (one of cluster.regions).")
 ]
-"""A command only needs to declare this option; :func:`resolved` applies it."""
+"""A command only needs to declare this option; :func:`load_effective_config` applies it."""
 
 
 def fail(message: str, status: int = USAGE) -> NoReturn:
@@ -49,7 +49,7 @@ def fail(message: str, status: int = USAGE) -> NoReturn:
     raise typer.Exit(status)
 
 
-def configured(path: Path | None, state_dir: Path | None = None) -> Config:
+def load_config_or_exit(path: Path | None, state_dir: Path | None = None) -> Config:
     """Load the configuration, optionally overriding ``state_dir``; if it is invalid, print each problem and exit 2."""
     try:
         config = load(path)
@@ -65,21 +65,21 @@ def first_cause(error: BaseException) -> BaseException:
     return error
 
 
-def resolved(path: Path | None) -> Config:
+def load_effective_config(path: Path | None) -> Config:
     """Load the configuration, with the values that ``fivenines up`` filled in if it ran with the same settings."""
-    return next(iter(resolved_regions(path).values()))
+    return next(iter(load_region_configs(path).values()))
 
 
-def resolved_regions(path: Path | None) -> dict[str, Config]:
-    """Return the configuration of each region as :func:`resolved` does, or only of the one given by ``--region``."""
-    configs, selected = regions(configured(path)), REGION.get()
+def load_region_configs(path: Path | None) -> dict[str, Config]:
+    """Return the configuration of each region as :func:`load_effective_config` does, or only of the one given by ``--region``."""
+    configs, selected = region_configs(load_config_or_exit(path)), REGION.get()
     if selected is None:
-        return {name: read(config) for name, config in configs.items()}
+        return {name: read_resolved(config) for name, config in configs.items()}
     if selected not in configs:
         fail(f"No region '{selected}'. Configured: {', '.join(configs)}.")
     if is_witness(configs[selected]):
         fail(f"{selected} is the witness: it has no canaries and serves no global table. See `fivenines status`.")
-    return {selected: read(configs[selected])}
+    return {selected: read_resolved(configs[selected])}
 
 
 def print_json(value: Any) -> None:

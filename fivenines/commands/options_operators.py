@@ -9,9 +9,9 @@ from typing import Annotated
 
 import typer
 
-from fivenines.clients.alarm_engine import JudgementClient
-from fivenines.commands.options import fail, resolved
-from fivenines.commands.times import duration, moment, next_moment
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.options import fail, load_effective_config
+from fivenines.commands.times import next_occurrence, parse_duration_option, parse_time_option
 from fivenines.embedded import secrets
 
 ByOption = Annotated[str | None, typer.Option("--by", help="Your name. Default: login name.")]
@@ -36,9 +36,9 @@ AllOption = Annotated[bool, typer.Option("--all", help="Include those that have 
 CommentOption = Annotated[str, typer.Option("--comment", help="The reason, shown to everyone on call.")]
 
 
-def judgement(config: Path | None, url: str | None) -> JudgementClient:
+def operator_client(config: Path | None, url: str | None) -> AlarmEngineClient:
     """Return a client for the configured alarm engine, with the operator token if there is one."""
-    settings = resolved(config).cfa
+    settings = load_effective_config(config).cfa
     token_file = settings.operator_token_file
     try:
         token = secrets.read(token_file) if token_file is not None and token_file.exists() else None
@@ -46,10 +46,10 @@ def judgement(config: Path | None, url: str | None) -> JudgementClient:
         fail(
             f"Cannot read cfa.operator_token_file {token_file}: {error.strerror}. Run this as the user that runs the alarm engine."
         )
-    return JudgementClient.of(settings, url, token)
+    return AlarmEngineClient.from_config(settings, url, token)
 
 
-def who(by: str | None) -> str:
+def operator_name(by: str | None) -> str:
     """Return the name to record for an action: ``--by``, or else the login name."""
     if by:
         return by
@@ -59,15 +59,15 @@ def who(by: str | None) -> str:
         fail("No login name here. Pass --by NAME.")
 
 
-def pasted(text: str) -> str:
+def escape_invalid_utf8(text: str) -> str:
     """Return command-line text with any bytes that are not valid UTF-8 written as backslash escapes."""
     return text.encode(errors="surrogateescape").decode(errors="backslashreplace")
 
 
-def scope_of(words: list[str] | None) -> dict[str, str]:
+def parse_scope(pairs: list[str] | None) -> dict[str, str]:
     """Parse ``--scope`` values such as ``["zone=az1"]`` into a dictionary; exit with a hint if one is invalid."""
     scope: dict[str, str] = {}
-    for pair in words or ():
+    for pair in pairs or ():
         key, _, value = (part.strip() for part in pair.partition("="))
         if not key or not value or re.search(r"[,;\s]\w+=", value):
             fail(f"Each --scope is one key=value, for example --scope zone=az1 --scope endpoint=fips, not {pair!r}")
@@ -78,12 +78,16 @@ def scope_of(words: list[str] | None) -> dict[str, str]:
     return scope
 
 
-def span(lasts: str | None, start: str | None, end: str | None, zone: tzinfo = UTC) -> dict[str, float]:
+def parse_time_span(lasts: str | None, start: str | None, end: str | None, zone: tzinfo = UTC) -> dict[str, float]:
     """Convert ``--for``, ``--start`` and ``--end`` to the API's request fields."""
     if (lasts is None) == (end is None):
         fail("say when it ends: --for 1h, or --end 2026-11-24T13:00:00Z")
     now = time.time()
-    fields = {"starts_at": next_moment(start, zone, now) or moment("--start", start, zone)} if start else {}
+    fields = (
+        {"starts_at": next_occurrence(start, zone, now) or parse_time_option("--start", start, zone)} if start else {}
+    )
     if end is not None:
-        return fields | {"ends_at": next_moment(end, zone, fields.get("starts_at", now)) or moment("--end", end, zone)}
-    return fields | {"for_seconds": duration("--for", lasts or "")}
+        return fields | {
+            "ends_at": next_occurrence(end, zone, fields.get("starts_at", now)) or parse_time_option("--end", end, zone)
+        }
+    return fields | {"for_seconds": parse_duration_option("--for", lasts or "")}

@@ -11,12 +11,12 @@ from typing import Any
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from fivenines.commands.views import matrix, parts_table, percent, visible
+from fivenines.commands.views import breakdown_table, escape_for_terminal, format_percent, render_matrix
 
 ROWS = 23
 """A terminal has 24 rows, and the prompt needs one."""
-INCIDENTS_MOST = 3
-WARNINGS_MOST = 4
+MAX_INCIDENTS = 3
+MAX_WARNINGS = 4
 _STATES = {
     "failing": ("✖", "bold red"),
     "degraded": ("!", "yellow"),
@@ -26,27 +26,27 @@ _STATES = {
 }
 
 
-def overview(board: dict[str, Any], width: int = 80, *, alone: bool = True) -> RenderableType:
+def render_overview(board: dict[str, Any], width: int = 80, *, alone: bool = True) -> RenderableType:
     """Render the overall state, problems of the monitoring itself, and the worst incidents and services.
 
     ``alone`` is False when other regions share the screen.
     """
-    warnings = [_line(text, "yellow") for text in _warnings(board["monitoring"])]
-    head = [_verdict(board, is_sound=not warnings), *warnings[:WARNINGS_MOST], *_incidents(board)]
+    warnings = [_line(text, "yellow") for text in _monitoring_warnings(board["monitoring"])]
+    head = [_summary_line(board, monitoring_ok=not warnings), *warnings[:MAX_WARNINGS], *_incident_lines(board)]
     head += [_line("")] if alone else []
     rows = board["services"][: ROWS - len(head) - 2]
     name_width = max(7, min(max((len(row["name"]) for row in rows), default=0), width - 60))
     more = f"{board['total'] - len(rows):,} more services. " if board["total"] > len(rows) else ""
     foot = [_line(f"{more}Details: fivenines status SERVICE, or --detail", "dim")] if alone or more else []
-    return Group(*head, _heading(name_width), *(_service(row, board["at"], name_width) for row in rows), *foot)
+    return Group(*head, _heading(name_width), *(_service_line(row, board["at"], name_width) for row in rows), *foot)
 
 
-def service_detail(row: dict[str, Any]) -> RenderableType:
+def render_service_detail(row: dict[str, Any]) -> RenderableType:
     """Render one service with its open incidents, its probe results by zone and its availability breakdown."""
     name_width = max(7, len(row["name"]))
-    incidents = _incidents(row | {"incidents_open": len(row["incidents"])})
-    tables = [*(matrix(row) if row["matrix"] else ()), parts_table(row)]
-    return Group(_heading(name_width), _service(row, row["at"], name_width), *incidents, _line(""), *tables)
+    incidents = _incident_lines(row | {"incidents_open": len(row["incidents"])})
+    tables = [*(render_matrix(row) if row["matrix"] else ()), breakdown_table(row)]
+    return Group(_heading(name_width), _service_line(row, row["at"], name_width), *incidents, _line(""), *tables)
 
 
 def _heading(name_width: int) -> Text:
@@ -54,13 +54,13 @@ def _heading(name_width: int) -> Text:
 
 
 def _line(text: str, style: str = "") -> Text:
-    return Text(visible(text.replace("\n", " ")), style, no_wrap=True, overflow="ellipsis")
+    return Text(escape_for_terminal(text.replace("\n", " ")), style, no_wrap=True, overflow="ellipsis")
 
 
-def _verdict(board: dict[str, Any], *, is_sound: bool) -> Text:
+def _summary_line(board: dict[str, Any], *, monitoring_ok: bool) -> Text:
     counts, opened = {state: n for state, n in board["counts"].items() if n}, board["incidents_open"]
     worst = next(iter(counts), "unknown")
-    worst = "degraded" if worst == "ok" and (opened or not is_sound) else worst
+    worst = "degraded" if worst == "ok" and (opened or not monitoring_ok) else worst
     lead = "All well: " if worst == "ok" else f"{opened} incident{'s' * (opened > 1)}: " if opened else ""
     states = ", ".join(f"{n:,} {state}" for state, n in counts.items()) or "No service has results yet"
     sign, style = _STATES[worst]
@@ -68,22 +68,22 @@ def _verdict(board: dict[str, Any], *, is_sound: bool) -> Text:
     return _line(f"{sign} {lead}{states} · {board['region']}, {at} UTC", style)
 
 
-def _incidents(board: dict[str, Any]) -> Iterator[Text]:
-    for incident in board["incidents"][:INCIDENTS_MOST]:
+def _incident_lines(board: dict[str, Any]) -> Iterator[Text]:
+    for incident in board["incidents"][:MAX_INCIDENTS]:
         style = "red" if incident["severity"] == "page" else "yellow"
         yield _line(f"{incident['severity'].upper():<7}{incident['summary'].partition(';')[0]}", style)
         acknowledgement = (
             f"acknowledged by {incident['acknowledged_by']}" if incident["acknowledged_by"] else "not acknowledged"
         )
-        lasted = _length(board["at"] - incident["first_failure_at"])
+        lasted = _format_duration(board["at"] - incident["first_failure_at"])
         yield _line(
             f"{'':<7}{incident['id']} · {lasted} · {'muted' if incident['muted_by'] else acknowledgement}", "dim"
         )
-    if board["incidents_open"] > INCIDENTS_MOST:
-        yield _line(f"{'':<7}and {board['incidents_open'] - INCIDENTS_MOST} more: fivenines incidents --state open")
+    if board["incidents_open"] > MAX_INCIDENTS:
+        yield _line(f"{'':<7}and {board['incidents_open'] - MAX_INCIDENTS} more: fivenines incidents --state open")
 
 
-def _warnings(health: dict[str, Any]) -> Iterator[str]:
+def _monitoring_warnings(health: dict[str, Any]) -> Iterator[str]:
     """Yield warnings about the monitoring itself, the most serious first."""
     reporting, known = health["canaries"]["heard"], health["canaries"]["known"]
     if health["feed_error"]:
@@ -104,15 +104,19 @@ def _warnings(health: dict[str, Any]) -> Iterator[str]:
         yield f"The alarm engine is full: it does not judge {health['services_not_followed']:,} services"
 
 
-def _service(row: dict[str, Any], at: float, name_width: int) -> Text:
+def _service_line(row: dict[str, Any], at: float, name_width: int) -> Text:
     """Render one service; a long name is shortened in the middle, because names often differ at their ends."""
     (sign, style), name, remaining = _STATES[row["state"]], row["name"], row["budget_remaining"]
     name = name if len(name) <= name_width else f"{name[: name_width // 2]}…{name[name_width // 2 + 1 - name_width :]}"
-    state = row["state"] + ("" if row["since"] is None else f" {_length(at - row['since'])}")
-    budget = "spent" if remaining is not None and remaining <= 0 else percent(remaining, 0)
-    budget += f", for {_length(row['budget_gone_at'] - at)}" if row["budget_gone_at"] else ""
+    state = row["state"] + ("" if row["since"] is None else f" {_format_duration(at - row['since'])}")
+    budget = "spent" if remaining is not None and remaining <= 0 else format_percent(remaining, 0)
+    budget += f", for {_format_duration(row['budget_gone_at'] - at)}" if row["budget_gone_at"] else ""
     text = _columns(
-        f"{sign} {name:<{name_width}}", state, percent(row["availability"]), f"{row['objective'] * 100:.10g} %", budget
+        f"{sign} {name:<{name_width}}",
+        state,
+        format_percent(row["availability"]),
+        f"{row['objective'] * 100:.10g} %",
+        budget,
     )
     return _line(text, style)
 
@@ -121,7 +125,7 @@ def _columns(name: str, state: str, availability: str, objective: str, budget: s
     return f"{name} {state:<18} {availability:>9}  {objective:>9}  {budget}"
 
 
-def _length(seconds: float) -> str:
+def _format_duration(seconds: float) -> str:
     for unit, size in (("d", 86_400), ("h", 3_600), ("min", 60)):
         if seconds >= size:
             return f"{seconds // size:.0f} {unit}"

@@ -9,35 +9,35 @@ from typing import Any
 
 import msgspec
 
-from fivenines.commands import answers
-from fivenines.commands.answers import FAILS, OK
-from fivenines.commands.check_table import Looked, look
-from fivenines.commands.counting import Counted, count
-from fivenines.commands.probe_once import ask
-from fivenines.commands.test_page import Told, tell
+from fivenines.commands import check_results
+from fivenines.commands.check_counters import CounterCheckResult, check_counters
+from fivenines.commands.check_results import FAILS, OK
+from fivenines.commands.check_table import TableCheckResult, check_tables
+from fivenines.commands.probe_once import run_checks
+from fivenines.commands.send_test_page import PageDeliveryResult, send_test_pages
 from fivenines.config import Config
 
 
-class Tried(msgspec.Struct, frozen=True):
+class PreflightResults(msgspec.Struct, frozen=True):
     """The results for checks (``asked``), tables (``looked``), counters (``counted``) and test pages (``told``)."""
 
-    asked: list[answers.Answer] = []
-    looked: list[Looked] = []
-    counted: list[Counted] = []
-    told: list[Told] = []
+    asked: list[check_results.CheckResult] = []
+    looked: list[TableCheckResult] = []
+    counted: list[CounterCheckResult] = []
+    told: list[PageDeliveryResult] = []
 
     def rows(self) -> list[tuple[str, ...]]:
         """Return one table row per result: status, name, target and details."""
         return [
-            *map(answers.row, self.asked),
+            *map(check_results.format_row, self.asked),
             *(
-                (_mark(result.error), result.endpoint, f"table {result.table}", result.error or "active")
+                (_status_label(result.error), result.endpoint, f"table {result.table}", result.error or "active")
                 for result in self.looked
             ),
-            *((_mark(result.problem), result.server, result.counter, result.said) for result in self.counted),
+            *((_status_label(result.problem), result.server, result.counter, result.said) for result in self.counted),
             *(
                 (
-                    _mark(result.error),
+                    _status_label(result.error),
                     result.destination,
                     "a test page",
                     result.error or f"taken, {result.seconds * 1000:.0f} ms",
@@ -49,7 +49,7 @@ class Tried(msgspec.Struct, frozen=True):
     def as_json(self) -> dict[str, Any]:
         """Return the results as a JSON object for ``--json``."""
         return {
-            "checks": [answers.as_json(result) for result in self.asked],
+            "checks": [check_results.as_json(result) for result in self.asked],
             "endpoints": [
                 {"name": result.endpoint, "ok": result.error is None, "error": result.error} for result in self.looked
             ],
@@ -63,13 +63,13 @@ class Tried(msgspec.Struct, frozen=True):
         }
 
 
-async def try_once(config: Config, by: str) -> Tried:
+async def run_preflight(config: Config, by: str) -> PreflightResults:
     """Run all tests, sending the pages in the name of ``by``; raise RuntimeError if a destination lacks its package."""
     checks, tables, counters = await asyncio.gather(
-        ask(config.canary.checks, config.canary), look(config.canary), count(config.collector)
+        run_checks(config.canary.checks, config.canary), check_tables(config.canary), check_counters(config.collector)
     )
-    return Tried(checks, tables, counters, await tell(config.cfa, by))
+    return PreflightResults(checks, tables, counters, await send_test_pages(config.cfa, by))
 
 
-def _mark(error: str | None) -> str:
+def _status_label(error: str | None) -> str:
     return FAILS if error else OK

@@ -11,28 +11,28 @@ from canary.client.attempt import tls_context
 from canary.client.classify import Verdict, failed
 from canary.client.faults import Component
 from canary.client.network import Network
-from canary.client.path import Map
+from canary.client.path import PathMap
 from canary.client.resolver import Resolver
 from canary.client.trace import Trace
 from canary.config import CanaryConfig
-from canary.config.checks import AnyCheck, HttpCheck, PythonCheck, TlsCheck, target
-from canary.kinds.checks import Checks, load_probe
+from canary.config.checks import AnyCheck, HttpCheck, PythonCheck, TlsCheck, parse_target
+from canary.kinds.checks import CheckRunner, load_probe
 from canary.schedule.plan import Host
-from fivenines.commands.answers import Answer
+from fivenines.commands.check_results import CheckResult
 from fivenines_core.wire.observation import Phase
 
-ASKER = Host("fivenines", "here", 0)
+LOCAL_HOST = Host("fivenines", "here", 0)
 
 
-async def ask(checks: Iterable[AnyCheck], canary: CanaryConfig) -> list[Answer]:
+async def run_checks(checks: Iterable[AnyCheck], canary: CanaryConfig) -> list[CheckResult]:
     """Run each check once, concurrently, with the canaries' deadlines and resolvers; failures are in the results."""
     prepared = [
-        (check, _hindrance(check)) for check in checks
+        (check, _setup_failure(check)) for check in checks
     ]  # up front: loading blocks, and would delay running attempts
-    return await asyncio.gather(*(_ask(check, canary, setup_failure) for check, setup_failure in prepared))
+    return await asyncio.gather(*(_run_check(check, canary, setup_failure) for check, setup_failure in prepared))
 
 
-def _hindrance(check: AnyCheck) -> Verdict | None:
+def _setup_failure(check: AnyCheck) -> Verdict | None:
     """Return a failed verdict if the check's CA file or Python function cannot be loaded on this machine."""
     ca_file = getattr(check, "ca_file", None)
     try:
@@ -46,24 +46,24 @@ def _hindrance(check: AnyCheck) -> Verdict | None:
     return None
 
 
-async def _ask(check: AnyCheck, canary: CanaryConfig, setup_failure: Verdict | None) -> Answer:
+async def _run_check(check: AnyCheck, canary: CanaryConfig, setup_failure: Verdict | None) -> CheckResult:
     if setup_failure is not None:
-        return Answer(check, Trace(), setup_failure)
+        return CheckResult(check, Trace(), setup_failure)
     trace, verdict = await _attempt(check, canary)
     certificate_trace = trace
     if isinstance(check, HttpCheck) and trace.tls_ms is not None:  # HTTPS: also look up the certificate's expiry
-        address = target(check.url)
+        address = parse_target(check.url)
         certificate = TlsCheck(
             kind="tls", name=check.name, host=address.host, port=address.port, ca_file=check.ca_file, min_days=0
         )
         certificate_trace, _ = await _attempt(certificate, canary)
-    return Answer(check, trace, trace.warning or verdict, certificate_trace.certificate_days)
+    return CheckResult(check, trace, trace.warning or verdict, certificate_trace.certificate_days)
 
 
 async def _attempt(check: AnyCheck, canary: CanaryConfig) -> tuple[Trace, Verdict]:
-    network = Network(Component(ASKER.name, ASKER.zone, "canary"), {}, Map(canary))
+    network = Network(Component(LOCAL_HOST.name, LOCAL_HOST.zone, "canary"), {}, PathMap(canary))
     resolver = Resolver(canary.resolver, canary.domain_resolvers)
-    checks = Checks((check,), ASKER, network, resolver)
+    checks = CheckRunner((check,), LOCAL_HOST, network, resolver)
     try:
         return await checks.run(check, 0, monotonic() + (check.deadline_seconds or canary.deadline_seconds))
     finally:

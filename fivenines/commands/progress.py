@@ -11,12 +11,12 @@ QUIET_SECONDS = 1.0
 
 
 @contextlib.contextmanager
-def working(on: str) -> Iterator[None]:
+def spinner(description: str) -> Iterator[None]:
     """Show the description and elapsed time after one second, only on a terminal; clear the line afterwards."""
     console = Console(stderr=True)
     columns = SpinnerColumn(), TextColumn("{task.description}", markup=False), TimeElapsedColumn()
     progress = Progress(*columns, console=console, transient=True, redirect_stdout=False)
-    progress.add_task(on)
+    progress.add_task(description)
     timer = threading.Timer(QUIET_SECONDS, progress.start if console.is_interactive else lambda: None)
     timer.start()
     try:

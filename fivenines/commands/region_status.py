@@ -7,40 +7,40 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from cluster.config.loopback import load_topology
-from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
-from fivenines.commands.overview import overview
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.commands.overview import render_overview
 from fivenines.config import Config
 from fivenines.config.regions import is_witness
-from fivenines.embedded.zone_states import ZoneStates, admin_headers
+from fivenines.embedded.zone_states import ZoneAdminClient, admin_headers
 
 
-def regions_screen(configs: Mapping[str, Config], width: int) -> tuple[RenderableType, bool]:
-    """Return the screen, and whether any region needs attention; raise :class:`Unreachable` if none responds."""
+def render_regions(configs: Mapping[str, Config], width: int) -> tuple[RenderableType, bool]:
+    """Return the screen, and whether any region needs attention; raise :class:`EngineUnreachable` if none responds."""
     views: list[RenderableType] = []
     errors, needs_attention = [], False
     for name, config in configs.items():
         try:
-            view, has_problem = _witness(config) if is_witness(config) else _region(config, width)
-        except (Unreachable, NotDone) as error:
+            view, has_problem = _render_witness_region(config) if is_witness(config) else _render_region(config, width)
+        except (EngineUnreachable, RequestRejected) as error:
             errors.append(error)
             view, has_problem = Text(f"? Unknown · {name}: {error}", "bold yellow"), True
         views += [view, Text()]
         needs_attention |= has_problem
     if len(errors) == sum(not is_witness(config) for config in configs.values()):
-        raise Unreachable(str(errors[0]))
+        raise EngineUnreachable(str(errors[0]))
     return Group(
         *views, Text("Details: fivenines status --region NAME, with SERVICE or --detail", "dim")
     ), needs_attention
 
 
-def _region(config: Config, width: int) -> tuple[RenderableType, bool]:
-    board = JudgementClient.of(config.cfa).services()
-    return overview(board, width, alone=False), bool(board["incidents_open"])
+def _render_region(config: Config, width: int) -> tuple[RenderableType, bool]:
+    board = AlarmEngineClient.from_config(config.cfa).services()
+    return render_overview(board, width, alone=False), bool(board["incidents_open"])
 
 
-def _witness(config: Config) -> tuple[RenderableType, bool]:
+def _render_witness_region(config: Config) -> tuple[RenderableType, bool]:
     try:
-        states = asyncio.run(ZoneStates(load_topology(config.cluster), admin_headers(config)).states())
+        states = asyncio.run(ZoneAdminClient(load_topology(config.cluster), admin_headers(config)).states())
     except OSError:  # no admin token: the region has never run
         states = [None] * len(config.cluster.zones)
     down = states.count(None)

@@ -8,9 +8,17 @@ from typing import Annotated
 import msgspec
 import typer
 
-from fivenines.commands.options import FINDING, ConfigOption, JsonOption, StateDirOption, configured, fail, print_json
-from fivenines.config import Config, ConfigError, default_file, load, parse, text_of
-from fivenines.embedded.reload_socket import Outcome, Request, ask, sockets
+from fivenines.commands.options import (
+    FINDING,
+    ConfigOption,
+    JsonOption,
+    StateDirOption,
+    fail,
+    load_config_or_exit,
+    print_json,
+)
+from fivenines.config import Config, ConfigError, default_file, load, parse, read_config_text
+from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, find_reload_sockets, send_reload_request
 
 
 def reload(
@@ -26,15 +34,15 @@ def reload(
 
     Example: fivenines config reload --config /etc/fivenines/fivenines.yaml
     """
-    folder = state_dir or _state_dir(config)
+    folder = state_dir or _find_state_dir(config)
     try:
-        outcomes = _reloaded(sockets(folder, pid), str(config.resolve()) if config else None)
+        outcomes = _reload_all(find_reload_sockets(folder, pid), str(config.resolve()) if config else None)
     except PermissionError:
         fail(f"No permission for {folder}. Run this as the user that runs fivenines.")
     except OSError as error:
         fail(f"fivenines config reload: {error}")
     if not outcomes:
-        configured(config)  # an error in the file may be why we searched the wrong folder
+        load_config_or_exit(config)  # an error in the file may be why we searched the wrong folder
         fail(
             f"No fivenines runs by this file with its state in {folder}. Start it, or pass its --config or --state-dir. "
             "state_dir cannot change while running."
@@ -49,19 +57,19 @@ def reload(
         raise typer.Exit(FINDING)
 
 
-def _reloaded(paths: list[Path], file: str | None) -> list[Outcome]:
+def _reload_all(paths: list[Path], file: str | None) -> list[ReloadOutcome]:
     """Have every process validate the file, then apply it only if all of them accept it."""
-    checked = [ask(path, Request(apply=False, file=file)) for path in paths]
+    checked = [send_reload_request(path, ReloadRequest(apply=False, file=file)) for path in paths]
     if rejections := [outcome for outcome in checked if outcome and outcome.problems]:
         return rejections
-    return [outcome for path in paths if (outcome := ask(path, Request(file=file)))]
+    return [outcome for path in paths if (outcome := send_reload_request(path, ReloadRequest(file=file)))]
 
 
-def _state_dir(path: Path | None) -> Path:
+def _find_state_dir(path: Path | None) -> Path:
     """Return ``state_dir`` even if the rest of the file is invalid, so the processes can record the failed reload."""
     with contextlib.suppress(ConfigError):
         return load(path).state_dir
     with contextlib.suppress(ConfigError):
-        text = text_of(path or default_file() or Path("fivenines.yaml"))
+        text = read_config_text(path or default_file() or Path("fivenines.yaml"))
         return parse("\n".join(re.findall(r"^state_dir:.*", text, re.MULTILINE)), "").state_dir
     return Config().state_dir

@@ -45,7 +45,7 @@ REMEDIES: dict[str, str] = {
 REDIRECTS = (301, 302, 303, 307, 308)
 
 
-def remedy(reason: str, trace: Trace) -> str:
+def suggest_remedy(reason: str, trace: Trace) -> str:
     """Return the suggestion for ``reason``; for an unexpected HTTP status, base it on the status code."""
     if reason != "unexpected_status" or trace.status is None:
         return REMEDIES[reason]

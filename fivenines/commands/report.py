@@ -8,11 +8,11 @@ from typing import Annotated
 
 import typer
 
-from cfa.reports.figures import Report
+from cfa.reports.model import Report
 from cfa.reports.period import Period
-from fivenines.clients.alarm_engine import JudgementClient
-from fivenines.commands.options import REGION, ConfigOption, RegionOption, fail, resolved
-from fivenines.commands.progress import working
+from fivenines.clients.alarm_engine import AlarmEngineClient
+from fivenines.commands.options import REGION, ConfigOption, RegionOption, fail, load_effective_config
+from fivenines.commands.progress import spinner
 from fivenines.config import Config
 
 
@@ -56,77 +56,77 @@ def report(
     """
     from cfa.reports.files import check_formats  # noqa: PLC0415
 
-    settings = resolved(config)
+    settings = load_effective_config(config)
     format_names = " ".join(formats or ["html,csv"]).lower().replace(",", " ").split()
     if send and not (settings.cfa.report and settings.cfa.report.to):
         fail("fivenines report: --send needs receivers. Add report: {to: [boss@example.org]} to the configuration.")
     try:
         check_formats(format_names)
-        content = _read(settings, week, history)
+        content = _load_report(settings, week, history)
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
-    _write(content, format_names, out or Path("reports", REGION.get() or ""))
+    _write_files(content, format_names, out or Path("reports", REGION.get() or ""))
     if send and not asyncio.run(_send(settings, content)):
         raise typer.Exit(1)
 
 
-def _read(settings: Config, week: str | None, history: str | None) -> Report:
+def _load_report(settings: Config, week: str | None, history: str | None) -> Report:
     from cfa.reports.files import fetch_report  # noqa: PLC0415
 
     zone = settings.cfa.report_zone
     period = Period.parse(week, zone) if week is not None else Period.last_week(time.time(), zone)
-    with working(f"Reading the ledger for {period.name}"):
+    with spinner(f"Reading the ledger for {period.name}"):
         if history is not None:
             content = _from_history(settings, history, period.name)
         else:
-            headers = JudgementClient.of(settings.cfa).headers
+            headers = AlarmEngineClient.from_config(settings.cfa).headers
             content = asyncio.run(fetch_report(f"http://{settings.cfa.host}:{settings.cfa.port}", period.name, headers))
     if week is None and not content.figures and not any(total.n for total in content.totals):
-        fail(_nothing_yet(period, Period.week_of(time.time(), zone)))
+        fail(_no_results_message(period, Period.week_of(time.time(), zone)))
     return content
 
 
-def _write(found: Report, formats: list[str], out: Path) -> None:
+def _write_files(content: Report, formats: list[str], out: Path) -> None:
     from cfa.reports.files import write_report  # noqa: PLC0415
-    from cfa.reports.layout import outcome  # noqa: PLC0415
+    from cfa.reports.layout import one_line_summary  # noqa: PLC0415
 
     try:
-        with working(f"Writing {', '.join(formats)}"):
-            paths = write_report(found, formats, out.expanduser())
+        with spinner(f"Writing {', '.join(formats)}"):
+            paths = write_report(content, formats, out.expanduser())
     except OSError as error:
         fail(f"fivenines report: {out} cannot be written ({error.strerror}): name another folder with --out")
-    typer.echo(f"{found.span}{': provisional' if found.provisional else ''}\n{outcome(found)}", err=True)
+    typer.echo(f"{content.span}{': provisional' if content.provisional else ''}\n{one_line_summary(content)}", err=True)
     for path in paths:
         typer.echo(path)
 
 
-async def _send(settings: Config, found: Report) -> bool:
+async def _send(settings: Config, content: Report) -> bool:
     """Send the report and return True if every recipient got it. The weekly schedule ignores this delivery."""
-    from cfa.reports.jobs import keep  # noqa: PLC0415
-    from cfa.reports.receivers import deliver, receivers  # noqa: PLC0415
+    from cfa.reports.jobs import save_edition  # noqa: PLC0415
+    from cfa.reports.receivers import deliver, list_receivers  # noqa: PLC0415
 
     errors: dict[str, Exception | None] = {}
-    with tempfile.TemporaryDirectory() as folder, working("Sending"):
-        edition = keep(settings.cfa, found, Path(folder))
-        for receiver, names in receivers(settings.cfa):
+    with tempfile.TemporaryDirectory() as folder, spinner("Sending"):
+        edition = save_edition(settings.cfa, content, Path(folder))
+        for receiver, names in list_receivers(settings.cfa):
             errors |= dict.fromkeys(names) | await deliver(edition, Path(folder), receiver, names, time.time())
     for name, error in errors.items():
         typer.echo(f"Sent to {name}" if error is None else f"Not sent to {name}: {error}", err=True)
     return not any(errors.values())
 
 
-def _nothing_yet(last: Period, running: Period) -> str:
+def _no_results_message(last: Period, current: Period) -> str:
     return (
         f"fivenines report: the last complete week, {last}, has no results: nobody looked.\n"
-        f"The running week so far: fivenines report --week {running.name}\n"
+        f"The running week so far: fivenines report --week {current.name}\n"
         "(five-minute intervals are in it as soon as they are over, and final 10 to 15 minutes later)"
     )
 
 
 def _from_history(settings: Config, address: str, week: str) -> Report:
     from collector.history.store import open_store  # noqa: PLC0415
-    from fivenines.commands.history_report import history_report  # noqa: PLC0415
+    from fivenines.commands.history_report import build_history_report  # noqa: PLC0415
 
     history = settings.collector.history
     store = open_store(address, endpoint_url=history.endpoint_url, region=history.region)
-    return asyncio.run(history_report(settings.cfa, store, week))
+    return asyncio.run(build_history_report(settings.cfa, store, week))

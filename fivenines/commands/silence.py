@@ -4,9 +4,9 @@ from typing import Annotated, Any, Literal
 
 import typer
 
-from fivenines.clients.alarm_engine import NotDone, Unreachable
-from fivenines.commands.names import AnywayOption, check_scope
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
+from fivenines.clients.alarm_engine import EngineUnreachable, RequestRejected
+from fivenines.commands.name_checks import AnywayOption, check_scope
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
 from fivenines.commands.options_operators import (
     AllOption,
     ByOption,
@@ -16,13 +16,13 @@ from fivenines.commands.options_operators import (
     ForOption,
     ScopeOption,
     StartOption,
-    judgement,
-    pasted,
-    scope_of,
-    span,
-    who,
+    escape_invalid_utf8,
+    operator_client,
+    operator_name,
+    parse_scope,
+    parse_time_span,
 )
-from fivenines.commands.times import from_until
+from fivenines.commands.times import format_time_range
 from fivenines.commands.views import mute_text
 
 silence = typer.Typer(
@@ -54,23 +54,23 @@ def add(
     renewed"
     """
     request: dict[str, Any] = {
-        "by": who(by),
-        "scope": scope_of(scope),
+        "by": operator_name(by),
+        "scope": parse_scope(scope),
         "severity": severity,
-        "comment": pasted(comment),
+        "comment": escape_invalid_utf8(comment),
     }
-    request |= span(lasts, start, end) | {"operations": [only] if only else []}
-    client = judgement(config, cfa)
+    request |= parse_time_span(lasts, start, end) | {"operations": [only] if only else []}
+    client = operator_client(config, cfa)
     try:
         if not anyway:
-            check_scope(request["scope"], client, resolved(config))
+            check_scope(request["scope"], client, load_effective_config(config))
         created = client.mute("silences", request)
-    except (Unreachable, NotDone) as error:
+    except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines silence add: {error}")
     if as_json:
         print_json(created)
     else:
-        when = from_until(created["starts_at"], created["ends_at"])
+        when = format_time_range(created["starts_at"], created["ends_at"])
         typer.echo(f"{created['id']}: {when}; end it with: fivenines silence expire {created['id']}")
 
 
@@ -87,8 +87,8 @@ def list_(
     Example: fivenines silence list --all
     """
     try:
-        silences = judgement(config, cfa).mutes("silences", everything=everything)
-    except (Unreachable, NotDone) as error:
+        silences = operator_client(config, cfa).mutes("silences", everything=everything)
+    except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines silence list: {error}")
     if as_json:
         print_json(silences)
@@ -113,8 +113,8 @@ def expire(
     Example: fivenines silence expire s-1f2e3d4c
     """
     try:
-        ended = judgement(config, cfa).expire("silences", name, who(by))
-    except (Unreachable, NotDone) as error:
+        ended = operator_client(config, cfa).expire("silences", name, operator_name(by))
+    except (EngineUnreachable, RequestRejected) as error:
         fail(f"fivenines silence expire: {error}")
     if as_json:
         print_json(ended)

@@ -9,19 +9,19 @@ import typer
 from rich.console import Console, RenderableType
 from rich.live import Live
 
-from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
 from fivenines.commands.options import (
     FINDING,
     ConfigOption,
     JsonOption,
     RegionOption,
     fail,
+    load_region_configs,
     print_json,
-    resolved_regions,
 )
-from fivenines.commands.overview import overview, service_detail
-from fivenines.commands.region_status import regions_screen
-from fivenines.commands.views import render
+from fivenines.commands.overview import render_overview, render_service_detail
+from fivenines.commands.region_status import render_regions
+from fivenines.commands.views import render_status
 from fivenines.config.regions import is_witness
 
 
@@ -44,11 +44,13 @@ def status(
 
     Example: fivenines status --json
     """
-    configs = resolved_regions(config)
-    client = JudgementClient.of(next(iter(configs.values())).cfa, cfa)
+    configs = load_region_configs(config)
+    client = AlarmEngineClient.from_config(next(iter(configs.values())).cfa, cfa)
     all_regions = len(configs) > 1 and not (service or detail or cfa)
     build_screen = (
-        partial(regions_screen, configs) if all_regions else partial(screen, client, service=service, detail=detail)
+        partial(render_regions, configs)
+        if all_regions
+        else partial(render_screen, client, service=service, detail=detail)
     )
     console = Console()
     try:
@@ -64,27 +66,27 @@ def status(
             while True:
                 time.sleep(1.0)
                 live.update(build_screen(console.width)[0], refresh=True)
-    except Unreachable as error:
+    except EngineUnreachable as error:
         fail(str(error))
-    except NotDone as error:
+    except RequestRejected as error:
         fail(f"fivenines status: {error}")
     except KeyboardInterrupt:
         raise typer.Exit from None
 
 
-def screen(
-    client: JudgementClient, width: int, service: str | None = None, *, detail: bool = False
+def render_screen(
+    client: AlarmEngineClient, width: int, service: str | None = None, *, detail: bool = False
 ) -> tuple[RenderableType, bool]:
     """Fetch and render one region's status; also return whether an incident is open."""
     if service:
         row = client.service(service)
-        return service_detail(row), bool(row["incidents"])
+        return render_service_detail(row), bool(row["incidents"])
     if not detail:
-        with contextlib.suppress(NotDone):  # a standby or an older alarm engine serves only /v1/status
+        with contextlib.suppress(RequestRejected):  # a standby or an older alarm engine serves only /v1/status
             board = client.services()
-            return overview(board, width), bool(board["incidents_open"])
-    engine_status, incidents = client.now()
-    return render(engine_status, incidents), any(incident["state"] == "open" for incident in incidents)
+            return render_overview(board, width), bool(board["incidents_open"])
+    engine_status, incidents = client.status_and_incidents()
+    return render_status(engine_status, incidents), any(incident["state"] == "open" for incident in incidents)
 
 
 def endpoints(
@@ -104,14 +106,17 @@ def endpoints(
 
     Example: eval "$(fivenines endpoints --env)"; aws dynamodb list-tables
     """
-    from fivenines.commands.endpoints import listing, shell_lines  # noqa: PLC0415
+    from fivenines.commands.endpoints import export_lines, list_endpoints  # noqa: PLC0415
 
-    first, *rest = resolved_regions(config).values()
-    listed, others = listing(first), [listing(region_config) for region_config in rest if not is_witness(region_config)]
+    first, *rest = load_region_configs(config).values()
+    listed, others = (
+        list_endpoints(first),
+        [list_endpoints(region_config) for region_config in rest if not is_witness(region_config)],
+    )
     if env and listed["secret_access_key"] is None:
         fail("No credentials yet. Run `fivenines up` first.")
     if env:
-        typer.echo("\n".join(shell_lines(listed)))
+        typer.echo("\n".join(export_lines(listed)))
     elif as_json:
         print_json(listed)
     else:
@@ -123,5 +128,5 @@ def endpoints(
                     f"{endpoint['name']:<10} {endpoint['https_url']}  (DNS {region['dns']}, CA {region['ca_file']})"
                 )
                 typer.echo(f"{'':<10} {'  '.join(endpoint['urls'])}")
-        lines = shell_lines(listed) if listed["secret_access_key"] else ["none yet: run `fivenines up` first"]
+        lines = export_lines(listed) if listed["secret_access_key"] else ["none yet: run `fivenines up` first"]
         typer.echo("\nCredentials of the bundled store:\n  " + "\n  ".join(lines))

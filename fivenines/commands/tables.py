@@ -9,11 +9,11 @@ from rich.table import Table
 from rich.text import Text
 
 from dashboards.console.wording import duration
-from fivenines.clients.alarm_engine import JudgementClient, NotDone, Unreachable
-from fivenines.commands.names import table_names, there_are
-from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, print_json, resolved
-from fivenines.commands.views import percent
-from fivenines.config.durations import seconds_of
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable, RequestRejected
+from fivenines.commands.name_checks import suggest_names, table_names
+from fivenines.commands.options import ConfigOption, JsonOption, RegionOption, fail, load_effective_config, print_json
+from fivenines.commands.views import format_percent
+from fivenines.config.durations import parse_duration
 
 WINDOWS = ("5m", "1h", "1d", "30d")
 
@@ -37,35 +37,35 @@ def tables(
 
     Example: fivenines tables --order 1h --limit 10
     """
-    settings = resolved(config).cfa
-    client = JudgementClient.of(settings, cfa)
+    settings = load_effective_config(config).cfa
+    client = AlarmEngineClient.from_config(settings, cfa)
     try:
-        response = client.tables(_order(order), limit) if name is None else client.table(name)
-    except NotDone as error:
-        fail(str(error) if name is None else f"{error}. {there_are(name, table_names(client, name))}")
-    except Unreachable as error:
+        response = client.tables(_normalize_order(order), limit) if name is None else client.table(name)
+    except RequestRejected as error:
+        fail(str(error) if name is None else f"{error}. {suggest_names(name, table_names(client, name))}")
+    except EngineUnreachable as error:
         fail(str(error))
     if as_json:
         print_json(response)
         return
     rows = response["tables"] if name is None else response["views"]
     if rows:
-        Console().print(_table(rows))
+        Console().print(_render_table(rows))
     else:
         typer.echo("No server or customer has counted a request in this time.")
 
 
-def _order(text: str) -> str:
+def _normalize_order(text: str) -> str:
     """Convert a window to the API's spelling, such as ``1w`` to ``7d``; return other text unchanged."""
     with suppress(ValueError):
-        seconds = seconds_of(text)
+        seconds = parse_duration(text)
         for unit in "dhm":
-            if not seconds % (size := seconds_of(f"1{unit}")):
+            if not seconds % (size := parse_duration(f"1{unit}")):
                 return f"{seconds / size:.0f}{unit}"
     return text
 
 
-def _table(rows: list[dict[str, Any]]) -> Table:
+def _render_table(rows: list[dict[str, Any]]) -> Table:
     table = Table(
         "table",
         "seen by",
@@ -79,14 +79,14 @@ def _table(rows: list[dict[str, Any]]) -> Table:
     for row in rows:
         for side, windows in row["sides"].items():
             month = windows["30d"]
-            burns = [_figure(windows[window]["burn_rate"]) for window in WINDOWS]
+            burns = [_format_number(windows[window]["burn_rate"]) for window in WINDOWS]
             table.add_row(
-                Text(row["table"]), row["vantage"], side, *burns, percent(month["availability"]),
-                percent(month["budget_remaining"], 1), windows["1h"]["verdict"],
+                Text(row["table"]), row["vantage"], side, *burns, format_percent(month["availability"]),
+                format_percent(month["budget_remaining"], 1), windows["1h"]["verdict"],
                 duration(row.get("outage_seen_after_seconds", {}).get(side)),
             )  # fmt: skip
     return table
 
 
-def _figure(value: float | None) -> str:
+def _format_number(value: float | None) -> str:
     return "–" if value is None else f"{value:.3g}"

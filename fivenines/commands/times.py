@@ -4,12 +4,12 @@ import re
 from datetime import UTC, datetime, timedelta, tzinfo
 
 from fivenines.commands.options import fail
-from fivenines.config.durations import seconds_of
+from fivenines.config.durations import parse_duration
 
 DAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 
 
-def moment_of(text: str, zone: tzinfo | None = UTC) -> float:
+def parse_time(text: str, zone: tzinfo | None = UTC) -> float:
     """Parse ISO 8601, or a looser form like ``2026/11/24 9:00 UTC``, to epoch seconds; raise ValueError otherwise.
 
     ``zone`` applies to a time without a time zone; if it is None, such a time is rejected.
@@ -26,7 +26,7 @@ def moment_of(text: str, zone: tzinfo | None = UTC) -> float:
     return parsed.replace(tzinfo=parsed.tzinfo or zone).timestamp()
 
 
-def next_moment(text: str, zone: tzinfo, after: float) -> float | None:
+def next_occurrence(text: str, zone: tzinfo, after: float) -> float | None:
     """Return the next occurrence of a time like ``02:00`` or ``sunday 2:00``; None if ``text`` has another form."""
     match = re.fullmatch(r"(?:([a-z]{3,}),?\s+)?([01]?\d|2[0-3]):([0-5]\d)", text.strip().lower())
     if match is None:
@@ -41,15 +41,15 @@ def next_moment(text: str, zone: tzinfo, after: float) -> float | None:
     return None
 
 
-def moment(option: str, text: str, zone: tzinfo = UTC) -> float:
+def parse_time_option(option: str, text: str, zone: tzinfo = UTC) -> float:
     """Parse the value of ``option`` as a time, or exit with status 2."""
     try:
-        return moment_of(text, zone)
+        return parse_time(text, zone)
     except ValueError as error:
         fail(f"{option}: {error}")
 
 
-def duration(option: str, text: str, unit: str = "") -> float:
+def parse_duration_option(option: str, text: str, unit: str = "") -> float:
     """Parse the value of ``option`` to seconds, or exit with status 2. A bare number needs a default ``unit``."""
     try:
         number = float(text)
@@ -60,12 +60,12 @@ def duration(option: str, text: str, unit: str = "") -> float:
             fail(f"{option}: {text} needs a unit; write it like {text}m or {text}h")
         spelled = f"{number:f} {unit}"
     try:
-        return seconds_of(spelled)
+        return parse_duration(spelled)
     except ValueError as error:
         fail(f"{option}: {error}")
 
 
-def from_until(start: float, end: float) -> str:
+def format_time_range(start: float, end: float) -> str:
     """Format a range as ``from 2026-12-24 18:00:00 until 2026-12-24 20:00:00 UTC (local time: …)``."""
     first, last = (datetime.fromtimestamp(at, UTC) for at in (start, end))
     local_times = [at.astimezone() for at in (first, last)]

@@ -2,14 +2,14 @@
 
 import typer
 
-from cfa.config.destinations import Destination, named
+from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.commands.demo import run_demo
-from fivenines.commands.follow import follow, reloader_of
+from fivenines.commands.foreground import make_reloader, run_in_foreground
 from fivenines.commands.options import ConfigOption, QuietOption, StateDirOption, fail, first_cause
 from fivenines.config import Config
+from fivenines.embedded.in_process import log_file, run_monitoring
 from fivenines.embedded.part import run
-from fivenines.embedded.preflight import InTheWay
-from fivenines.embedded.watching import log_file, watching
+from fivenines.embedded.preflight import StartupConflict
 
 
 def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: QuietOption = False) -> None:
@@ -19,13 +19,13 @@ def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Qui
 
     Example: fivenines up
     """
-    reloader = reloader_of(config, state_dir)
+    reloader = make_reloader(config, state_dir)
     loaded = reloader.config
     if not loaded.services:
         return run_demo(reloader, quiet=quiet)
     try:
-        run(follow(watching(reloader), _greet, reloader, quiet=quiet))
-    except InTheWay as error:
+        run(run_in_foreground(run_monitoring(reloader), _print_welcome, reloader, quiet=quiet))
+    except StartupConflict as error:
         fail(f"fivenines up: {error}")
     except ExceptionGroup as group:
         fail(f"fivenines up: {first_cause(group)}\nThe log is {log_file(loaded.state_dir)}")
@@ -33,11 +33,11 @@ def up(config: ConfigOption = None, state_dir: StateDirOption = None, quiet: Qui
         raise typer.Exit from None
 
 
-def _greet(config: Config) -> None:
+def _print_welcome(config: Config) -> None:
     typer.echo(f"\n  Watching  {' · '.join(config.services)}")
     typer.echo(f"  Console   http://{config.console.host}:{config.console.port}")
     typer.echo(
-        f"  Pages to  {' · '.join(_place(destination, config) for destination in named(config.cfa.destinations).values())}"
+        f"  Pages to  {' · '.join(_describe_destination(destination, config) for destination in destinations_by_name(config.cfa.destinations).values())}"
     )
     typer.echo("  Look      fivenines status · fivenines incidents")
     typer.echo("  Change    edit the file, then: fivenines config reload")
@@ -45,7 +45,7 @@ def _greet(config: Config) -> None:
     typer.echo("  Stop      Ctrl-C\n")
 
 
-def _place(destination: Destination, config: Config) -> str:
+def _describe_destination(destination: Destination, config: Config) -> str:
     """Describe where a destination delivers pages, without revealing secrets."""
     if destination.smtp is not None:
         return ", ".join(destination.smtp.recipients)

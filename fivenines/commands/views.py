@@ -18,11 +18,11 @@ from rich.console import Group, RenderableType
 from rich.table import Column, Table
 from rich.text import Text
 
-from cfa.delivery.destinations.page_text import answers
+from cfa.delivery.destinations.page_text import labelled_lines
 from cfa.incidents.incident import Incident as WholeIncident
-from dashboards.console.banner import judge
-from dashboards.console.budget import late
-from dashboards.console.incident import told
+from dashboards.console.banner import choose_banner
+from dashboards.console.budget import late_detection_note
+from dashboards.console.incident import notification_summary
 from dashboards.console.payloads import Incident, Status, Target
 
 OPERATIONS = ("write", "strong_read", "eventual_read", "query", "transaction", "batch", "control")
@@ -34,17 +34,17 @@ _VERDICTS = {
     "not_enough_evidence": ("◐", "yellow"),
     "unobserved": ("·", "dim"),
 }
-_MOODS = {"well": "green", "warn": "yellow", "hurt": "bold red", "blind": "bold yellow"}
+_BANNER_STYLES = {"well": "green", "warn": "yellow", "hurt": "bold red", "blind": "bold yellow"}
 _SEVERITIES = {"page": "bold red", "ticket": "yellow", "watch": "dim"}
 _CONTROL = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069]")
 
 
-def visible(text: str) -> str:
+def escape_for_terminal(text: str) -> str:
     """Escape control characters and indent continuation lines, so that user text cannot pass for our own output."""
     return _CONTROL.sub(lambda match: ascii(match[0])[1:-1], text.replace("\r\n", "\n")).replace("\n", "\n      ")
 
 
-def percent(ratio: float | None, digits: int = 4) -> str:
+def format_percent(ratio: float | None, digits: int = 4) -> str:
     """Format a ratio as a percentage, never rounding up (0.99999 is not 100 %); None becomes a dash."""
     if ratio is None:
         return "–"
@@ -52,27 +52,27 @@ def percent(ratio: float | None, digits: int = 4) -> str:
     return f"{value} %" if value < 100 else "100 %"
 
 
-def _table(title: str, between: int = 1) -> Table:
+def _new_table(title: str, padding: int = 1) -> Table:
     """Create a compact table that fits 80 columns; ``padding`` is added to the one space between columns."""
     return Table(
-        title=title, title_justify="left", box=box.SIMPLE_HEAD, pad_edge=False, padding=(0, between, 0, 0), min_width=80
+        title=title, title_justify="left", box=box.SIMPLE_HEAD, pad_edge=False, padding=(0, padding, 0, 0), min_width=80
     )
 
 
-def render(status: dict[str, Any], incidents: list[dict[str, Any]]) -> RenderableType:
+def render_status(status: dict[str, Any], incidents: list[dict[str, Any]]) -> RenderableType:
     """Render the detailed status: banner, probe results, availability, open incidents and monitoring warnings.
 
     ``incidents`` also includes those that closed within the last minute.
     """
-    parts: list[RenderableType] = [banner(status, incidents), *matrix(status), availability(status)]
+    parts: list[RenderableType] = [render_banner(status, incidents), *render_matrix(status), availability_table(status)]
     if opened := [incident for incident in incidents if incident["state"] == "open"]:
         parts.append(incident_table(opened))
     untrusted = [f"{entry['host']} ({', '.join(entry['reasons'])})" for entry in status.get("recused", ())]
     if untrusted:
         parts.append(Text(f"ignored canary hosts: {'; '.join(untrusted)}", style="yellow"))
-    if late := seen_late(status):
+    if late := describe_slow_detection(status):
         parts.append(Text(f"seldom asked: {late}", style="yellow"))
-    down = [target.why for target in msgspec.convert(status.get("targets", ()), list[Target]) if not target.up]
+    down = [target.description for target in msgspec.convert(status.get("targets", ()), list[Target]) if not target.up]
     if down:
         parts.append(Text(f"servers that do not report: {', '.join(down)}", style="yellow"))
     failing_tasks = [f"{task['name']} ({task['error']})" for task in status.get("tasks", ()) if task["ill"]]
@@ -81,50 +81,54 @@ def render(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Renderabl
     return Group(*parts)
 
 
-def seen_late(status: dict[str, Any]) -> str:
+def describe_slow_detection(status: dict[str, Any]) -> str:
     """List the services and tables with so few requests that an outage would be detected late, as the console does."""
     known = msgspec.convert(status, Status)
     rows = (row for row in (*known.availability, *known.seen_late) if set(row.scope) in ({"service"}, {"table"}))
-    return "; ".join(f"{next(iter(row.scope.values()))} {row.side}s, {delay}" for row in rows if (delay := late(row)))
+    return "; ".join(
+        f"{next(iter(row.scope.values()))} {row.side}s, {delay}" for row in rows if (delay := late_detection_note(row))
+    )
 
 
-def banner(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Text:
+def render_banner(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Text:
     """Render the overall state, in the same wording as the console."""
     at = time.strftime("%H:%M:%S", time.gmtime(status["at"]))
     known = msgspec.convert(incidents, list[Incident])
     opened, closed = (
         [incident for incident in known if (incident.state == "open") is is_open] for is_open in (True, False)
     )
-    summary = judge(msgspec.convert(status, Status), None, opened, closed)
+    summary = choose_banner(msgspec.convert(status, Status), None, opened, closed)
     text = Text(f"{status['region']}  {at} UTC  objective {status['objective'] * 100:.10g} %  ")
-    return text.append(f"{summary.symbol} {summary.title}", style=_MOODS[summary.mood]).append(f"\n{summary.detail}")
+    return text.append(f"{summary.symbol} {summary.title}", style=_BANNER_STYLES[summary.mood]).append(
+        f"\n{summary.detail}"
+    )
 
 
-def matrix(status: dict[str, Any]) -> list[Table]:
+def render_matrix(status: dict[str, Any]) -> list[Table]:
     """Render the probe results: one table for the store's operations and one for checks, if there are any."""
     checks = [cell for cell in status["matrix"] if cell["operation"] == "check"]
     store = [cell for cell in status["matrix"] if cell["operation"] != "check"]
-    return [*([_store(store)] if store or not checks else []), *([_checks(checks)] if checks else [])]
+    return [*([_store_table(store)] if store or not checks else []), *([_checks_table(checks)] if checks else [])]
 
 
-def _checks(asked: list[dict[str, Any]]) -> Table:
+def _checks_table(probed: list[dict[str, Any]]) -> Table:
     """Render one row per check and one column per zone; each check has only one connection type."""
-    cells = {(cell["endpoint"], cell["zone"]): cell for cell in asked}
+    cells = {(cell["endpoint"], cell["zone"]): cell for cell in probed}
     zones = sorted({zone for _, zone in cells})
-    table = _table("Checks, last 60 s: median ms or availability")
+    table = _new_table("Checks, last 60 s: median ms or availability")
     table.add_column("check")
     for zone in zones:
         table.add_column(zone, justify="right")
     for name in sorted({name for name, _ in cells}):
-        table.add_row(Text(name), *(_half(cells.get((name, zone))) for zone in zones))
+        table.add_row(Text(name), *(_format_cell(cells.get((name, zone))) for zone in zones))
     return table
 
 
-def _store(asked: list[dict[str, Any]]) -> Table:
+def _store_table(probed: list[dict[str, Any]]) -> Table:
     """Render zone and operation by endpoint, with the last minute's results for fresh and pooled connections."""
-    endpoints = list(dict.fromkeys(cell["endpoint"] for cell in asked))
-    cells = {(c["zone"], c["operation"], c["endpoint"], c["connection"]): c for c in asked}
-    table = _table("Asked from each zone, last 60 s, fresh and pooled: median ms or availability")
+    endpoints = list(dict.fromkeys(cell["endpoint"] for cell in probed))
+    cells = {(c["zone"], c["operation"], c["endpoint"], c["connection"]): c for c in probed}
+    table = _new_table("Asked from each zone, last 60 s, fresh and pooled: median ms or availability")
     table.add_column("zone")
     table.add_column("operation")
     for endpoint in endpoints:
@@ -134,57 +138,64 @@ def _store(asked: list[dict[str, Any]]) -> Table:
     for zone in sorted({key[0] for key in cells}):
         for operation in operations:
             halves = ([cells.get((zone, operation, e, c)) for c in ("fresh", "pooled")] for e in endpoints)
-            table.add_row(zone, operation.replace("_", " "), *(_cell(*pair) for pair in halves))
+            table.add_row(zone, operation.replace("_", " "), *(_format_cell_pair(*pair) for pair in halves))
         table.add_section()
     return table
 
 
-def _cell(fresh: dict[str, Any] | None, pooled: dict[str, Any] | None) -> Text:
-    text = _half(fresh)
-    return text.append("  ").append_text(_half(pooled))
+def _format_cell_pair(fresh: dict[str, Any] | None, pooled: dict[str, Any] | None) -> Text:
+    text = _format_cell(fresh)
+    return text.append("  ").append_text(_format_cell(pooled))
 
 
-def _half(cell: dict[str, Any] | None) -> Text:
+def _format_cell(cell: dict[str, Any] | None) -> Text:
     """Format a cell as its verdict's symbol, then the median latency if nothing failed, or else the availability."""
     sign, style = _VERDICTS["unobserved" if cell is None else cell["verdict"]]
     if cell is None or cell["availability"] is None:
         return Text(f"{sign}–", style=style)
     if cell["availability"] < 1:
-        return Text(f"{sign}{percent(cell['availability'], 1)}", style=style)
+        return Text(f"{sign}{format_percent(cell['availability'], 1)}", style=style)
     p50 = cell.get("latency_ms_p50")
     return Text(f"{sign}{p50:.0f}" if p50 is not None else sign, style=style)
 
 
-def availability(status: dict[str, Any]) -> Table:
+def availability_table(status: dict[str, Any]) -> Table:
     """Render the rolling availability of the region, services and zones, separately for reads and writes."""
     rows = [row for row in status["availability"] if set(row["scope"]) in ({"region"}, {"service"}, {"zone"})]
     windows = list(rows[0]["windows"]) if rows else []
-    table = _table("Rolling availability in percent, and what is left of the 30-day error budget", between=0)
+    table = _new_table("Rolling availability in percent, and what is left of the 30-day error budget", padding=0)
     for name in ("scope", "side", *windows, "left"):
         table.add_column(name, justify="left" if name in ("scope", "side") else "right", no_wrap=True)
     for row in rows:
         (name,) = row["scope"].values()
-        values = [_window(row["windows"][window]) for window in windows]
+        values = [_format_window(row["windows"][window]) for window in windows]
         budget = row["windows"][windows[-1]].get("budget_remaining")
-        table.add_row(Text(name), row["side"], *values, percent(budget, 1))
+        table.add_row(Text(name), row["side"], *values, format_percent(budget, 1))
     return table
 
 
-def _window(window: dict[str, Any]) -> Text:
+def _format_window(window: dict[str, Any]) -> Text:
     _, style = _VERDICTS.get(window["verdict"], ("", ""))
-    return Text(percent(window["availability"]).removesuffix(" %"), style=style if window["verdict"] != "ok" else "")
+    return Text(
+        format_percent(window["availability"]).removesuffix(" %"), style=style if window["verdict"] != "ok" else ""
+    )
 
 
 def incident_table(incidents: list[dict[str, Any]]) -> Table:
     """Render each incident's headline, its times, and the id for ``fivenines incidents show`` and ``ack``."""
     table = Table.grid(Column(no_wrap=True), Column(overflow="fold"), padding=(1, 1))
     for incident in incidents:
-        is_open, began = incident["state"] == "open", clock(incident.get("first_failure_at", incident["opened_at"]))
-        times = f"open since {began}" if is_open else f"{began}, closed {clock(incident['closed_at'])}"
+        is_open, began = (
+            incident["state"] == "open",
+            format_timestamp(incident.get("first_failure_at", incident["opened_at"])),
+        )
+        times = f"open since {began}" if is_open else f"{began}, closed {format_timestamp(incident['closed_at'])}"
         acknowledgement = incident.get("acknowledged_by") and f"taken by {incident['acknowledged_by']}"
-        facts = " · ".join(filter(None, (times, told(msgspec.convert(incident, Incident)), acknowledgement)))
-        description = Text(visible(incident["summary"].partition(";")[0])).append(
-            f"\n{visible(facts)}\n{incident['id']}", style="dim"
+        facts = " · ".join(
+            filter(None, (times, notification_summary(msgspec.convert(incident, Incident)), acknowledgement))
+        )
+        description = Text(escape_for_terminal(incident["summary"].partition(";")[0])).append(
+            f"\n{escape_for_terminal(facts)}\n{incident['id']}", style="dim"
         )
         table.add_row(
             Text(incident["severity"].upper(), style=_SEVERITIES[incident["severity"]] if is_open else "dim"),
@@ -193,10 +204,10 @@ def incident_table(incidents: list[dict[str, Any]]) -> Table:
     return table
 
 
-def parts_table(service: dict[str, Any]) -> Table:
+def breakdown_table(service: dict[str, Any]) -> Table:
     """Render the rolling availability of a service and of each part, such as a check; most recent failures first."""
     table, key_labels = (
-        _table("Rolling availability"),
+        _new_table("Rolling availability"),
         {"endpoint": "check" if service["kind"] == "service" else "endpoint"},
     )
     table.add_column("part", overflow="fold")
@@ -205,16 +216,19 @@ def parts_table(service: dict[str, Any]) -> Table:
     for part in [service, *sorted(service["parts"], key=lambda entry: -entry["windows"]["5m"]["bad"])]:
         name = " ".join(f"{key_labels.get(key, key)} {value}" for key, value in part.get("scope", {}).items()) or "all"
         name += "" if part.get("vantage", "canary") == "canary" else f" ({part['vantage']}s)"
-        table.add_row(Text(visible(name)), *(percent(counts["availability"]) for counts in part["windows"].values()))
+        table.add_row(
+            Text(escape_for_terminal(name)),
+            *(format_percent(counts["availability"]) for counts in part["windows"].values()),
+        )
     return table
 
 
-def clock(at: float | None) -> str:
+def format_timestamp(at: float | None) -> str:
     """Format a time like ``2026-11-24 09:00:02Z``."""
     return "-" if at is None else datetime.fromtimestamp(at, UTC).strftime("%Y-%m-%d %H:%M:%SZ")
 
 
-def scope_words(scope: dict[str, str]) -> str:
+def format_scope(scope: dict[str, str]) -> str:
     """Format a scope like ``zone=az1 endpoint=fips``."""
     return " ".join(f"{key}={value}" for key, value in scope.items()) or "everything"
 
@@ -223,22 +237,24 @@ def incident_text(incident: dict[str, Any], width: int = 10_000) -> str:
     """Format an incident in full: the text of its page, who acknowledged it, what mutes it, and its timeline."""
     label = incident["severity"].upper() + ("" if incident["state"] == "open" else ", closed:")
     rows = [
-        *answers(WholeIncident.from_json(incident), incident["closed_reason"] or ""),
-        *((name.capitalize(), text) for name, text in _extras(incident)),
-        ("Incident", f"{incident['id']}  {incident['state']}  {scope_words(incident['scope'])}"),
+        *labelled_lines(WholeIncident.from_json(incident), incident["closed_reason"] or ""),
+        *((name.capitalize(), text) for name, text in _extra_rows(incident)),
+        ("Incident", f"{incident['id']}  {incident['state']}  {format_scope(incident['scope'])}"),
     ]
     wrap = textwrap.TextWrapper(width, subsequent_indent=" " * 13, break_long_words=False, break_on_hyphens=False).fill
     lines = [f"{label} {incident['summary'].partition(';')[0]}", *(f"{name:<12} {text}" for name, text in rows)]
-    timeline = (visible(f"  {_moment(entry)}") for entry in incident["timeline"])
-    return "\n".join([*(wrap(visible(line)) for line in lines), "Timeline", *timeline])
+    timeline = (escape_for_terminal(f"  {_format_timeline_entry(entry)}") for entry in incident["timeline"])
+    return "\n".join([*(wrap(escape_for_terminal(line)) for line in lines), "Timeline", *timeline])
 
 
-def _extras(incident: dict[str, Any]) -> list[tuple[str, str]]:
+def _extra_rows(incident: dict[str, Any]) -> list[tuple[str, str]]:
     rows = []
-    if notified := told(msgspec.convert(incident, Incident)):
+    if notified := notification_summary(msgspec.convert(incident, Incident)):
         rows.append(("notified", notified.removeprefix("told to ")))
     if incident.get("acknowledged_at"):
-        rows.append(("acknowledged", f"by {incident['acknowledged_by']} at {clock(incident['acknowledged_at'])}"))
+        rows.append(
+            ("acknowledged", f"by {incident['acknowledged_by']} at {format_timestamp(incident['acknowledged_at'])}")
+        )
     if incident.get("muted_by"):
         rows.append(("muted by", ", ".join(incident["muted_by"])))
     if incident.get("folded_into"):
@@ -250,14 +266,14 @@ def _extras(incident: dict[str, Any]) -> list[tuple[str, str]]:
     return rows
 
 
-def _moment(entry: dict[str, Any]) -> str:
+def _format_timeline_entry(entry: dict[str, Any]) -> str:
     by = f" by {entry['by']}" if entry.get("by") else ""
     note = f": {entry['note']}" if entry.get("note") else ""
     reason = "" if entry["reason"] in (entry["event"], "note") else f" ({entry['reason']})"
-    return f"{clock(entry['at'])}  {entry['event']}{reason}{by}{note}"
+    return f"{format_timestamp(entry['at'])}  {entry['event']}{reason}{by}{note}"
 
 
-def repeats(mute: dict[str, Any]) -> str:
+def format_recurrence(mute: dict[str, Any]) -> str:
     """Format a window's recurrence like ``Sundays at 02:00 Europe/Berlin, ``; return "" if it does not repeat."""
     if not mute.get("repeat"):
         return ""
@@ -273,5 +289,5 @@ def mute_text(mute: dict[str, Any]) -> str:
     state = "" if mute["in_force"] else " (ended)" if mute.get("expired_at") else " (not in force)"
     window = mute.get("next") or mute
     ends_at = mute.get("expired_at") or window["ends_at"]
-    comment = f": {visible(mute['comment'])}" if mute["comment"] else ""
-    return f"{mute['id']}{state}  {scope_words(mute['scope'])}{only}{upto}  {repeats(mute)}{clock(window['starts_at'])} – {clock(ends_at)}  {mute['author']}{comment}"
+    comment = f": {escape_for_terminal(mute['comment'])}" if mute["comment"] else ""
+    return f"{mute['id']}{state}  {format_scope(mute['scope'])}{only}{upto}  {format_recurrence(mute)}{format_timestamp(window['starts_at'])} – {format_timestamp(ends_at)}  {mute['author']}{comment}"

@@ -7,18 +7,18 @@ from typing import Annotated, Any
 import typer
 
 from canary.config import CanaryConfig
-from canary.config.checks import HttpCheck, target
-from fivenines.commands.answers import Answer, steps
-from fivenines.commands.options import FINDING, configured, fail
-from fivenines.commands.probe_once import ask
-from fivenines.commands.progress import working
+from canary.config.checks import HttpCheck, parse_target
+from fivenines.commands.check_results import CheckResult, format_steps
+from fivenines.commands.options import FINDING, fail, load_config_or_exit
+from fivenines.commands.probe_once import run_checks
+from fivenines.commands.progress import spinner
 from fivenines.commands.up import up
-from fivenines.config import USUAL_FILES, Config, ConfigError, default_file, parse, text_of
-from fivenines.config.additions import Check, NotEditable, added
-from fivenines.config.typed_url import candidates, name_of
+from fivenines.config import DEFAULT_FILES, Config, ConfigError, default_file, parse, read_config_text
+from fivenines.config.additions import Check, NotEditable, add_to_config
+from fivenines.config.typed_url import candidate_urls, service_name_from_url
 from fivenines_core.wire.versions import header_text, version_text
 
-ELSEWHERE = ("dns_", "certificate_")
+SCHEME_INDEPENDENT_REASONS = ("dns_", "certificate_")
 """Prefixes of failure reasons that switching between https and http would not fix."""
 
 NotifyOption = Annotated[
@@ -57,49 +57,49 @@ def watch(
 
     Example: fivenines watch https://shop.example/health --name shop --notify webhook:https://hooks.example/pages
     """
-    config = config or default_file() or USUAL_FILES[0]
-    loaded = configured(config) if config.exists() else Config()
+    config = config or default_file() or DEFAULT_FILES[0]
+    loaded = load_config_or_exit(config) if config.exists() else Config()
     try:
-        notify_entries = [_notice(value, mail_server) for value in notify or ()]
-        with working("waiting for the first answers"):
-            results = asyncio.run(_ask(urls, loaded.canary))
+        notify_entries = [_parse_notify(value, mail_server) for value in notify or ()]
+        with spinner("waiting for the first answers"):
+            results = asyncio.run(_probe_urls(urls, loaded.canary))
     except ValueError as error:
         fail(f"fivenines watch: {error}")
     for result in results:
-        typer.echo("\n".join(steps(result)))
+        typer.echo("\n".join(format_steps(result)))
         if version_header and result.trace.status:
-            typer.echo(_version(result, version_header))
-    if not anyway and not all(result.well for result in results):
+            typer.echo(_describe_version(result, version_header))
+    if not anyway and not all(result.passed for result in results):
         fail("Nothing is written. Correct it, or watch it as it is: --anyway", FINDING)
-    _write(config, _new(results, name, loaded, version_header), notify_entries)
+    _update_config_file(config, _new_checks(results, name, loaded, version_header), notify_entries)
     if start:
         up(config)
 
 
-def _version(answer: Answer, header: str) -> str:
-    headers = answer.trace.headers
+def _describe_version(result: CheckResult, header: str) -> str:
+    headers = result.trace.headers
     if version := version_text(header_text(headers.get(header.strip(": ").lower(), ""))):
         return f"  version {version}"
     return f"  no version: the answer has no header {header}, only {', '.join(sorted(headers))}"
 
 
-async def _ask(urls: list[str], canary: CanaryConfig) -> list[Answer]:
-    return await asyncio.gather(*(_first(candidates(typed), canary) for typed in urls))
+async def _probe_urls(urls: list[str], canary: CanaryConfig) -> list[CheckResult]:
+    return await asyncio.gather(*(_probe_candidates(candidate_urls(typed), canary) for typed in urls))
 
 
-async def _first(urls: tuple[str, ...], canary: CanaryConfig) -> Answer:
+async def _probe_candidates(urls: tuple[str, ...], canary: CanaryConfig) -> CheckResult:
     """Return the result of the first URL at which a web server responds, or else that of the first URL."""
     results = []
     for url in urls:
-        results += await ask([HttpCheck(kind="http", name=name_of(url), url=url)], canary)
+        results += await run_checks([HttpCheck(kind="http", name=service_name_from_url(url), url=url)], canary)
         if results[-1].trace.status is not None:
             return results[-1]
-        if results[-1].verdict.reason.startswith(ELSEWHERE):
+        if results[-1].verdict.reason.startswith(SCHEME_INDEPENDENT_REASONS):
             break
     return results[0]
 
 
-def _notice(text: str, mail_server: str | None) -> dict[str, Any]:
+def _parse_notify(text: str, mail_server: str | None) -> dict[str, Any]:
     """Convert a ``--notify`` value to an entry of the ``notify`` section; raise ``ValueError`` if it is invalid."""
     kind, _, address = text.partition(":")
     match kind:
@@ -116,17 +116,19 @@ def _notice(text: str, mail_server: str | None) -> dict[str, Any]:
     raise ValueError(f"{text}: write webhook:URL, slack:FILE, mailto:ADDRESS or alertmanager:URL")
 
 
-def _new(answers: list[Answer], name: str | None, config: Config, version_header: str | None) -> dict[str, list[Check]]:
+def _new_checks(
+    results: list[CheckResult], name: str | None, config: Config, version_header: str | None
+) -> dict[str, list[Check]]:
     """Return checks for the URLs that are not monitored yet, grouped by service name."""
     known = {
-        target(configured_check.url): configured_check
+        parse_target(configured_check.url): configured_check
         for configured_check in config.canary.checks
         if isinstance(configured_check, HttpCheck) and configured_check.method == "GET"
     }
     by_service: dict[str, list[Check]] = {}
-    for check in (result.check for result in answers):
+    for check in (result.check for result in results):
         assert isinstance(check, HttpCheck)
-        existing = known.setdefault(target(check.url), check)
+        existing = known.setdefault(parse_target(check.url), check)
         if existing is check:
             written: Check = {"get": check.url, "version_header": version_header} if version_header else check.url
             by_service.setdefault(name or check.name, []).append(written)
@@ -139,14 +141,16 @@ def _new(answers: list[Answer], name: str | None, config: Config, version_header
     return by_service
 
 
-def _write(path: Path, services: dict[str, list[Check]], notify: list[dict[str, Any]]) -> None:
+def _update_config_file(path: Path, services: dict[str, list[Check]], notify: list[dict[str, Any]]) -> None:
     """Add the services and notification entries to the file, provided that the result is a valid configuration."""
     try:
-        text = text_of(path) if path.exists() else ""
-        result = added(text, services, notify)
+        text = read_config_text(path) if path.exists() else ""
+        result = add_to_config(text, services, notify)
         parse(result, str(path))
     except NotEditable as error:
-        fail(f"{path} cannot be edited safely: {error}. Add these lines to it:\n\n{added('', services, notify)}")
+        fail(
+            f"{path} cannot be edited safely: {error}. Add these lines to it:\n\n{add_to_config('', services, notify)}"
+        )
     except ConfigError as error:
         fail(f"Nothing is written, because this would be wrong:\n{error}")
     if result == text:

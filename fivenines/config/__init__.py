@@ -15,14 +15,14 @@ from cfa.config import CfaConfig
 from cluster.config import ClusterConfig
 from collector.config import CollectorConfig
 from dashboards.config import ConsoleConfig, GrafanaConfig
-from fivenines.config.watched import Watched, unfold
+from fivenines.config.shorthand import Watched, expand_shorthand
 from fivenines_core.io.encodings import FileError
-from fivenines_core.io.text_file import text_in
-from fivenines_core.io.validation_errors import explained
-from fivenines_core.io.yaml_tree import document
+from fivenines_core.io.text_file import read_text_file
+from fivenines_core.io.validation_errors import explain_errors
+from fivenines_core.io.yaml_tree import parse_document
 from fivenines_core.io.yaml_values import shape_of, values_of, with_units
 
-USUAL_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
+DEFAULT_FILES = (Path("fivenines.yaml"), Path("fivenines.yml"))
 
 
 class TrafficConfig(BaseModel):
@@ -65,19 +65,19 @@ class ConfigError(Exception):
 
 def default_file() -> Path | None:
     """Return the configuration file in the current directory, or None if there is none."""
-    return next((path for path in USUAL_FILES if path.exists() or path.is_symlink()), None)
+    return next((path for path in DEFAULT_FILES if path.exists() or path.is_symlink()), None)
 
 
 def load(path: Path | None) -> Config:
     """Load ``path``; without a path, load the file in the current directory, or else use the defaults."""
     path = path or default_file()
-    return parse(text_of(path), str(path)) if path else Config()
+    return parse(read_config_text(path), str(path)) if path else Config()
 
 
-def text_of(path: Path) -> str:
+def read_config_text(path: Path) -> str:
     """Read a configuration file; raise :class:`ConfigError` if that fails."""
     try:
-        return text_in(path)
+        return read_text_file(path)
     except ValueError as error:
         raise ConfigError(str(error)) from error
 
@@ -86,12 +86,12 @@ def parse(text: str, name: str) -> Config:
     """Parse and validate ``text``; raise :class:`ConfigError`, whose messages call the file ``name``."""
     shape = shape_of(Config)
     try:
-        tree = document(text, name)
-        return Config.model_validate_json(json.dumps(unfold(values_of(tree, shape)), default=str))
+        tree = parse_document(text, name)
+        return Config.model_validate_json(json.dumps(expand_shorthand(values_of(tree, shape)), default=str))
     except FileError as error:
         raise ConfigError(str(error)) from error
     except ValidationError as error:
-        raise ConfigError(explained(error.errors(), tree, shape)) from None  # pydantic's message shows every value
+        raise ConfigError(explain_errors(error.errors(), tree, shape)) from None  # pydantic's message shows every value
 
 
 def json_schema() -> dict[str, Any]:

@@ -10,8 +10,8 @@ from typing import Any
 
 import yaml
 
-from fivenines_core.io.yaml_tree import document
-from fivenines_core.io.yaml_values import Shape, values_of
+from fivenines_core.io.yaml_tree import parse_document
+from fivenines_core.io.yaml_values import SchemaShape, values_of
 
 Check = str | dict[str, str]
 """A URL, or a mapping with the URL and its settings."""
@@ -23,25 +23,25 @@ class NotEditable(Exception):
     """The file cannot be extended safely."""
 
 
-class _Indented(yaml.SafeDumper):
+class _IndentingDumper(yaml.SafeDumper):
     """A YAML dumper that indents list items under their key, as in hand-written files."""
 
     def increase_indent(self, flow: bool = False, indentless: bool = False) -> None:  # noqa: ARG002 - PyYAML's
         return super().increase_indent(flow, indentless=False)
 
 
-def added(text: str, services: Services, notify: Notify) -> str:
+def add_to_config(text: str, services: Services, notify: Notify) -> str:
     """Return ``text`` with the URLs and any new ``notify`` entries added; raise :class:`NotEditable` if unsafe."""
     try:
-        before = values_of(document(text, "the file"), Shape())
+        before = values_of(parse_document(text, "the file"), SchemaShape())
         notify = [entry for entry in notify if entry not in (before.get("notify") or [])]
-        expected, result = _said(before, services, notify), text
+        expected, result = _expected_values(before, services, notify), text
         for name, urls in services.items():
             for url in urls:
-                result = _with_url(result, name, url)
+                result = _add_url(result, name, url)
         for entry in notify:
-            result = _inserted(result, ("notify",), [dict(entry)])
-        after = values_of(document(result, "the new file"), Shape())
+            result = _insert(result, ("notify",), [dict(entry)])
+        after = values_of(parse_document(result, "the new file"), SchemaShape())
     except (yaml.YAMLError, AttributeError, TypeError, ValueError) as error:
         raise NotEditable(str(error)) from error
     if after != expected:
@@ -49,7 +49,7 @@ def added(text: str, services: Services, notify: Notify) -> str:
     return result
 
 
-def _said(before: dict[str, Any], services: Services, notify: Notify) -> dict[str, Any]:
+def _expected_values(before: dict[str, Any], services: Services, notify: Notify) -> dict[str, Any]:
     """Return the values that the edited file must have. ``before`` is not mutated: YAML aliases share objects."""
     expected = dict(before)
     if services:
@@ -65,62 +65,62 @@ def _said(before: dict[str, Any], services: Services, notify: Notify) -> dict[st
     return expected
 
 
-def _with_url(text: str, name: str, url: Check) -> str:
-    node = _found(yaml.compose(text, Loader=yaml.SafeLoader), ("services", name))
+def _add_url(text: str, name: str, url: Check) -> str:
+    node = _find_node(yaml.compose(text, Loader=yaml.SafeLoader), ("services", name))
     if isinstance(node, yaml.ScalarNode) and node.value:  # a service written as "name: URL"
         start, end = node.start_mark.index, node.end_mark.index
-        return f"{text[:start]}[{text[start:end]}, {_dumped([url], flow=True)[1:]}{text[end:]}"
+        return f"{text[:start]}[{text[start:end]}, {_dump([url], flow=True)[1:]}{text[end:]}"
     path = ("services", name, "checks") if isinstance(node, yaml.MappingNode) else ("services", name)
-    return _inserted(text, path, [url])
+    return _insert(text, path, [url])
 
 
-def _found(node: yaml.Node | None, path: Sequence[str]) -> yaml.Node | None:
+def _find_node(node: yaml.Node | None, path: Sequence[str]) -> yaml.Node | None:
     for part in path:
         pairs = node.value if isinstance(node, yaml.MappingNode) else ()
         node = next((value for key, value in pairs if key.value == part), None)
     return node
 
 
-def _inserted(text: str, path: tuple[str, ...], more: dict[str, Any] | list[Any]) -> str:
+def _insert(text: str, path: tuple[str, ...], addition: dict[str, Any] | list[Any]) -> str:
     """Append ``addition`` to the YAML node at ``path``, creating any missing parent keys."""
     root = yaml.compose(text, Loader=yaml.SafeLoader)
-    node = _found(root, path)
+    node = _find_node(root, path)
     if node is None and path:
-        return _inserted(text, path[:-1], {path[-1]: more})
+        return _insert(text, path[:-1], {path[-1]: addition})
     if isinstance(node, yaml.CollectionNode) and node.flow_style:
-        inner = _dumped(more, flow=True)[1:-1]
-        at = _end(text, node.value[-1]) if node.value else node.start_mark.index + 1
+        inner = _dump(addition, flow=True)[1:-1]
+        at = _content_end(text, node.value[-1]) if node.value else node.start_mark.index + 1
         return f"{text[:at]}{', ' if node.value else ''}{inner}{text[at:]}"
     if node is root:
         column, at = (node.start_mark.column if node else 0), len(text)
     elif isinstance(node, yaml.CollectionNode):
-        column, at = node.start_mark.column, _end(text, node)
+        column, at = node.start_mark.column, _content_end(text, node)
     else:  # a key without a value
         assert node is not None
         at = node.end_mark.index
         line = text[text.rfind("\n", 0, at) + 1 : at]
         column = len(line) - len(line.lstrip()) + 2
-    return _with_lines(text, at, textwrap.indent(_dumped(more), " " * column), apart=node is root)
+    return _insert_lines(text, at, textwrap.indent(_dump(addition), " " * column), blank_line=node is root)
 
 
-def _with_lines(text: str, at: int, lines: str, *, apart: bool) -> str:
+def _insert_lines(text: str, at: int, lines: str, *, blank_line: bool) -> str:
     """Insert ``lines`` below the line that contains offset ``at``, using the file's own line endings."""
     below = text.find("\n", at) + 1 or len(text)
     before = text[:below]
     gap = "\n" if before and not before.endswith("\n") else ""
-    gap += "\n" if apart and before.strip() else ""
+    gap += "\n" if blank_line and before.strip() else ""
     new = gap + lines
     return before + (new.replace("\n", "\r\n") if "\r\n" in text else new) + text[below:]
 
 
-def _end(text: str, node: yaml.Node | tuple[yaml.Node, yaml.Node]) -> int:
+def _content_end(text: str, node: yaml.Node | tuple[yaml.Node, yaml.Node]) -> int:
     """Return the offset where a node's content ends; PyYAML's end mark includes trailing space and comments."""
     last = node[1] if isinstance(node, tuple) else node
     if isinstance(last, yaml.CollectionNode) and not last.flow_style and last.value:
-        return _end(text, last.value[-1])
+        return _content_end(text, last.value[-1])
     return len(text[: last.end_mark.index].rstrip())
 
 
-def _dumped(value: dict[str, Any] | list[Any], *, flow: bool = False) -> str:
-    written = yaml.dump(value, Dumper=_Indented, default_flow_style=flow, sort_keys=False, width=10_000)
+def _dump(value: dict[str, Any] | list[Any], *, flow: bool = False) -> str:
+    written = yaml.dump(value, Dumper=_IndentingDumper, default_flow_style=flow, sort_keys=False, width=10_000)
     return written.strip() if flow else written

@@ -4,21 +4,21 @@ from collections import Counter
 from typing import Any
 
 
-def several(given: Any) -> Any:
+def as_nonempty_list(value: Any) -> Any:
     """Wrap a single value in a list; reject an empty value."""
-    if not given:
+    if not value:
         raise ValueError("name at least one")
-    return given if isinstance(given, list) else [given]
+    return value if isinstance(value, list) else [value]
 
 
-def by_zone(given: Any) -> Any:
+def as_zone_mapping(value: Any) -> Any:
     """Return a mapping by zone; addresses given without a zone go under the zone name ""."""
-    if not given:
+    if not value:
         raise ValueError("name an address in each zone: {az1: 10.0.1.5, az2: 10.0.2.5}, or addresses alone")
-    return given if isinstance(given, dict) else {"": given}
+    return value if isinstance(value, dict) else {"": value}
 
 
-def apart(zones: dict[str, tuple[str, ...]]) -> dict[str, tuple[str, ...]]:
+def require_unique_addresses(zones: dict[str, tuple[str, ...]]) -> dict[str, tuple[str, ...]]:
     """Return ``zones`` unchanged, or raise ValueError if an address occurs more than once."""
     addresses = [address for zone_addresses in zones.values() for address in zone_addresses]
     duplicates = sorted(address for address, times in Counter(addresses).items() if times > 1)

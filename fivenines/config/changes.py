@@ -3,10 +3,10 @@
 from collections.abc import Collection
 from typing import Any
 
-from cfa.config.destinations import Destination, named
+from cfa.config.destinations import Destination, destinations_by_name
 from fivenines.config import Config
 
-FIXED = (
+RESTART_ONLY_KEYS = (
     "state_dir",
     "cluster",  # a restart of the store would be an outage
     "collector.data_dir",
@@ -20,52 +20,54 @@ FIXED = (
 )
 
 
-def settings(config: Config) -> dict[str, Any]:
+def comparable_settings(config: Config) -> dict[str, Any]:
     """Return the configuration as plain values, with the burn-rate rules in place of their file name."""
     values = config.model_dump()
     values["cfa"]["burn_rate_rules"] = config.cfa.burn_rates
     return values
 
 
-def changed(old: Any, new: Any, key: str = "") -> list[str]:
+def changed_keys(old: Any, new: Any, key: str = "") -> list[str]:
     """Return the dotted keys whose values differ, but not the values, which may be secret."""
     if not (isinstance(old, dict) and isinstance(new, dict)):
         return [] if old == new else [key]
     prefix = f"{key}." if key else ""
     return [
-        changed_key for name in old | new for changed_key in changed(old.get(name), new.get(name), f"{prefix}{name}")
+        changed_key
+        for name in old | new
+        for changed_key in changed_keys(old.get(name), new.get(name), f"{prefix}{name}")
     ]
 
 
-def within(keys: list[str], parents: Collection[str]) -> list[str]:
+def keys_under(keys: list[str], parents: Collection[str]) -> list[str]:
     """Return the keys that equal one of ``parents`` or are nested under one."""
     return [key for key in keys if any(f"{key}.".startswith(f"{parent}.") for parent in parents)]
 
 
-def watched(config: Config) -> set[str]:
+def monitored_scopes(config: Config) -> set[str]:
     """Return the monitored services, checks and endpoints as incident scopes, such as ``service=shop``."""
     probed = [target.name for target in config.canary.checks] + [target.name for target in config.canary.endpoints]
     return {f"service={name}" for name in config.services} | {f"endpoint={name}" for name in probed}
 
 
-def renumbered(old: Config, new: Config) -> list[str]:
+def renamed_destination_problems(old: Config, new: Config) -> list[str]:
     """Return an error message for each destination that the new configuration would give a conflicting name.
 
     Unnamed destinations are numbered by position. The resolution of an open page is sent by destination name, so a
     renumbered destination would miss it.
     """
-    before, after = named(old.cfa.destinations), named(new.cfa.destinations)
+    before, after = destinations_by_name(old.cfa.destinations), destinations_by_name(new.cfa.destinations)
     return [
         f"the destination {old_name} would be called {name} and miss the end of its open pages; "
         f"add new ones after it, or give it 'name: {old_name}'"
         for name, destination in after.items()
         for old_name, old_destination in before.items()
-        if _same(destination, old_destination)
-        and not _same(destination, after.get(old_name))
-        and not _same(destination, before.get(name))
+        if _same_except_name(destination, old_destination)
+        and not _same_except_name(destination, after.get(old_name))
+        and not _same_except_name(destination, before.get(name))
         if old_name in after or name in before
     ]
 
 
-def _same(one: Destination, other: Destination | None) -> bool:
-    return other is not None and one.model_dump(exclude={"name"}) == other.model_dump(exclude={"name"})
+def _same_except_name(destination: Destination, other: Destination | None) -> bool:
+    return other is not None and destination.model_dump(exclude={"name"}) == other.model_dump(exclude={"name"})

@@ -10,31 +10,31 @@ from urllib.parse import urlsplit
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from collector.config.scrape import CountedRequests
-from fivenines.config.by_zone import apart, by_zone, several
+from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
 
 
-def _server(given: Any) -> str:
+def _server_url(value: Any) -> str:
     """Validate a server's URL; ``10.0.1.5:9090`` means plain HTTP, as in Prometheus' own configuration."""
-    if isinstance(given, list):
+    if isinstance(value, list):
         raise ValueError("name one server: a second one would count everything twice")  # noqa: TRY004 -- pydantic needs a ValueError
-    url = str(given) if "://" in str(given) else f"http://{given}"
+    url = str(value) if "://" in str(value) else f"http://{value}"
     parts = urlsplit(url)
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0:
-        raise ValueError(f"{given} cannot be asked; write an address such as http://10.0.1.5:9090")
+        raise ValueError(f"{value} cannot be asked; write an address such as http://10.0.1.5:9090")
     if parts.username or parts.password:
         raise ValueError("no user name and no password in an address")
     return url
 
 
-def _page(given: Any) -> str:
+def _metrics_url(value: Any) -> str:
     """Validate the URL of a metrics page; the path defaults to ``/metrics``."""
-    url = _server(given)
+    url = _server_url(value)
     return url if urlsplit(url).path else f"{url}/metrics"
 
 
-_Pages = Annotated[
-    tuple[Annotated[str, BeforeValidator(_page)], ...],
-    BeforeValidator(several, json_schema_input_type=str | list[str]),
+_MetricsUrls = Annotated[
+    tuple[Annotated[str, BeforeValidator(_metrics_url)], ...],
+    BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str]),
 ]
 
 
@@ -42,26 +42,26 @@ class Counters(CountedRequests):
     """The request counters that a service's own servers expose, and where to read them."""
 
     scrape: Annotated[
-        dict[str, _Pages],
-        AfterValidator(apart),
-        BeforeValidator(by_zone, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
+        dict[str, _MetricsUrls],
+        AfterValidator(require_unique_addresses),
+        BeforeValidator(as_zone_mapping, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
     ] = Field({}, description="the metrics URL of each server, or a mapping from zone to URLs")
-    prometheus: Annotated[str, BeforeValidator(_server, json_schema_input_type=str)] | None = Field(
+    prometheus: Annotated[str, BeforeValidator(_server_url, json_schema_input_type=str)] | None = Field(
         None, description="a Prometheus server to read the counters from, instead of scrape"
     )
 
     @model_validator(mode="before")
     @classmethod
-    def _names_requests(cls, given: Any) -> Any:
-        if not isinstance(given, dict) or not given.get("total") or not isinstance(given.get("bad"), str):
+    def _require_total_and_bad(cls, value: Any) -> Any:
+        if not isinstance(value, dict) or not value.get("total") or not isinstance(value.get("bad"), str):
             raise ValueError(
                 "say which counter has all requests, and which labels the failed ones have: "
                 "{scrape: http://10.0.1.5:9090/metrics, total: shop_requests_total, bad: 'code=~\"5..\"'}"
             )
-        return given
+        return value
 
     @model_validator(mode="after")
-    def _has_one_source(self) -> Self:
+    def _require_one_source(self) -> Self:
         if bool(self.scrape) == bool(self.prometheus):
             raise ValueError(
                 "say where to read them: {scrape: http://10.0.1.5:9090/metrics, …} or {prometheus: http://prometheus:9090, …}"
@@ -69,7 +69,9 @@ class Counters(CountedRequests):
         return self
 
 
-def collected(service: str, counters: Counters, zone_of: Mapping[str, str], asked: Iterable[str]) -> dict[str, Any]:
+def counter_settings(
+    service: str, counters: Counters, zone_of: Mapping[str, str], probed_paths: Iterable[str]
+) -> dict[str, Any]:
     """Build an entry of ``collector.service_counters``.
 
     ``zone_of`` maps addresses to zones. ``probed_paths`` are the URL paths that the service's checks request.
@@ -77,7 +79,7 @@ def collected(service: str, counters: Counters, zone_of: Mapping[str, str], aske
     pages = {"": [counters.prometheus]} if counters.prometheus else counters.scrape
     targets = [
         {
-            "name": _name(service, url),
+            "name": _target_name(service, url),
             "zone": zone or zone_of.get(urlsplit(url).hostname or "", ""),
             "role": "server",
             "url": url,
@@ -87,10 +89,16 @@ def collected(service: str, counters: Counters, zone_of: Mapping[str, str], aske
     ]
     source = "prometheus" if counters.prometheus else "page"
     counter_fields = counters.model_dump(include=set(CountedRequests.model_fields))
-    return {"service": service, "source": source, "targets": targets, "asked": sorted(set(asked)), **counter_fields}
+    return {
+        "service": service,
+        "source": source,
+        "targets": targets,
+        "asked": sorted(set(probed_paths)),
+        **counter_fields,
+    }
 
 
-def _name(service: str, url: str) -> str:
+def _target_name(service: str, url: str) -> str:
     """Name a scrape target after both service and server, because one server may count for several services."""
     parts = urlsplit(url)
     return f"{service}/{parts.netloc}{'' if parts.path == '/metrics' else parts.path.rstrip('/')}"

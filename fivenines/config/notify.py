@@ -15,11 +15,11 @@ SMTPS_PORT = 465
 _TEXT_OR_SETTINGS = str | Destination | SmtpConfig | dict[str, JsonValue]
 
 
-def _several(given: Any) -> Any:
-    return given if isinstance(given, list) else [given]
+def _as_list(value: Any) -> Any:
+    return value if isinstance(value, list) else [value]
 
 
-def _of(kind: str, main_key: str) -> BeforeValidator:
+def _destination_validator(kind: str, main_key: str) -> BeforeValidator:
     """Return a validator for destinations of this kind, in which a bare string is the value of ``main_key``."""
 
     def destination(value: Any) -> Any:
@@ -33,24 +33,24 @@ def _of(kind: str, main_key: str) -> BeforeValidator:
     return BeforeValidator(destination, json_schema_input_type=_TEXT_OR_SETTINGS)
 
 
-def _mail(given: dict[str, Any]) -> dict[str, Any]:
+def _expand_mail(values: dict[str, Any]) -> dict[str, Any]:
     """Expand the shorthand keys ``to``, ``server``, ``from`` and the like into a destination's ``smtp`` settings."""
-    if "smtp" in given:
-        return given
-    recipients = _several(given.get("to") or [])
+    if "smtp" in values:
+        return values
+    recipients = _as_list(values.get("to") or [])
     if not recipients:
         raise ValueError("say to whom: {to: ops@example.org, server: mail.example.org}")
-    server = urlsplit(f"//{given.get('server', '127.0.0.1')}")
+    server = urlsplit(f"//{values.get('server', '127.0.0.1')}")
     host = server.hostname or ""
     security = "plain" if is_loopback(host) else "tls" if server.port == SMTPS_PORT else "starttls"
     sender = f"fivenines@{str(recipients[0]).rpartition('@')[2].strip(',; ')}"
-    smtp = {"host": host, "port": server.port, "security": security, "sender": given.get("from", sender)}
-    smtp_overrides = {key: given[key] for key in ("security", "username", "password_file", "ca_file") if key in given}
-    others = {key: value for key, value in given.items() if key not in (*smtp_overrides, "to", "server", "from")}
+    smtp = {"host": host, "port": server.port, "security": security, "sender": values.get("from", sender)}
+    smtp_overrides = {key: values[key] for key in ("security", "username", "password_file", "ca_file") if key in values}
+    others = {key: value for key, value in values.items() if key not in (*smtp_overrides, "to", "server", "from")}
     return {"smtp": smtp | smtp_overrides | {"recipients": recipients}} | others
 
 
-Mail = Annotated[Destination, BeforeValidator(_mail), _of("smtp", "to")]
+Mail = Annotated[Destination, BeforeValidator(_expand_mail), _destination_validator("smtp", "to")]
 
 
 class Notice(BaseModel):
@@ -61,25 +61,29 @@ class Notice(BaseModel):
     mail: Mail | None = Field(
         None, description="an address, or to and server; optional: from, username, password_file, security"
     )
-    slack: Annotated[Destination, _of("slack", "url_file")] | None = Field(
+    slack: Annotated[Destination, _destination_validator("slack", "url_file")] | None = Field(
         None, description="a file containing the Slack webhook's URL (url_file)"
     )
-    webhook: Annotated[Destination, _of("webhook", "url")] | None = Field(None, description="a URL")
-    pagerduty: Annotated[Destination, _of("pagerduty", "routing_key_file")] | None = Field(
+    webhook: Annotated[Destination, _destination_validator("webhook", "url")] | None = Field(None, description="a URL")
+    pagerduty: Annotated[Destination, _destination_validator("pagerduty", "routing_key_file")] | None = Field(
         None, description="a file containing the routing key (routing_key_file)"
     )
-    alertmanager: Annotated[Destination, _of("alertmanager", "url")] | None = Field(None, description="a URL")
-    apprise: Annotated[Destination, _of("apprise", "url_file")] | None = Field(
+    alertmanager: Annotated[Destination, _destination_validator("alertmanager", "url")] | None = Field(
+        None, description="a URL"
+    )
+    apprise: Annotated[Destination, _destination_validator("apprise", "url_file")] | None = Field(
         None, description="a file containing the Apprise URL (url_file)"
     )
-    log: Annotated[Destination, _of("log", "url")] | None = Field(None, description="the path of a log file")
+    log: Annotated[Destination, _destination_validator("log", "url")] | None = Field(
+        None, description="the path of a log file"
+    )
 
     @model_validator(mode="before")
     @classmethod
-    def _names_one_kind(cls, given: Any) -> Any:
-        if not isinstance(given, dict) or len(given) != 1 or None in given.values():
+    def _require_one_kind(cls, value: Any) -> Any:
+        if not isinstance(value, dict) or len(value) != 1 or None in value.values():
             raise ValueError(f"write one of {', '.join(cls.model_fields)} with its address: {{mail: ops@example.org}}")
-        return given
+        return value
 
     @property
     def destination(self) -> Destination:
@@ -89,4 +93,4 @@ class Notice(BaseModel):
         return destination
 
 
-Notices = Annotated[tuple[Notice, ...], BeforeValidator(_several, json_schema_input_type=Notice | list[Notice])]
+Notices = Annotated[tuple[Notice, ...], BeforeValidator(_as_list, json_schema_input_type=Notice | list[Notice])]

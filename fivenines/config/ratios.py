@@ -2,13 +2,13 @@
 
 from contextlib import suppress
 
-from fivenines_core.io.quantities import share_of
+from fivenines_core.io.quantities import parse_ratio
 
 
-def ratio_of(given: object) -> float:
+def parse_objective(value: object) -> float:
     """Return the objective as a ratio; a number above 1 is a percentage. Raise ``ValueError`` if it is invalid."""
     with suppress(ValueError):
-        ratio = share_of(given) if share_of(given) <= 1 else share_of(f"{given}%")
+        ratio = parse_ratio(value) if parse_ratio(value) <= 1 else parse_ratio(f"{value}%")
         if 0.5 <= ratio < 1:
             return ratio
-    raise ValueError(f"{given} is no objective; write a share below 100 %, such as 99.9 %")
+    raise ValueError(f"{value} is no objective; write a share below 100 %, such as 99.9 %")

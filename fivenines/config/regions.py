@@ -29,12 +29,14 @@ _FOLDERS = ("cluster.data_dir", "cluster.certificates_dir", "collector.data_dir"
 _PORTS = ("collector.port", "cfa.port", "console.port", "traffic.admin_port")
 
 
-def regions(config: Config) -> dict[str, Config]:
+def region_configs(config: Config) -> dict[str, Config]:
     """Return the configuration of each region that ``fivenines up`` starts; the first is ``config`` itself."""
     names = config.cluster.region_names
     if config.services or config.cluster.region != names[0]:
         return {config.cluster.region: config}
-    return {name: _other(config, name, number) if number else config for number, name in enumerate(names)}
+    return {
+        name: _derive_region_config(config, name, number) if number else config for number, name in enumerate(names)
+    }
 
 
 def is_witness(config: Config) -> bool:
@@ -42,7 +44,7 @@ def is_witness(config: Config) -> bool:
     return config.cluster.region == config.cluster.witness
 
 
-def consoles(config: Config) -> dict[str, str]:
+def console_urls(config: Config) -> dict[str, str]:
     """Return the URL of each region's console, given the configuration of any region."""
     cluster, console = config.cluster, config.console
     first = console.port - REGION_PORTS * cluster.region_names.index(cluster.region)
@@ -50,7 +52,7 @@ def consoles(config: Config) -> dict[str, str]:
     return {name: f"http://{console.host}:{port}" for name, port in ports.items() if name != cluster.witness}
 
 
-def _other(config: Config, name: str, number: int) -> Config:
+def _derive_region_config(config: Config, name: str, number: int) -> Config:
     shift, default, csm = REGION_PORTS * number, Config(), config.collector.customers.csm_port
     reset = [f"{section}.{key}" for section, keys in FIRST_REGION_ONLY.items() for key in keys.split()]
     changes: dict[str, Any] = {
@@ -68,7 +70,7 @@ def _other(config: Config, name: str, number: int) -> Config:
             folder.parent / "regions" / name / folder.name if folder and folder != _get(default, key) else folder
         )
     if config.cfa.report:
-        changes["cfa.report.to"] = tuple(_below(receiver, name) for receiver in config.cfa.report.to)
+        changes["cfa.report.to"] = tuple(_in_region_subfolder(receiver, name) for receiver in config.cfa.report.to)
     for key, value in changes.items():
         config = _set(config, key, value)
     return config
@@ -80,7 +82,7 @@ def _canary_ports(config: Config) -> dict[str, int]:
     return {zone: canary.admin_port(zone) for zone in zones}
 
 
-def _below(receiver: Receiver, region: str) -> Receiver:
+def _in_region_subfolder(receiver: Receiver, region: str) -> Receiver:
     """Send a region's reports to a subfolder, because the reports of all regions have the same file names."""
     folder, bucket = receiver.folder, receiver.bucket
     return receiver.model_copy(

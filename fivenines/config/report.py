@@ -7,7 +7,7 @@ from pydantic import BeforeValidator, Field
 
 from cfa.config.report import Receiver, Schedule
 from fivenines.config.notify import Mail
-from fivenines_core.io.yaml_values import at_home
+from fivenines_core.io.yaml_values import expand_home
 
 
 class To(Receiver):
@@ -18,35 +18,35 @@ class To(Receiver):
     )
 
 
-def _receiver(given: Any) -> Any:
-    match given:
-        case {"mail": {"to": to} as mail} if len(given) == len(mail) == 1:
+def _expand_receiver(value: Any) -> Any:
+    match value:
+        case {"mail": {"to": to} as mail} if len(value) == len(mail) == 1:
             return {"addresses": to}
-        case {"mail": str() | list() as to} if len(given) == 1:
+        case {"mail": str() | list() as to} if len(value) == 1:
             return {"addresses": to}
-        case str() if given.startswith("s3://"):
-            return {"bucket": given}
-        case str() if "@" in given and "/" not in given:
-            return {"addresses": given.removeprefix("mailto:")}
+        case str() if value.startswith("s3://"):
+            return {"bucket": value}
+        case str() if "@" in value and "/" not in value:
+            return {"addresses": value.removeprefix("mailto:")}
         case str():
-            folder = given.removeprefix("file://")
+            folder = value.removeprefix("file://")
             if not folder or "://" in folder or ("." in folder.strip(".") and "/" not in folder):
                 raise ValueError("write a mail address (boss@example.org), a folder (./reports) or s3://BUCKET/PREFIX")
-            return {"folder": at_home(folder)}
-    return given
+            return {"folder": expand_home(folder)}
+    return value
 
 
-def _several(given: Any) -> Any:
-    return given if isinstance(given, list) else [] if given is None else [given]
+def _as_list(value: Any) -> Any:
+    return value if isinstance(value, list) else [] if value is None else [value]
 
 
-_To = Annotated[To, BeforeValidator(_receiver)]
+_To = Annotated[To, BeforeValidator(_expand_receiver)]
 
 
 class WeeklyReport(Schedule):
     """The schedule and recipients of the weekly report (docs/guide/report.md)."""
 
-    to: Annotated[tuple[_To, ...], BeforeValidator(_several, json_schema_input_type=str | To | list[str | To])] = Field(
+    to: Annotated[tuple[_To, ...], BeforeValidator(_as_list, json_schema_input_type=str | To | list[str | To])] = Field(
         (),
         description="mail addresses, folders or s3://BUCKET/PREFIX; if empty, the report is only listed in the console",
     )

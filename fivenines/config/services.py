@@ -13,11 +13,11 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Fie
 
 from canary.config import RegionName
 from canary.config.checks import Address, AddressedCheck, AnyCheck, HeaderName, HttpCheck, TcpCheck
-from fivenines.config.by_zone import apart, by_zone, several
-from fivenines.config.counters import Counters, collected
+from fivenines.config.by_zone import as_nonempty_list, as_zone_mapping, require_unique_addresses
+from fivenines.config.counters import Counters, counter_settings
 from fivenines.config.notify import Notices
-from fivenines.config.ratios import ratio_of
-from fivenines.config.short_checks import UNNAMED, Asked, written_out
+from fivenines.config.ratios import parse_objective
+from fivenines.config.short_checks import UNNAMED, Asked, expand_check
 from fivenines.config.slow import Slow
 
 _SERVICE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
@@ -26,40 +26,42 @@ GLOBAL_OBJECTIVE = 0.99999
 """The availability that the DynamoDB SLA promises for global tables."""
 
 
-def _service_name(name: str) -> str:
+def _validate_service_name(name: str) -> str:
     if not _SERVICE.fullmatch(name):
         raise ValueError("a service's name has letters without accents, digits, '-', '_' and '.', such as my-shop")
     return name
 
 
-def _service(given: Any) -> Any:
-    if not given:
+def _expand_service(value: Any) -> Any:
+    if not value:
         raise ValueError("a service is a URL, or has checks: {objective: 99.9 %, checks: [URL, …]}, or {dynamodb: URL}")
-    return given if isinstance(given, dict) else {"checks": given}
+    return value if isinstance(value, dict) else {"checks": value}
 
 
-def _by_name(given: Any) -> Any:
-    if not isinstance(given, dict):
+def _require_mapping(value: Any) -> Any:
+    if not isinstance(value, dict):
         raise ValueError("each service has a name: {shop: https://shop.example/health}")  # noqa: TRY004 -- pydantic needs a ValueError
-    return given
+    return value
 
 
-def _endpoint(url: str) -> str:
+def _validate_endpoint_url(url: str) -> str:
     parts = urlsplit(url)
     if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0 or parts.path.strip("/"):
         raise ValueError(f"write the endpoint's address, such as https://dynamodb.eu-west-1.amazonaws.com, not {url}")
     return url
 
 
-_Addresses = Annotated[tuple[Address, ...], BeforeValidator(several, json_schema_input_type=str | list[str])]
+_Addresses = Annotated[tuple[Address, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str])]
 _Zones = Annotated[
     dict[str, _Addresses],
-    AfterValidator(apart),
-    BeforeValidator(by_zone, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
+    AfterValidator(require_unique_addresses),
+    BeforeValidator(as_zone_mapping, json_schema_input_type=str | list[str] | dict[str, str | list[str]]),
 ]
-_Written = str | Asked | AnyCheck
-_Check = Annotated[AnyCheck, BeforeValidator(written_out, json_schema_input_type=_Written)]
-_Checks = Annotated[tuple[_Check, ...], BeforeValidator(several, json_schema_input_type=_Written | list[_Written])]
+_CheckInput = str | Asked | AnyCheck
+_Check = Annotated[AnyCheck, BeforeValidator(expand_check, json_schema_input_type=_CheckInput)]
+_Checks = Annotated[
+    tuple[_Check, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=_CheckInput | list[_CheckInput])
+]
 
 
 class Service(BaseModel):
@@ -67,7 +69,7 @@ class Service(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    objective: Annotated[float, BeforeValidator(ratio_of, json_schema_input_type=str | float)] | None = Field(
+    objective: Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)] | None = Field(
         None,
         description="the availability target, such as 99.9 % or 0.999; default: cfa.objectives.default, or 99.999 % with replicas",
     )
@@ -85,15 +87,15 @@ class Service(BaseModel):
     notify: Notices = Field(
         (), description="destinations for this service's incidents, in addition to the top-level notify"
     )
-    dynamodb: Annotated[str, AfterValidator(_endpoint)] | None = Field(
+    dynamodb: Annotated[str, AfterValidator(_validate_endpoint_url)] | None = Field(
         None, description="the URL of a DynamoDB or compatible endpoint; see docs/dynamodb/watch-dynamodb.md"
     )
     table: str = Field("canary", min_length=1, description="with dynamodb: the canaries' own table")
-    replicas: Annotated[tuple[RegionName, ...], BeforeValidator(several, json_schema_input_type=str | list[str])] = (
-        Field(
-            (),
-            description="with dynamodb, for a global table: the regions that have canaries; their replication lag is measured",
-        )
+    replicas: Annotated[
+        tuple[RegionName, ...], BeforeValidator(as_nonempty_list, json_schema_input_type=str | list[str])
+    ] = Field(
+        (),
+        description="with dynamodb, for a global table: the regions that have canaries; their replication lag is measured",
     )
     profile: str | None = Field(None, description="with dynamodb: the AWS profile that has the key")
     signing_region: str | None = Field(None, description="with dynamodb; default: the region in the endpoint's name")
@@ -103,7 +105,7 @@ class Service(BaseModel):
     )
 
     @model_validator(mode="after")
-    def _is_asked(self) -> Self:
+    def _require_something_to_monitor(self) -> Self:
         if not self.checks and not self.dynamodb and not self.counters:
             raise ValueError("say what to ask: {checks: [URL, …]}, {dynamodb: URL} or {counters: {scrape: URL, …}}")
         if self.replicas and not self.dynamodb:
@@ -125,25 +127,31 @@ class Service(BaseModel):
         return {address: zone for zone, addresses in self.zones.items() for address in addresses if zone}
 
 
-_Service = Annotated[Service, BeforeValidator(_service, json_schema_input_type=str | list[_Written] | Service)]
-Services = Annotated[dict[Annotated[str, AfterValidator(_service_name)], _Service], BeforeValidator(_by_name)]
+_Service = Annotated[
+    Service, BeforeValidator(_expand_service, json_schema_input_type=str | list[_CheckInput] | Service)
+]
+Services = Annotated[
+    dict[Annotated[str, AfterValidator(_validate_service_name)], _Service], BeforeValidator(_require_mapping)
+]
 
 
-def unfolded(services: Mapping[str, Service], taken: set[str]) -> dict[str, Any]:
+def expand_services(services: Mapping[str, Service], used_names: set[str]) -> dict[str, Any]:
     """Return the settings derived from ``services``; generated check names avoid ``used_names``."""
     if not services:
         return {}
-    names, checks, endpoints = dict.fromkeys(taken, 1), [], []
+    names, checks, endpoints = dict.fromkeys(used_names, 1), [], []
     for service, definition in services.items():
         if definition.dynamodb:
-            name = _take(service, names)
-            endpoints.append(_store(definition, definition.dynamodb) | {"name": name, "service": service})
+            name = _unique_name(service, names)
+            endpoints.append(_dynamodb_endpoint(definition, definition.dynamodb) | {"name": name, "service": service})
         for check in definition.checks:
-            name = _take(_name(service, check), names)
+            name = _unique_name(_check_name(service, check), names)
             checks.append(
-                check.model_dump(mode="json") | {"name": name, "service": service} | _inherited(check, definition)
+                check.model_dump(mode="json")
+                | {"name": name, "service": service}
+                | _inherited_settings(check, definition)
             )
-    probe_settings = {"checks": checks, "endpoints": endpoints, "path_hops": _hops(services.values())}
+    probe_settings = {"checks": checks, "endpoints": endpoints, "path_hops": _path_hops(services.values())}
     tables = {
         table: definition.objective or GLOBAL_OBJECTIVE
         for service, definition in services.items()
@@ -158,12 +166,12 @@ def unfolded(services: Mapping[str, Service], taken: set[str]) -> dict[str, Any]
     }
     return {
         "canary": {"zones": ["local"], "hosts_per_zone": 1, **probe_settings},
-        "collector": {"history": {"enabled": False}, "service_counters": _counters(services)},
+        "collector": {"history": {"enabled": False}, "service_counters": _service_counters(services)},
         "cfa": {"objectives": {"tables": tables, "slow": slow}},
     }
 
 
-def _inherited(check: AnyCheck, service: Service) -> dict[str, Any]:
+def _inherited_settings(check: AnyCheck, service: Service) -> dict[str, Any]:
     """Return the service's addresses and version header, for a check that supports them and sets none itself."""
     inherited: dict[str, Any] = {}
     if isinstance(check, AddressedCheck) and not check.addresses:
@@ -173,7 +181,7 @@ def _inherited(check: AnyCheck, service: Service) -> dict[str, Any]:
     return inherited
 
 
-def _store(service: Service, url: str) -> dict[str, Any]:
+def _dynamodb_endpoint(service: Service, url: str) -> dict[str, Any]:
     parts = urlsplit(url)
     tls = parts.scheme == "https"
     port = parts.port or (443 if tls else 80)
@@ -182,20 +190,20 @@ def _store(service: Service, url: str) -> dict[str, Any]:
     return {"host": parts.hostname, "port": port, "tls": tls, "addresses": service.addresses} | copied
 
 
-def _hops(services: Iterable[Service]) -> list[dict[str, str]]:
+def _path_hops(services: Iterable[Service]) -> list[dict[str, str]]:
     """Return ``canary.path_hops``: the zone of each address, with the address itself as the router's name."""
     zone_of = {address: zone for service in services for address, zone in service.zone_of.items()}
     return [{"address": address, "router": address, "zone": zone} for address, zone in zone_of.items()]
 
 
-def _counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
+def _service_counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
     """Return ``collector.service_counters``.
 
     Each entry lists the paths that checks probe. Those are left to the canaries, because the servers' counts for them
     include the canaries' own requests.
     """
     return [
-        collected(
+        counter_settings(
             service,
             definition.counters,
             definition.zone_of,
@@ -206,7 +214,7 @@ def _counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
     ]
 
 
-def _name(service: str, check: AnyCheck) -> str:
+def _check_name(service: str, check: AnyCheck) -> str:
     """Return the check's configured name, or derive one, such as ``shop-orders`` for ``/orders`` of ``shop``."""
     if check.name != UNNAMED:
         return check.name
@@ -220,11 +228,11 @@ def _name(service: str, check: AnyCheck) -> str:
     return f"{service}-{suffix}"[:_NAME_LENGTH] if suffix else service[:_NAME_LENGTH]
 
 
-def _take(name: str, taken: dict[str, int]) -> str:
+def _unique_name(name: str, used_names: dict[str, int]) -> str:
     """Reserve and return ``name``, or ``name-2`` and so on; ``used_names`` maps each name to its last number."""
     candidate = name
-    while candidate in taken:
-        taken[name] += 1
-        candidate = f"{name}-{taken[name]}"
-    taken[candidate] = 1
+    while candidate in used_names:
+        used_names[name] += 1
+        candidate = f"{name}-{used_names[name]}"
+    used_names[candidate] = 1
     return candidate

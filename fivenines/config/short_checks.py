@@ -6,10 +6,10 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, ConfigDict, Field, JsonValue
 
-from fivenines.config.durations import seconds_of
+from fivenines.config.durations import parse_duration
 
 METHODS = ("get", "post", "put", "patch", "delete")
-WRITTEN = (200, 201, 202, 204)
+WRITE_SUCCESS_STATUSES = (200, 201, 202, 204)
 """The statuses that count as success, by default, for methods other than GET."""
 UNNAMED = "unnamed"
 """Placeholder name of a check; it is replaced by one derived from the service's name and the URL's path."""
@@ -40,33 +40,33 @@ class Asked(BaseModel):
     name: str | None = Field(None, description="default: derived from the service's name and the URL's path")
 
 
-def written_out(given: Any) -> dict[str, Any]:
+def expand_check(value: Any) -> dict[str, Any]:
     """Expand a URL or shorthand check into an entry of ``canary.checks``; raise ``ValueError`` if it is invalid."""
-    if not isinstance(given, dict):
-        given = {"url": given}
-    check: dict[str, Any] = {"name": UNNAMED, **given}
+    if not isinstance(value, dict):
+        value = {"url": value}
+    check: dict[str, Any] = {"name": UNNAMED, **value}
     for shorthand, setting in (("every", "cadence_seconds"), ("within", "deadline_seconds")):
         if shorthand in check:
-            check[setting] = seconds_of(check.pop(shorthand))
+            check[setting] = parse_duration(check.pop(shorthand))
     if "kind" in check:
         return check
     url_keys = [key for key in ("url", *METHODS) if key in check]
     if len(url_keys) != 1:
         raise ValueError("a check names one URL: https://HOST/PATH, {post: URL, json: …} or {url: URL, every: 10s}")
-    derived = _of_url(check.pop(url_keys[0]), "get" if url_keys[0] == "url" else url_keys[0])
+    derived = _check_from_url(check.pop(url_keys[0]), "get" if url_keys[0] == "url" else url_keys[0])
     if "json" in check:
         check |= _json_request(derived["kind"], check.pop("json"), check.get("headers", {}))
     if "expect" in check:
-        derived |= _expected(derived["kind"], check.pop("expect"))
+        derived |= _expand_expect(derived["kind"], check.pop("expect"))
     return derived | check
 
 
-def _of_url(url: Any, method: str) -> dict[str, Any]:
+def _check_from_url(url: Any, method: str) -> dict[str, Any]:
     parts = urlsplit(str(url))
     match parts.scheme:
         case "http" | "https":
             return {"kind": "http", "url": url, "method": method.upper()} | (
-                {} if method == "get" else {"expect_status": WRITTEN}
+                {} if method == "get" else {"expect_status": WRITE_SUCCESS_STATUSES}
             )
         case "tcp" if parts.hostname and parts.port:
             return {"kind": "tcp", "host": parts.hostname, "port": parts.port}
@@ -85,7 +85,7 @@ def _json_request(kind: str, body: Any, headers: Any) -> dict[str, Any]:
     return {"body": json.dumps(body), "headers": headers}
 
 
-def _expected(kind: str, expect: Any) -> dict[str, Any]:
+def _expand_expect(kind: str, expect: Any) -> dict[str, Any]:
     values = expect if isinstance(expect, list) else [expect]
     if kind == "dns":
         return {"expect_answers": values}

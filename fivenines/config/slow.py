@@ -5,16 +5,16 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
-from cfa.config.slow import counted
-from fivenines.config.durations import seconds_of
-from fivenines.config.ratios import ratio_of
+from cfa.config.slow import check_latency_limit
+from fivenines.config.durations import parse_duration
+from fivenines.config.ratios import parse_objective
 
 
-def _limit_of(given: Any) -> float:
+def _parse_limit_ms(value: Any) -> float:
     """Parse a latency limit to milliseconds; raise ``ValueError`` if it is invalid."""
-    if re.fullmatch(r"[\d.]+", text := str(given).strip()):
+    if re.fullmatch(r"[\d.]+", text := str(value).strip()):
         raise ValueError(f"{text} has no unit; write it like 500 ms or 0.5 s")
-    return counted(round(seconds_of(text) * 1000, 6))
+    return check_latency_limit(round(parse_duration(text) * 1000, 6))
 
 
 class _Slow(BaseModel):
@@ -22,10 +22,10 @@ class _Slow(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid")
 
-    limit: Annotated[float, BeforeValidator(_limit_of, json_schema_input_type=str)] = Field(
+    limit: Annotated[float, BeforeValidator(_parse_limit_ms, json_schema_input_type=str)] = Field(
         description="1, 2, 5, 10, 20, 50, 100, 200 or 500 ms, 1, 2 or 5 s"
     )
-    objective: Annotated[float, BeforeValidator(ratio_of, json_schema_input_type=str | float)] = Field(
+    objective: Annotated[float, BeforeValidator(parse_objective, json_schema_input_type=str | float)] = Field(
         0.99, description="the fraction of successful responses that must arrive within the limit"
     )
 
@@ -35,8 +35,8 @@ class _Slow(BaseModel):
         return {"limit_ms": self.limit, "objective": self.objective}
 
 
-def _with_limit(given: Any) -> Any:
-    return given if isinstance(given, dict) else {"limit": given}
+def _expand_bare_limit(value: Any) -> Any:
+    return value if isinstance(value, dict) else {"limit": value}
 
 
-Slow = Annotated[_Slow, BeforeValidator(_with_limit, json_schema_input_type=str | _Slow)]
+Slow = Annotated[_Slow, BeforeValidator(_expand_bare_limit, json_schema_input_type=str | _Slow)]

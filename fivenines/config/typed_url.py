@@ -11,7 +11,7 @@ from yarl import URL
 _SCHEME = re.compile(r"([a-z][a-z0-9+.-]*)://", re.IGNORECASE)
 
 
-def candidates(typed: str) -> tuple[str, ...]:
+def candidate_urls(typed: str) -> tuple[str, ...]:
     """Return the URLs that the text may mean, most likely first; raise ``ValueError`` if there is none.
 
     Without a scheme these are https and http; http comes first for localhost and IP addresses.
@@ -34,17 +34,17 @@ def candidates(typed: str) -> tuple[str, ...]:
     if scheme_match:
         schemes: tuple[str, ...] = (scheme_match[1].lower(),)
     else:
-        schemes = ("http", "https") if _is_near(url.raw_host or "") else ("https", "http")
+        schemes = ("http", "https") if _is_localhost_or_ip(url.raw_host or "") else ("https", "http")
     return tuple(str(URL(f"{scheme}://{rest}").with_fragment(None)) for scheme in schemes)
 
 
-def name_of(url: str) -> str:
+def service_name_from_url(url: str) -> str:
     """Return the default service name for a URL: its host without ``www.``."""
     host = (URL(url).raw_host or "").removeprefix("www.")
     return re.sub(r"[^a-z0-9._-]+", "-", host).strip("-._")[:64] or "localhost"
 
 
-def _is_near(host: str) -> bool:
+def _is_localhost_or_ip(host: str) -> bool:
     try:
         ipaddress.ip_address(host)
     except ValueError:

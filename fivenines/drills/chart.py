@@ -9,7 +9,7 @@ from html import escape
 from itertools import cycle
 
 from cluster.faults.fault import Fault
-from fivenines.drills.figures import Measured
+from fivenines.drills.figures import MeasuredFigure
 from fivenines.drills.scenario import Scenario
 
 _WIDTH, _LEFT, _RIGHT, _PLOT, _ROW, _LETTER = 760, 56, 736, 96, 20, 7.4
@@ -19,13 +19,13 @@ _GAP_SECONDS = 3.5
 """A line is interrupted if two consecutive samples are further apart than this."""
 
 
-def chart(scenario: Scenario, figures: Sequence[Measured]) -> str:
+def render_chart(scenario: Scenario, figures: Sequence[MeasuredFigure]) -> str:
     """Return a complete SVG document with the scenario's faults and the sampled figures."""
     ends = [points[-1][0] for figure in figures for points in figure.lines.values() if points]
-    drawing = _Drawing(scenario, max([1.0, *ends]))
-    parts = [_text(_LEFT, 24, scenario.name, f'{_BOLD} font-size="15"'), *drawing.faults()]
+    drawing = _ChartLayout(scenario, max([1.0, *ends]))
+    parts = [_svg_text(_LEFT, 24, scenario.name, f'{_BOLD} font-size="15"'), *drawing.draw_faults()]
     for figure in figures:
-        parts += drawing.panel(figure)
+        parts += drawing.draw_panel(figure)
     height = drawing.y + 10
     head = (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{_WIDTH}" height="{height}" viewBox="0 0 {_WIDTH} {height}" '
@@ -35,7 +35,7 @@ def chart(scenario: Scenario, figures: Sequence[Measured]) -> str:
     return "\n".join([head, *parts, "</svg>\n"])
 
 
-class _Drawing:
+class _ChartLayout:
     """Lays out SVG elements from top to bottom; ``y`` is the first free row of pixels."""
 
     def __init__(self, scenario: Scenario, seconds: float) -> None:
@@ -43,28 +43,28 @@ class _Drawing:
         self._spans: dict[str, list[tuple[float, float]]] = {}
         for scheduled in scenario.faults:
             end = seconds if scheduled.lasts is None else scheduled.at + scheduled.lasts
-            self._spans.setdefault(_label(scheduled.fault), []).append((self._x(scheduled.at), self._x(end)))
+            self._spans.setdefault(_format_fault(scheduled.fault), []).append((self._x(scheduled.at), self._x(end)))
         self.y = 36
 
     def _x(self, at: float) -> float:
         return _LEFT + (_RIGHT - _LEFT) * min(1.0, at / self._seconds)
 
-    def faults(self) -> Iterator[str]:
+    def draw_faults(self) -> Iterator[str]:
         """Yield one labelled row for each distinct fault, with bars for the times when it is scheduled."""
         for label, spans in self._spans.items():
-            yield from (_box(left, right, self.y, _ROW - 3, 0.45) for left, right in spans)
-            yield _text(max(_LEFT, min(spans[0][0] + 4, _WIDTH - len(label) * _LETTER)), self.y + 13, label)
+            yield from (_svg_box(left, right, self.y, _ROW - 3, 0.45) for left, right in spans)
+            yield _svg_text(max(_LEFT, min(spans[0][0] + 4, _WIDTH - len(label) * _LETTER)), self.y + 13, label)
             self.y += _ROW
 
-    def panel(self, figure: Measured) -> Iterator[str]:
+    def draw_panel(self, figure: MeasuredFigure) -> Iterator[str]:
         """Yield the title, legend, axes and lines of one figure."""
         self.y += _ROW
-        yield _text(_LEFT, self.y, figure.name, _BOLD)
-        yield from self._legend(figure)
+        yield _svg_text(_LEFT, self.y, figure.name, _BOLD)
+        yield from self._draw_legend(figure)
         top, bottom = self.y + 10, self.y + 10 + _PLOT
         self.y = bottom + _ROW
         for spans in self._spans.values():
-            yield from (_box(left, right, top, _PLOT, 0.06) for left, right in spans)
+            yield from (_svg_box(left, right, top, _PLOT, 0.06) for left, right in spans)
         values = [0.0, *(value for points in figure.lines.values() for _, value in points)]
         ticks = _ticks(min(values), max(values) or 1.0, 4)
 
@@ -73,10 +73,10 @@ class _Drawing:
 
         for tick in ticks:
             yield f'<path d="M{_LEFT} {y(tick):.1f}H{_RIGHT}" stroke="#d8dbe0"/>'
-            yield _text(_LEFT - 6, y(tick) + 4, f"{tick:g}", 'text-anchor="end"')
+            yield _svg_text(_LEFT - 6, y(tick) + 4, f"{tick:g}", 'text-anchor="end"')
         for tick in _ticks(0.0, self._seconds, 12):
             if tick <= self._seconds:
-                yield _text(self._x(tick), bottom + 16, f"{tick:g} s", 'text-anchor="middle"')
+                yield _svg_text(self._x(tick), bottom + 16, f"{tick:g} s", 'text-anchor="middle"')
         for points, colour in zip(figure.lines.values(), cycle(_COLOURS)):
             path = "".join(
                 f"{'M' if at - before > _GAP_SECONDS else 'L'}{self._x(at):.1f} {y(value):.1f}"
@@ -84,41 +84,41 @@ class _Drawing:
             )
             yield f'<path d="{path}" fill="none" stroke="{colour}" stroke-width="2" stroke-linejoin="round"/>'
 
-    def _legend(self, figure: Measured) -> Iterator[str]:
+    def _draw_legend(self, figure: MeasuredFigure) -> Iterator[str]:
         x = _LEFT + (len(figure.name) + 2) * _LETTER
         for line, colour in zip(figure.lines, cycle(_COLOURS)):
             if line:
                 width = (len(line) + 3) * _LETTER
                 if x + width > _WIDTH:
                     x, self.y = _LEFT, self.y + 16
-                yield _text(x, self.y, f"■ {line}", f'fill="{colour}"')
+                yield _svg_text(x, self.y, f"■ {line}", f'fill="{colour}"')
                 x += width
 
 
-def _ticks(low: float, high: float, most: int) -> list[float]:
+def _ticks(low: float, high: float, max_steps: int) -> list[float]:
     """Return round axis values that cover the range in about ``max_steps`` steps."""
-    rough = (high - low) / most
+    rough = (high - low) / max_steps
     power = 10.0 ** math.floor(math.log10(rough))
     step = next(power * factor for factor in (1, 2, 5, 10) if power * factor >= rough)
     return [step * number for number in range(math.floor(low / step), math.ceil(high / step) + 1)]
 
 
-def _label(fault: Fault) -> str:
+def _format_fault(fault: Fault) -> str:
     fields = fault.model_dump(mode="json", by_alias=True, exclude_defaults=True, exclude={"kind", "seed"})
-    details = ", ".join(f"{key} {_plain(value)}" for key, value in fields.items())
+    details = ", ".join(f"{key} {_format_value(value)}" for key, value in fields.items())
     return f"{fault.kind}: {details}" if details else str(fault.kind)
 
 
-def _plain(value: object) -> str:
+def _format_value(value: object) -> str:
     if isinstance(value, dict):
         return " ".join(value.values())
     return f"{value:g}" if isinstance(value, float) else str(value)
 
 
-def _text(x: float, y: float, text: str, style: str = "") -> str:
+def _svg_text(x: float, y: float, text: str, style: str = "") -> str:
     return f'<text x="{x:.1f}" y="{y:.1f}" {style}>{escape(text)}</text>'
 
 
-def _box(left: float, right: float, top: float, height: float, opacity: float) -> str:
+def _svg_box(left: float, right: float, top: float, height: float, opacity: float) -> str:
     size = f'width="{max(2.0, right - left):.1f}" height="{height}"'
     return f'<rect x="{left:.1f}" y="{top}" {size} fill="{_FAULT}" fill-opacity="{opacity}"/>'

@@ -9,13 +9,13 @@ from dataclasses import asdict, dataclass, field
 from itertools import pairwise
 from typing import Any
 
-from fivenines.simulation.checkers.history import WRITES, Kind, Operation, Outcome
-from fivenines.simulation.checkers.linearizable import explain
+from fivenines.simulation.checkers.history import WRITES, Operation, OperationKind, OperationOutcome
+from fivenines.simulation.checkers.linearizable import check_linearizable
 
 SLOT = "item"
 """The sort key of every item that the drill writes."""
-READS = frozenset({Kind.READ, Kind.EVENTUAL_READ})
-SHOWN = 20
+READS = frozenset({OperationKind.READ, OperationKind.EVENTUAL_READ})
+MAX_LISTED_FINDINGS = 20
 """Maximum number of unreadable keys, and of keys with differing replicas, that a verdict lists."""
 
 
@@ -69,28 +69,32 @@ class Durability:
         if self.writes_acknowledged == 0:
             messages.append("no write was acknowledged, so that nothing is proved")
         if durable:
-            messages += _counted(len(self.lost), "acknowledged write(s) lost", (_told(write) for write in self.lost))
-            messages += _counted(len(self.never_written), "value(s) read that nobody wrote", self.never_written)
-            messages += _counted(len(self.unlinearizable), "key(s) not linearizable", self.unlinearizable)
-            messages += _counted(len(self.replicas_differ), "key(s) differ between replicas", self.replicas_differ)
-            messages += _counted(len(self.keys_not_read_back), "key(s) could not be read back", self.keys_not_read_back)
+            messages += _summarize(
+                len(self.lost), "acknowledged write(s) lost", (_describe_lost_write(write) for write in self.lost)
+            )
+            messages += _summarize(len(self.never_written), "value(s) read that nobody wrote", self.never_written)
+            messages += _summarize(len(self.unlinearizable), "key(s) not linearizable", self.unlinearizable)
+            messages += _summarize(len(self.replicas_differ), "key(s) differ between replicas", self.replicas_differ)
+            messages += _summarize(
+                len(self.keys_not_read_back), "key(s) could not be read back", self.keys_not_read_back
+            )
             messages += [] if self.scrub in ("clean", "not built yet") else [f"scrub: {self.scrub}"]
         if whole:
             groups = (f"{group} ({why})" for group, why in self.groups_not_whole.items())
-            messages += _counted(len(self.groups_not_whole), "group(s) not whole", groups)
+            messages += _summarize(len(self.groups_not_whole), "group(s) not whole", groups)
         return messages
 
 
-def _counted(count: int, what: str, told: Iterable[str]) -> list[str]:
+def _summarize(count: int, label: str, examples: Iterable[str]) -> list[str]:
     """Return one message with the count and up to three examples, or no message if the count is zero."""
-    return [f"{count} {what}: {', '.join(list(told)[:3])}{' …' if count > 3 else ''}"] if count else []
+    return [f"{count} {label}: {', '.join(list(examples)[:3])}{' …' if count > 3 else ''}"] if count else []
 
 
-def _told(lost: LostWrite) -> str:
+def _describe_lost_write(lost: LostWrite) -> str:
     return f"{lost.key} = {lost.value or '(deleted)'}, read {lost.read or 'nothing'}"
 
 
-def by_key(history: Iterable[Operation]) -> dict[str, list[Operation]]:
+def group_by_key(history: Iterable[Operation]) -> dict[str, list[Operation]]:
     """Group operations by partition key, each group sorted by call time."""
     keys: dict[str, list[Operation]] = {}
     for operation in history:
@@ -98,26 +102,26 @@ def by_key(history: Iterable[Operation]) -> dict[str, list[Operation]]:
     return {key: sorted(keys[key], key=lambda o: o.called_at) for key in sorted(keys)}
 
 
-def lost_writes(operations: Iterable[Operation], epoch: float) -> list[LostWrite]:
+def find_lost_writes(operations: Iterable[Operation], epoch: float) -> list[LostWrite]:
     """Return the latest acknowledged write of one key that the key's last strong read proves lost, if there is one.
 
     The write whose value was read can only be the final one if no acknowledged write started after it had returned.
     Earlier reads are left to the linearizability check. ``epoch`` is the offset from the history's clock to UTC.
     """
     history = list(operations)
-    reads = [o for o in history if o.kind is Kind.READ and o.outcome is Outcome.OK]
+    reads = [o for o in history if o.kind is OperationKind.READ and o.outcome is OperationOutcome.OK]
     if not reads:
         return []
     last = max(reads, key=lambda o: o.called_at)
     read_value = last.seen[SLOT]
     acknowledged = [
-        o for o in history if o.kind in WRITES and o.outcome is Outcome.OK and o.returned_at < last.called_at
+        o for o in history if o.kind in WRITES and o.outcome is OperationOutcome.OK and o.returned_at < last.called_at
     ]
-    sources = [o for o in history if o.kind in WRITES and o.value == read_value and o.outcome in _PERHAPS_MADE]
+    sources = [o for o in history if o.kind in WRITES and o.value == read_value and o.outcome in _POSSIBLY_APPLIED]
     is_initial_state = (
         read_value is None and not sources
     )  # no delete explains the missing item: it predates the first write
-    latest = max((o.returned_at if o.outcome is Outcome.OK else float("inf") for o in sources), default=0.0)
+    latest = max((o.returned_at if o.outcome is OperationOutcome.OK else float("inf") for o in sources), default=0.0)
     lost = [
         o for o in acknowledged if o.value != read_value and (is_initial_state or (sources and o.called_at > latest))
     ]
@@ -133,10 +137,10 @@ def lost_writes(operations: Iterable[Operation], epoch: float) -> list[LostWrite
     ]
 
 
-_PERHAPS_MADE = frozenset({Outcome.OK, Outcome.UNKNOWN, Outcome.OPEN})
+_POSSIBLY_APPLIED = frozenset({OperationOutcome.OK, OperationOutcome.UNKNOWN, OperationOutcome.OPEN})
 
 
-def never_written(operations: Iterable[Operation]) -> list[str]:
+def find_unwritten_values(operations: Iterable[Operation]) -> list[str]:
     """Describe each response for one key whose value was never written, not yet written, or rejected."""
     history = list(operations)
     writes_by_value = {o.value: o for o in history if o.kind in WRITES and o.value is not None}
@@ -149,7 +153,7 @@ def never_written(operations: Iterable[Operation]) -> list[str]:
             if (
                 write is not None
                 and write.called_at <= operation.returned_at
-                and (write.outcome in _PERHAPS_MADE or write is operation)
+                and (write.outcome in _POSSIBLY_APPLIED or write is operation)
             ):
                 continue
             reason = "never asked for" if write is None else f"written by {write}"
@@ -157,9 +161,9 @@ def never_written(operations: Iterable[Operation]) -> list[str]:
     return problems
 
 
-def unlinearizable(keys: Mapping[str, list[Operation]]) -> dict[str, str]:
+def find_unlinearizable_keys(keys: Mapping[str, list[Operation]]) -> dict[str, str]:
     """Map each key whose history is not linearizable to the point at which the search for an order got stuck."""
-    explanations = {key: explain(operations, (SLOT,)) for key, operations in keys.items()}
+    explanations = {key: check_linearizable(operations, (SLOT,)) for key, operations in keys.items()}
     return {key: problem for key, problem in explanations.items() if problem is not None}
 
 

@@ -12,20 +12,20 @@ from typing import Annotated, Literal, NamedTuple, Self
 from prometheus_client import Metric
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, model_validator
 
-from collector.config.selector import hold, selector
-from fivenines.config.durations import seconds_of
+from collector.config.selector import match_all, parse_selector
+from fivenines.config.durations import parse_duration
 
-Pages = Mapping[str, Sequence[Metric]]
+MetricsByServer = Mapping[str, Sequence[Metric]]
 """The scraped metric families of each server that responded."""
 
 
-def _checked(text: str) -> str:
-    selector(text)
+def _validate_selector(text: str) -> str:
+    parse_selector(text)
     return text
 
 
-Selector = Annotated[str, AfterValidator(_checked)]
-Duration = Annotated[float, BeforeValidator(seconds_of)]
+Selector = Annotated[str, AfterValidator(_validate_selector)]
+Duration = Annotated[float, BeforeValidator(parse_duration)]
 
 
 class Figure(BaseModel):
@@ -41,7 +41,7 @@ class Figure(BaseModel):
     combine: Literal["sum", "max"] = "sum"
 
     @model_validator(mode="after")
-    def _is_one_kind(self) -> Self:
+    def _check_value_or_rate(self) -> Self:
         if (self.value is None) == (self.rate is None):
             raise ValueError("give either 'value' or 'rate'")
         if self.per and not self.rate:
@@ -51,7 +51,7 @@ class Figure(BaseModel):
     @property
     def metrics(self) -> list[str]:
         """The names of the metrics that the query reads."""
-        return [selector(text)[0] for text in (self.value, self.rate, self.per) if text]
+        return [parse_selector(text)[0] for text in (self.value, self.rate, self.per) if text]
 
 
 class ExpectedFigure(BaseModel):
@@ -68,7 +68,7 @@ class ExpectedFigure(BaseModel):
     at_most: float | None = None
 
     @model_validator(mode="after")
-    def _can_fail(self) -> Self:
+    def _check_bounds(self) -> Self:
         if self.at_least is None and self.at_most is None:
             raise ValueError("give 'at_least', 'at_most' or both")
         if self.end is not None and self.end <= self.start:
@@ -76,7 +76,7 @@ class ExpectedFigure(BaseModel):
         return self
 
 
-class Point(NamedTuple):
+class WeightedSample(NamedTuple):
     """One sample of a line. ``weight`` is the value's divisor, so that a ratio's mean is the ratio of the totals."""
 
     at: float
@@ -85,7 +85,7 @@ class Point(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Check:
+class FigureCheck:
     """The result of checking one expectation on one line. ``found`` is the measured value, or None without samples."""
 
     text: str
@@ -94,27 +94,27 @@ class Check:
 
 
 @dataclass(frozen=True, slots=True)
-class Measured:
+class MeasuredFigure:
     """A figure after the drill: the (seconds, value) points of each line, and the results of its checks."""
 
     name: str
     lines: dict[str, list[tuple[float, float]]]
-    checks: list[Check]
+    checks: list[FigureCheck]
 
 
-class _Reading:
+class _SelectorReader:
     """Evaluates one metric selector on successive scrapes."""
 
     def __init__(self, text: str, figure: Figure) -> None:
-        self.name, self._matchers = selector(text)
+        self.name, self._matchers = parse_selector(text)
         self._figure = figure
         self._last: dict[str, dict[object, float]] = {}
         self.exists = False
 
-    def take(self, pages: Pages) -> dict[str, float]:
+    def read(self, scrape: MetricsByServer) -> dict[str, float]:
         """Return each line's current value or, for a rate, its increase since the previous scrape."""
         values_by_line: dict[str, list[float]] = defaultdict(list)
-        for server, families in pages.items():
+        for server, families in scrape.items():
             before, self._last[server] = self._last.get(server), {}
             for labels, value in self._samples(server, families):
                 series = tuple(labels.items())
@@ -133,65 +133,67 @@ class _Reading:
                 self.exists = True
                 for sample in family.samples:
                     labels = {"server": server, **sample.labels}
-                    if sample.name == self.name and hold(self._matchers, labels):
+                    if sample.name == self.name and match_all(self._matchers, labels):
                         yield labels, sample.value
 
 
 _SUFFIXES = {"counter": ("_total",), "histogram": ("_bucket", "_count", "_sum")}
 
 
-class Recording:
+class FigureRecorder:
     """Collects the samples of one figure during a drill."""
 
     def __init__(self, figure: Figure) -> None:
         self.figure = figure
-        self._readings = [
-            _Reading(expression, figure) for expression in (figure.value, figure.rate, figure.per) if expression
+        self._readers = [
+            _SelectorReader(expression, figure) for expression in (figure.value, figure.rate, figure.per) if expression
         ]
         self._samples: list[tuple[float, dict[str, float], dict[str, float]]] = []
         """The time, amounts by line and divisors by line of each sample. The divisor under "" is the default."""
         self._at: float | None = None
 
-    def take(self, at: float, pages: Pages) -> None:
+    def add_sample(self, at: float, scrape: MetricsByServer) -> None:
         """Add a sample taken ``at`` seconds after the start of the drill."""
-        amounts, *divisors = [reader.take(pages) for reader in self._readings]
+        amounts, *divisors = [reader.read(scrape) for reader in self._readers]
         if self.figure.value:
             self._samples.append((at, amounts, dict.fromkeys(amounts, 1.0)))
         elif self._at is not None:
             self._samples.append((at, amounts, divisors[0] if divisors else {"": at - self._at}))
         self._at = at
 
-    def measured(self, expectations: Iterable[ExpectedFigure]) -> Measured:
+    def evaluate(self, expectations: Iterable[ExpectedFigure]) -> MeasuredFigure:
         """Return the figure's lines, checked against the expectations that name this figure."""
         name = self.figure.name
-        if unknown := [reader.name for reader in self._readings if not reader.exists]:
-            return Measured(name, {}, [Check(f"{name}: no server has the metric {unknown[0]}", None, False)])
+        if unknown := [reader.name for reader in self._readers if not reader.exists]:
+            return MeasuredFigure(
+                name, {}, [FigureCheck(f"{name}: no server has the metric {unknown[0]}", None, False)]
+            )
         lines = sorted({line for _, amounts, _ in self._samples for line in amounts}) or [""]
         checks = [
-            _check(expected, line, self._points(line))
+            _check_bounds(expected, line, self._points(line))
             for expected in expectations
             if expected.name == name
             for line in (lines if expected.line is None else [expected.line])
         ]
         points_by_line = {line: [(round(p.at, 2), round(p.value, 6)) for p in self._points(line)] for line in lines}
-        return Measured(name, points_by_line, checks)
+        return MeasuredFigure(name, points_by_line, checks)
 
-    def _points(self, line: str) -> list[Point]:
+    def _points(self, line: str) -> list[WeightedSample]:
         return [
-            Point(at, amounts.get(line, 0.0) / divisor, divisor)
+            WeightedSample(at, amounts.get(line, 0.0) / divisor, divisor)
             for at, amounts, divisors in self._samples
             if (divisor := divisors.get(line, divisors.get("")))
         ]
 
 
-def _check(expected: ExpectedFigure, line: str, points: list[Point]) -> Check:
+def _check_bounds(expected: ExpectedFigure, line: str, points: list[WeightedSample]) -> FigureCheck:
     start, end, low, high = expected.start, expected.end, expected.at_least, expected.at_most
     inside = [point for point in points if start < round(point.at) and (end is None or round(point.at) <= end)]
     label = (
         f"{expected.name}{f' ({line})' if line else ''}, {start:g} s to {'the end' if end is None else f'{end:g} s'}"
     )
     if not inside:
-        return Check(f"{label}: no sample", None, False)
+        return FigureCheck(f"{label}: no sample", None, False)
     values = [point.value for point in inside]
     mean = sum(point.value * point.weight for point in inside) / sum(point.weight for point in inside)
     actual = round({"mean": mean, "min": min(values), "max": max(values)}[expected.of], 6)
@@ -199,4 +201,4 @@ def _check(expected: ExpectedFigure, line: str, points: list[Point]) -> Check:
         f"at {word} {bound:g}" for word, bound in (("least", low), ("most", high)) if bound is not None
     )
     passed = (low is None or actual >= low) and (high is None or actual <= high)
-    return Check(f"{label}: {expected.of} {actual:.4g}, expected {bounds}", actual, passed)
+    return FigureCheck(f"{label}: {expected.of} {actual:.4g}, expected {bounds}", actual, passed)

@@ -3,27 +3,27 @@
 import asyncio
 import contextlib
 
-from fivenines.clients.alarm_engine import Unreachable
-from fivenines.drills.ground import Judgement
+from fivenines.clients.alarm_engine import EngineUnreachable
+from fivenines.drills.environment import AlarmEngineApi
 from fivenines.drills.watch import Progress
 
 BAKE_SECONDS = 15.0
 POLL_SECONDS = 1.0
 
 
-class Pipeline:
+class DeploymentPipeline:
     """Polls the gate as a real pipeline would. ``decisions`` holds the gate's latest decision for each version."""
 
-    def __init__(self, judgement: Judgement, progress: Progress) -> None:
-        self._judgement, self._progress = judgement, progress
+    def __init__(self, alarm_engine: AlarmEngineApi, progress: Progress) -> None:
+        self._alarm_engine, self._progress = alarm_engine, progress
         self.decisions: dict[str, str] = {}
 
-    async def until_rolled_back(self, version: str, since: float, finished: asyncio.Event) -> None:
+    async def wait_for_rollback(self, version: str, since: float, finished: asyncio.Event) -> None:
         """Return when the gate decides to roll the version back, or otherwise when the drill has finished."""
         query = {"service": "store", "version": version, "since": since, "bake": BAKE_SECONDS}
         while not finished.is_set():
-            with contextlib.suppress(Unreachable):
-                response = await asyncio.to_thread(self._judgement.gate, query)
+            with contextlib.suppress(EngineUnreachable):
+                response = await asyncio.to_thread(self._alarm_engine.gate, query)
                 decision = self.decisions[version] = response["decision"]
                 if decision != "hold":
                     self._progress(

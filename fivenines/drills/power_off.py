@@ -16,11 +16,11 @@ from typing import Annotated, Literal
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
 from cluster.faults.fault import Fault, FaultKind
-from fivenines.config.durations import span_of
+from fivenines.config.durations import parse_duration_range
 
-Span = Annotated[tuple[float, float], BeforeValidator(span_of)]
-What = Literal["zone", "node"]
-MISSES = 20
+Span = Annotated[tuple[float, float], BeforeValidator(parse_duration_range)]
+PowerOffTarget = Literal["zone", "node"]
+MAX_OVERLONG_STORMS = 20
 """Planning stops after drawing this many storms that do not fit into the remaining time."""
 
 
@@ -29,7 +29,7 @@ class RandomPowerOffs(BaseModel):
 
     model_config = ConfigDict(frozen=True, extra="forbid", populate_by_name=True)
 
-    of: tuple[What, ...] = Field(("zone", "node"), min_length=1)
+    of: tuple[PowerOffTarget, ...] = Field(("zone", "node"), min_length=1)
     lasts: Span = Field((5.0, 25.0), alias="for", description="how long the power is off")
     pause: Span = Field(
         (0.2, 20.0), description="time from the return of power to the next power-off; short pauses are more likely"
@@ -41,7 +41,7 @@ class RandomPowerOffs(BaseModel):
 class PowerOff:
     """A power-off of the zone or node ``place``, beginning ``after`` seconds into its storm and lasting ``lasts``."""
 
-    what: What
+    what: PowerOffTarget
     place: str
     after: float
     lasts: float
@@ -52,7 +52,7 @@ class PowerOff:
         return Fault.model_validate({"kind": FaultKind.POWER_OFF, self.what: self.place})
 
     @property
-    def over(self) -> float:
+    def ends_after(self) -> float:
         """The time at which power returns, in seconds from the start of the storm."""
         return self.after + self.lasts
 
@@ -67,10 +67,10 @@ class Storm:
     @property
     def lasts(self) -> float:
         """The seconds from the first power-off until everything has power again."""
-        return max(power_off.over for power_off in self.power_offs)
+        return max(power_off.ends_after for power_off in self.power_offs)
 
 
-class Draws:
+class PortableRandom:
     """A random number generator whose output depends only on the seed, on any machine and any version of Python."""
 
     def __init__(self, seed: int) -> None:
@@ -82,24 +82,26 @@ class Draws:
         digest = hashlib.blake2b(f"power-off/{self._seed}/{self._count}".encode(), digest_size=8).digest()
         return (int.from_bytes(digest, "big") >> 11) / 2**53
 
-    def within(self, span: tuple[float, float], *, crowded: bool = False) -> float:
+    def duration_in(self, span: tuple[float, float], *, favour_short: bool = False) -> float:
         """Return a duration within ``span``, rounded to milliseconds; optionally make short ones more likely."""
         fraction = self.next()
-        return round(span[0] + (span[1] - span[0]) * (fraction * fraction if crowded else fraction), 3)
+        return round(span[0] + (span[1] - span[0]) * (fraction * fraction if favour_short else fraction), 3)
 
     def below(self, count: int) -> int:
         """Return an integer from 0 to ``count - 1``."""
         return int(self.next() * count)
 
 
-def plan(what: RandomPowerOffs, zones: Mapping[str, tuple[str, ...]], *, seed: int, lasts: float) -> tuple[Storm, ...]:
+def plan_storms(
+    settings: RandomPowerOffs, zones: Mapping[str, tuple[str, ...]], *, seed: int, lasts: float
+) -> tuple[Storm, ...]:
     """Draw storms that all end within ``lasts`` seconds. ``zones`` maps each zone to its storage nodes."""
-    rng = Draws(seed)
+    rng = PortableRandom(seed)
     names = tuple(zones)
     storms: list[Storm] = []
     at, misses = 0.0, 0
-    while misses < MISSES:
-        storm = _storm(what, names, zones, rng)
+    while misses < MAX_OVERLONG_STORMS:
+        storm = _draw_storm(settings, names, zones, rng)
         if at + storm.pause + storm.lasts > lasts:
             misses += 1
             continue
@@ -108,19 +110,21 @@ def plan(what: RandomPowerOffs, zones: Mapping[str, tuple[str, ...]], *, seed: i
     return tuple(storms)
 
 
-def _storm(what: RandomPowerOffs, names: tuple[str, ...], zones: Mapping[str, tuple[str, ...]], rng: Draws) -> Storm:
-    pause = rng.within(what.pause, crowded=True)
-    kind = what.of[rng.below(len(what.of))]
+def _draw_storm(
+    settings: RandomPowerOffs, names: tuple[str, ...], zones: Mapping[str, tuple[str, ...]], rng: PortableRandom
+) -> Storm:
+    pause = rng.duration_in(settings.pause, favour_short=True)
+    kind = settings.of[rng.below(len(settings.of))]
     zone = names[rng.below(len(names))]
     if kind == "zone":
-        return Storm(pause, (PowerOff("zone", zone, 0.0, rng.within(what.lasts)),))
+        return Storm(pause, (PowerOff("zone", zone, 0.0, rng.duration_in(settings.lasts)),))
     nodes = list(zones[zone])
-    count = 1 + rng.below(min(what.nodes_at_most, len(nodes)))
-    first = PowerOff("node", nodes.pop(rng.below(len(nodes))), 0.0, rng.within(what.lasts))
-    others = [_another(nodes.pop(rng.below(len(nodes))), first, what, rng) for _ in range(count - 1)]
+    count = 1 + rng.below(min(settings.nodes_at_most, len(nodes)))
+    first = PowerOff("node", nodes.pop(rng.below(len(nodes))), 0.0, rng.duration_in(settings.lasts))
+    others = [_draw_overlapping(nodes.pop(rng.below(len(nodes))), first, settings, rng) for _ in range(count - 1)]
     return Storm(pause, (first, *others))
 
 
-def _another(node: str, first: PowerOff, what: RandomPowerOffs, rng: Draws) -> PowerOff:
+def _draw_overlapping(node: str, first: PowerOff, settings: RandomPowerOffs, rng: PortableRandom) -> PowerOff:
     """Draw a power-off of another node that begins while the first node is off."""
-    return PowerOff("node", node, rng.within((0.0, first.lasts)), rng.within(what.lasts))
+    return PowerOff("node", node, rng.duration_in((0.0, first.lasts)), rng.duration_in(settings.lasts))

@@ -9,43 +9,45 @@ from typing import Any
 from cluster.config.topology import Topology
 from fivenines.drills import durability
 from fivenines.drills.durability import Durability
-from fivenines.drills.ground import Control, Ground, Zones
-from fivenines.drills.power_off import PowerOff, Storm, plan
+from fivenines.drills.environment import DrillEnvironment, FaultInjector, ZoneAdminApi
+from fivenines.drills.power_off import PowerOff, Storm, plan_storms
+from fivenines.drills.replication_health import find_incomplete_groups
 from fivenines.drills.scenario import Scenario
-from fivenines.drills.verdict import Seen, Verdict, judge
-from fivenines.drills.watch import DrillFailed, Progress, Watch, until_calm
-from fivenines.drills.wholeness import not_whole
-from fivenines.drills.witness import Witness
+from fivenines.drills.verdict import DrillObservations, Verdict, evaluate_drill
+from fivenines.drills.watch import AlarmWatcher, DrillFailed, Progress, wait_until_steady
+from fivenines.drills.workload import RecordingWorkload
 from fivenines.embedded.control import ControlError, NotRunning
-from fivenines.simulation.checkers.history import WRITES, Outcome
+from fivenines.simulation.checkers.history import WRITES, OperationOutcome
 
-TELL_SECONDS = 10.0
-LOOK_SECONDS = 1.0
-WHOLE_POLL_SECONDS = 0.5
-START_PATIENCE_SECONDS = 30.0
+PROGRESS_INTERVAL_SECONDS = 10.0
+POLL_SECONDS = 1.0
+RECOVERY_POLL_SECONDS = 0.5
+START_TIMEOUT_SECONDS = 30.0
 
 
-async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: Progress) -> Verdict:
+async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, progress: Progress) -> Verdict:
     """Wait for a healthy stack, run the power-offs under traffic, wait for recovery, read back and evaluate."""
     assert scenario.traffic is not None
-    await until_calm(environment.zones, environment.judgement, progress)
+    await wait_until_steady(environment.zones, environment.judgement, progress)
     began = time.time()
     async with environment.customer() as customer:
-        workload = Witness(customer, scenario.traffic, _routers(environment), run=f"{int(began)}", seed=seed)
-        power = _Power(_storms(scenario, environment.topology, seed), environment.control, progress)
-        watch = Watch(environment.judgement, began)
-        findings = await _Drill(
+        workload = RecordingWorkload(
+            customer, scenario.traffic, _router_urls(environment), run=f"{int(began)}", seed=seed
+        )
+        power = _PowerSwitch(_plan_for_scenario(scenario, environment.topology, seed), environment.control, progress)
+        watch = AlarmWatcher(environment.judgement, began)
+        findings = await _PowerOffDrill(
             scenario=scenario,
             zones=environment.zones,
             power=power,
             witness=workload,
             watch=watch,
             progress=progress,
-            look_seconds=max(LOOK_SECONDS, environment.look_seconds),
+            look_seconds=max(POLL_SECONDS, environment.look_seconds),
         ).run()
-        verdict = judge(scenario, _seen(watch, power), seed=seed, durability=findings)
+        verdict = evaluate_drill(scenario, _collect_observations(watch, power), seed=seed, durability=findings)
         if verdict.passed:
-            await workload.clean()
+            await workload.delete_items()
         else:
             progress(
                 f"the items stay for whoever looks into it: table {scenario.traffic.table}, pk {workload.keys[0]} …"
@@ -53,21 +55,21 @@ async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: P
         return verdict
 
 
-def _storms(scenario: Scenario, topology: Topology, seed: int) -> tuple[Storm, ...]:
+def _plan_for_scenario(scenario: Scenario, topology: Topology, seed: int) -> tuple[Storm, ...]:
     assert scenario.power_offs is not None
     assert scenario.lasts is not None
     zones = {zone.name: tuple(node.name for node in zone.nodes) for zone in topology.zones}
-    return plan(scenario.power_offs, zones, seed=seed, lasts=scenario.lasts)
+    return plan_storms(scenario.power_offs, zones, seed=seed, lasts=scenario.lasts)
 
 
-def _routers(environment: Ground) -> dict[str, tuple[str, ...]]:
+def _router_urls(environment: DrillEnvironment) -> dict[str, tuple[str, ...]]:
     """Return the routers' plain HTTP base URLs for the first endpoint, by zone."""
     first = environment.first_endpoint
     return {z.name: tuple(f"http://{router.http[first]}" for router in z.routers) for z in environment.topology.zones}
 
 
-def _seen(watch: Watch, power: "_Power") -> Seen:
-    return Seen(
+def _collect_observations(watch: AlarmWatcher, power: "_PowerSwitch") -> DrillObservations:
+    return DrillObservations(
         in_force_at=power.first_at,
         ended_at=time.time(),
         incidents=watch.incidents,
@@ -76,12 +78,12 @@ def _seen(watch: Watch, power: "_Power") -> Seen:
     )
 
 
-class _Power:
+class _PowerSwitch:
     """Executes the planned storms (groups of power-offs). Each begins after the previous one and its own pause."""
 
-    def __init__(self, storms: tuple[Storm, ...], control: Control, progress: Progress) -> None:
+    def __init__(self, storms: tuple[Storm, ...], control: FaultInjector, progress: Progress) -> None:
         self._storms, self._control, self._progress = storms, control, progress
-        self._off: set[str] = set()
+        self._fault_ids: set[str] = set()
         self.count = 0
         self.first_at: float | None = None
         self.last_at: float | None = None
@@ -95,23 +97,23 @@ class _Power:
             self._progress(f"{number}/{len(self._storms)} after {storm.pause:.1f} s of calm without power: {places}")
             async with asyncio.TaskGroup() as group:
                 for power_off in storm.power_offs:
-                    group.create_task(self._one(power_off))
+                    group.create_task(self._power_cycle(power_off))
 
-    async def _one(self, power_off: PowerOff) -> None:
+    async def _power_cycle(self, power_off: PowerOff) -> None:
         await asyncio.sleep(power_off.after)
-        added = await self._strike(power_off)
-        self._off.add(added["id"])
+        added = await self._power_off(power_off)
+        self._fault_ids.add(added["id"])
         self.now_off.add(power_off.place)
         self.count += 1
         self.last_at = float(added["in_force_at"])
         self.first_at = self.first_at or self.last_at
         await asyncio.sleep(power_off.lasts)
-        await self._on(added["id"])
+        await self._power_on(added["id"])
         self.now_off.discard(power_off.place)
 
-    async def _strike(self, power_off: PowerOff) -> dict[str, Any]:
+    async def _power_off(self, power_off: PowerOff) -> dict[str, Any]:
         """Inject the power-off, with retries: a node cannot receive a fault while its zone is still starting."""
-        deadline = time.monotonic() + START_PATIENCE_SECONDS
+        deadline = time.monotonic() + START_TIMEOUT_SECONDS
         while True:
             try:
                 return await self._control.add(power_off.fault)
@@ -120,26 +122,26 @@ class _Power:
                     raise DrillFailed(f"{power_off.place} could not be powered off: {error}") from error
                 await asyncio.sleep(0.2)
 
-    async def _on(self, fault_id: str) -> None:
+    async def _power_on(self, fault_id: str) -> None:
         with contextlib.suppress(ControlError, NotRunning):
             await self._control.remove(fault_id)
-        self._off.discard(fault_id)
+        self._fault_ids.discard(fault_id)
 
     async def restore(self) -> None:
         """Restore power to everything that is still off."""
-        for fault_id in list(self._off):
-            await self._on(fault_id)
+        for fault_id in list(self._fault_ids):
+            await self._power_on(fault_id)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class _Drill:
+class _PowerOffDrill:
     """One run of the drill: traffic and power-offs at the same time, then the checks. ``witness`` is the workload."""
 
     scenario: Scenario
-    zones: Zones
-    power: _Power
-    witness: Witness
-    watch: Watch
+    zones: ZoneAdminApi
+    power: _PowerSwitch
+    witness: RecordingWorkload
+    watch: AlarmWatcher
     look_seconds: float
     progress: Progress
     epoch: float = field(default_factory=lambda: time.time() - time.monotonic())
@@ -151,11 +153,11 @@ class _Drill:
         stop = asyncio.Event()
         try:
             async with asyncio.TaskGroup() as group:
-                group.create_task(self.witness.work(stop))
-                watching = group.create_task(self._look(began))
+                group.create_task(self.witness.send_traffic(stop))
+                watching = group.create_task(self._poll_and_report(began))
                 await self.power.run()
                 self.progress("all have power; waiting until every replication group is whole")
-                missing, recovered_after = await self._until_whole()
+                missing, recovered_after = await self._wait_for_recovery()
                 await asyncio.sleep(max(0.0, began + (self.scenario.lasts or 0.0) - time.monotonic()))
                 stop.set()
                 watching.cancel()
@@ -164,55 +166,57 @@ class _Drill:
         ended = time.monotonic()
         self.progress(f"reading {len(self.witness.keys)} keys back")
         unread, differ = await self.witness.read_back()
-        findings = await asyncio.to_thread(self._judge_history, began, ended)
-        await self.watch.look()
+        findings = await asyncio.to_thread(self._check_history, began, ended)
+        await self.watch.poll()
         return replace(
             findings,
             groups_not_whole=missing,
             whole_after_seconds=recovered_after,
             keys_read_back=len(self.witness.keys) - len(unread),
-            keys_not_read_back=unread[: durability.SHOWN],
-            replicas_differ=differ[: durability.SHOWN],
+            keys_not_read_back=unread[: durability.MAX_LISTED_FINDINGS],
+            replicas_differ=differ[: durability.MAX_LISTED_FINDINGS],
             scrub=await self.zones.scrub(),
         )
 
-    def _judge_history(self, began: float, ended: float) -> Durability:
+    def _check_history(self, began: float, ended: float) -> Durability:
         history, workload = self.witness.history.operations, self.witness
         outcomes = [o.outcome for o in history if o.kind in WRITES]
-        keys = durability.by_key(history)
+        keys = durability.group_by_key(history)
         return Durability(
             power_offs=self.power.count,
             operations=len(history),
-            writes_acknowledged=outcomes.count(Outcome.OK),
-            writes_indeterminate=outcomes.count(Outcome.UNKNOWN) + outcomes.count(Outcome.OPEN),
-            writes_refused=outcomes.count(Outcome.FAILED) + outcomes.count(Outcome.CONDITION_FALSE),
+            writes_acknowledged=outcomes.count(OperationOutcome.OK),
+            writes_indeterminate=outcomes.count(OperationOutcome.UNKNOWN) + outcomes.count(OperationOutcome.OPEN),
+            writes_refused=outcomes.count(OperationOutcome.FAILED) + outcomes.count(OperationOutcome.CONDITION_FALSE),
             keys_read_back=0,
-            lost=[lost for operations in keys.values() for lost in durability.lost_writes(operations, self.epoch)],
-            never_written=[problem for operations in keys.values() for problem in durability.never_written(operations)],
-            unlinearizable=durability.unlinearizable(keys),
+            lost=[lost for operations in keys.values() for lost in durability.find_lost_writes(operations, self.epoch)],
+            never_written=[
+                problem for operations in keys.values() for problem in durability.find_unwritten_values(operations)
+            ],
+            unlinearizable=durability.find_unlinearizable_keys(keys),
             longest_gap_seconds=durability.longest_gaps(workload.successes, workload.partitions, began, ended),
         )
 
-    async def _look(self, began: float) -> None:
+    async def _poll_and_report(self, began: float) -> None:
         """Poll the alarm engine and report progress periodically, until cancelled."""
         reported_at = 0.0
         while True:
-            await self.watch.look()
+            await self.watch.poll()
             now = time.monotonic()
-            if now - reported_at >= TELL_SECONDS:
+            if now - reported_at >= PROGRESS_INTERVAL_SECONDS:
                 reported_at = now
-                self.progress(self._how_it_goes(now - began))
+                self.progress(self._format_progress(now - began))
             await asyncio.sleep(self.look_seconds)
 
-    def _how_it_goes(self, seconds: float) -> str:
+    def _format_progress(self, seconds: float) -> str:
         outcomes = [o.outcome for o in self.witness.history.operations if o.kind in WRITES]
         powered_off = ", ".join(sorted(self.power.now_off)) or "all have power"
         return (
-            f"{int(seconds) // 60:02}:{int(seconds) % 60:02}  {outcomes.count(Outcome.OK)} writes acknowledged, "
-            f"{outcomes.count(Outcome.UNKNOWN)} indeterminate; without power: {powered_off}"
+            f"{int(seconds) // 60:02}:{int(seconds) % 60:02}  {outcomes.count(OperationOutcome.OK)} writes acknowledged, "
+            f"{outcomes.count(OperationOutcome.UNKNOWN)} indeterminate; without power: {powered_off}"
         )
 
-    async def _until_whole(self) -> tuple[dict[str, str], float | None]:
+    async def _wait_for_recovery(self) -> tuple[dict[str, str], float | None]:
         """Wait until every replication group is complete, or the timeout expires.
 
         Return the groups that are still incomplete, and the seconds from the last power-off to recovery (None on
@@ -222,7 +226,7 @@ class _Drill:
         deadline = time.time() + self.scenario.expect.whole_within
         reported: dict[str, str] = {}
         while True:
-            missing = not_whole(await self.zones.states(), self.zones.count)
+            missing = find_incomplete_groups(await self.zones.states(), self.zones.count)
             if not missing:
                 return {}, round(time.time() - since, 3)
             if time.time() > deadline:
@@ -232,4 +236,4 @@ class _Drill:
                 self.progress(
                     f"{len(missing)} not whole yet: {'; '.join(f'{g}: {w}' for g, w in list(missing.items())[:3])}"
                 )
-            await asyncio.sleep(WHOLE_POLL_SECONDS)
+            await asyncio.sleep(RECOVERY_POLL_SECONDS)

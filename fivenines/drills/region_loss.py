@@ -53,7 +53,7 @@ class RegionLoss:
             yield f"scrub: {self.scrub}"
 
 
-def agreement(comparisons: Sequence[Mapping[str, Any]], regions: Sequence[str]) -> str:
+def summarize_scrub(comparisons: Sequence[Mapping[str, Any]], regions: Sequence[str]) -> str:
     """Return ``clean`` if every region was compared with another and nothing differs, or else the problems."""
     problems = [
         f"{scrub['table']} {scrub['partition']} in {scrub['destination']}: {scrub['problem'] or str(scrub['mismatches']) + ' differ'}"

@@ -4,49 +4,49 @@ import asyncio
 import time
 from typing import Any
 
-from fivenines.clients.alarm_engine import Unreachable
-from fivenines.drills.ground import Ground
-from fivenines.drills.region_loss import NEEDS_REGIONS, RegionLoss, agreement
+from fivenines.clients.alarm_engine import EngineUnreachable
+from fivenines.drills.environment import DrillEnvironment
+from fivenines.drills.region_loss import NEEDS_REGIONS, RegionLoss, summarize_scrub
+from fivenines.drills.replication_health import find_incomplete_groups
 from fivenines.drills.scenario import Scenario
-from fivenines.drills.verdict import Seen, Verdict, judge
-from fivenines.drills.watch import DrillFailed, Progress, Watch, until_calm
-from fivenines.drills.wholeness import not_whole
-from fivenines.embedded.global_canaries import SERVICES, table_of
+from fivenines.drills.verdict import DrillObservations, Verdict, evaluate_drill
+from fivenines.drills.watch import AlarmWatcher, DrillFailed, Progress, wait_until_steady
+from fivenines.embedded.global_canaries import SERVICES, canary_table_name
 
 SERVICE = SERVICES["eventual"]
-LOOK_SECONDS = 1.0
-LAST_WRITES = 10
+POLL_SECONDS = 1.0
+WRITES_BEFORE_OUTAGE = 10
 """The number of writes to a region just before it goes down, which it may not have replicated yet."""
 
 
-async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: Progress) -> Verdict:
+async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, progress: Progress) -> Verdict:
     """Run a scenario whose only fault takes down a whole region. The fault is always removed afterwards."""
     (scheduled,), expected = scenario.faults, scenario.expect.region_loss
     assert expected is not None
     target, regions, writes = (
-        _chosen(scheduled.fault.region, environment),
+        _find_target_region(scheduled.fault.region, environment),
         (environment, *environment.others),
-        _Writes(),
+        _GlobalTableWrites(),
     )
     for region in regions:
-        await until_calm(region.zones, region.judgement, progress)
-    watch = Watch(environment.judgement, time.time())
-    await watch.look()
+        await wait_until_steady(region.zones, region.judgement, progress)
+    watch = AlarmWatcher(environment.judgement, time.time())
+    await watch.poll()
     await asyncio.sleep(scheduled.at)
-    await asyncio.gather(*(writes.put(target, number) for number in range(LAST_WRITES)))
+    await asyncio.gather(*(writes.put(target, number) for number in range(WRITES_BEFORE_OUTAGE)))
     added = await target.control.add(scheduled.fault.model_copy(update={"region": target.region}))
     try:
         progress(f"{target.region} is dark")
-        before = await _good_probes(environment)
-        noticed = await _in_the_dark(environment, target, writes, added["in_force_at"], scheduled.lasts or 0.0)
-        after = await _good_probes(environment)
+        before = await _count_good_probes(environment)
+        noticed = await _write_during_outage(environment, target, writes, added["in_force_at"], scheduled.lasts or 0.0)
+        after = await _count_good_probes(environment)
     finally:
         await target.control.remove(added["id"])
     progress(f"{target.region} returns; waiting for {len(writes.items)} items in every region")
-    converged = await _converged(regions, writes, expected.converged_within)
+    converged = await _wait_for_convergence(regions, writes, expected.converged_within)
     progress("scrubbing across regions")
     comparisons = [comparison for region in regions for comparison in await region.zones.scrub_regions()]
-    await watch.look()
+    await watch.poll()
     loss = RegionLoss(
         region=target.region,
         probes=after[0] - before[0],
@@ -55,9 +55,9 @@ async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: P
         writes=writes.acknowledged,
         writes_failed=writes.failed,
         converged_seconds=converged,
-        scrub=agreement(comparisons, [region.region for region in regions]),
+        scrub=summarize_scrub(comparisons, [region.region for region in regions]),
     )
-    observations = Seen(
+    observations = DrillObservations(
         in_force_at=added["in_force_at"],
         ended_at=time.time(),
         incidents=watch.incidents,
@@ -66,10 +66,10 @@ async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: P
         failed_probes=watch.failed_probes,
         region_loss=loss,
     )
-    return judge(scenario, observations, seed=seed)
+    return evaluate_drill(scenario, observations, seed=seed)
 
 
-def _chosen(name: str | None, environment: Ground) -> Ground:
+def _find_target_region(name: str | None, environment: DrillEnvironment) -> DrillEnvironment:
     if not environment.others:
         raise DrillFailed(NEEDS_REGIONS)
     candidates = {"second": environment.others[0]} | {other.region: other for other in environment.others}
@@ -80,7 +80,7 @@ def _chosen(name: str | None, environment: Ground) -> Ground:
     return candidates[name]
 
 
-class _Writes:
+class _GlobalTableWrites:
     """The drill's writes to the global table.
 
     ``items`` holds the last acknowledged item for each key number. Every run uses the same keys, with new values.
@@ -90,18 +90,18 @@ class _Writes:
         self.items: dict[int, dict[str, Any]] = {}
         self.acknowledged = self.failed = 0
 
-    async def put(self, environment: Ground, number: int) -> None:
+    async def put(self, environment: DrillEnvironment, number: int) -> None:
         item = _key(number) | {"written": {"S": f"{environment.region} {time.time()}"}}
-        if (await _ask(environment, "PutItem", {"Item": item})).status == 200:
+        if (await _request(environment, "PutItem", {"Item": item})).status == 200:
             self.items[number] = item
             self.acknowledged += 1
         else:
             self.items.pop(number, None)  # it may or may not have taken effect
             self.failed += 1
 
-    async def are_in(self, environment: Ground) -> bool:
+    async def are_visible_in(self, environment: DrillEnvironment) -> bool:
         for number, item in self.items.items():
-            if (await _ask(environment, "GetItem", {"Key": _key(number), "ConsistentRead": True})).body.get(
+            if (await _request(environment, "GetItem", {"Key": _key(number), "ConsistentRead": True})).body.get(
                 "Item"
             ) != item:
                 return False
@@ -112,49 +112,55 @@ def _key(number: int) -> dict[str, Any]:
     return {"pk": {"S": f"drill-{number}"}, "sk": {"S": "region-loss"}}
 
 
-async def _ask(environment: Ground, operation: str, parameters: dict[str, Any]) -> Any:
+async def _request(environment: DrillEnvironment, operation: str, parameters: dict[str, Any]) -> Any:
     url = f"http://{environment.topology.routers[0].http[environment.first_endpoint]}"
     async with environment.customer() as customer:
-        return await customer.ask(url, operation, {"TableName": table_of(SERVICE), **parameters})
+        return await customer.request(url, operation, {"TableName": canary_table_name(SERVICE), **parameters})
 
 
-async def _in_the_dark(survivor: Ground, dark: Ground, writes: _Writes, since: float, lasts: float) -> float | None:
+async def _write_during_outage(
+    survivor: DrillEnvironment, target: DrillEnvironment, writes: _GlobalTableWrites, since: float, lasts: float
+) -> float | None:
     """Write to the surviving region during the outage, overwriting half of the failed region's items.
 
     Return the seconds after which the failed region's status was never OK again, or None if it was OK at the end.
     """
-    noticed, number = None, LAST_WRITES // 2
+    noticed, number = None, WRITES_BEFORE_OUTAGE // 2
     while time.time() - since < lasts:
         await writes.put(survivor, number)
-        if (await _status(dark))["state"] == "OK":
+        if (await _fetch_status(target))["state"] == "OK":
             noticed = None
         elif noticed is None:
             noticed = round(time.time() - since, 3)
         number += 1
-        await asyncio.sleep(max(LOOK_SECONDS, survivor.look_seconds))
+        await asyncio.sleep(max(POLL_SECONDS, survivor.look_seconds))
     return noticed
 
 
-async def _converged(regions: tuple[Ground, ...], writes: _Writes, patience: float) -> float | None:
+async def _wait_for_convergence(
+    regions: tuple[DrillEnvironment, ...], writes: _GlobalTableWrites, timeout_seconds: float
+) -> float | None:
     """Return the seconds until every region has all its replicas and every write, or None on timeout."""
     began = time.monotonic()
     for region in regions:
-        while not_whole(await region.zones.states(), region.zones.count) or not await writes.are_in(region):
-            if time.monotonic() - began > patience:
+        while find_incomplete_groups(
+            await region.zones.states(), region.zones.count
+        ) or not await writes.are_visible_in(region):
+            if time.monotonic() - began > timeout_seconds:
                 return None
-            await asyncio.sleep(LOOK_SECONDS)
+            await asyncio.sleep(POLL_SECONDS)
     return round(time.monotonic() - began, 3)
 
 
-async def _good_probes(environment: Ground) -> list[int]:
+async def _count_good_probes(environment: DrillEnvironment) -> list[int]:
     """Return the number of successful probes so far: of all tables, and of the global table."""
-    status = await _status(environment)
+    status = await _fetch_status(environment)
     rows, scopes = status["availability"], ({"region": status["region"]}, {"service": SERVICE})
     return [sum(row["windows"]["30d"]["good"] for row in rows if row["scope"] == scope) for scope in scopes]
 
 
-async def _status(environment: Ground) -> dict[str, Any]:
+async def _fetch_status(environment: DrillEnvironment) -> dict[str, Any]:
     try:
         return await asyncio.to_thread(environment.judgement.status)
-    except Unreachable as error:
+    except EngineUnreachable as error:
         raise DrillFailed(f"{environment.region}: {error}") from error

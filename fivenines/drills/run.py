@@ -13,21 +13,21 @@ from dataclasses import replace
 from typing import Any
 
 from cluster.config.loopback import load_topology
-from fivenines.clients.alarm_engine import JudgementClient
+from fivenines.clients.alarm_engine import AlarmEngineClient
 from fivenines.config import Config
-from fivenines.config.regions import is_witness, regions
-from fivenines.drills.ground import Control, Ground
-from fivenines.drills.pipeline import Pipeline
-from fivenines.drills.sampling import Sampler
+from fivenines.config.regions import is_witness, region_configs
+from fivenines.drills.environment import DrillEnvironment, FaultInjector
+from fivenines.drills.pipeline import DeploymentPipeline
+from fivenines.drills.sampling import FigureSampler
 from fivenines.drills.scenario import Scenario, ScheduledFault
-from fivenines.drills.verdict import Seen, Verdict, judge, matched
-from fivenines.drills.watch import Progress, Watch, until_calm
-from fivenines.drills.witness_client import WitnessClient, session
+from fivenines.drills.store_client import DrillStoreClient, create_session
+from fivenines.drills.verdict import DrillObservations, Verdict, evaluate_drill, match_incidents
+from fivenines.drills.watch import AlarmWatcher, Progress, wait_until_steady
 from fivenines.embedded import secrets
 from fivenines.embedded.control import ControlClient, NotRunning
 from fivenines.embedded.stack import running_regions
 from fivenines.embedded.wiring import ACCESS_KEY_ID, secrets_dir
-from fivenines.embedded.zone_states import ZoneStates, admin_headers
+from fivenines.embedded.zone_states import ZoneAdminClient, admin_headers
 
 SETTLE_SECONDS = 20.0
 """A drill that expects no page keeps watching for this long after the last fault is removed."""
@@ -35,7 +35,7 @@ DEFAULT_CLEAR_SECONDS = 60.0
 
 
 @asynccontextmanager
-async def a_stack(config: Config, progress: Progress) -> AsyncIterator[Ground]:
+async def use_or_start_stack(config: Config, progress: Progress) -> AsyncIterator[DrillEnvironment]:
     """Yield the environment of the stack that runs in this folder, or start a stack for the duration of the block."""
     async with contextlib.AsyncExitStack() as cleanup:
         try:
@@ -43,25 +43,27 @@ async def a_stack(config: Config, progress: Progress) -> AsyncIterator[Ground]:
         except NotRunning:
             progress("no stack is running here: starting one for this drill")
             await cleanup.enter_async_context(running_regions(config, progress))
-        first, *others = [await _ground(region) for region in regions(config).values() if not is_witness(region)]
+        first, *others = [
+            await _build_environment(region) for region in region_configs(config).values() if not is_witness(region)
+        ]
         yield replace(first, others=tuple(others))
 
 
-async def _ground(config: Config) -> Ground:
+async def _build_environment(config: Config) -> DrillEnvironment:
     control = ControlClient(config.state_dir)
     alarm_engine_url = (await control.state())["cfa"]
     topology = load_topology(config.cluster)
 
     @asynccontextmanager
-    async def customer() -> AsyncIterator[WitnessClient]:
+    async def customer() -> AsyncIterator[DrillStoreClient]:
         secret = secrets.read(secrets_dir(config.state_dir) / "store_key") or ""
-        async with session() as http:
-            yield WitnessClient(http, ACCESS_KEY_ID, secret, config.cluster.region)
+        async with create_session() as http:
+            yield DrillStoreClient(http, ACCESS_KEY_ID, secret, config.cluster.region)
 
-    return Ground(
+    return DrillEnvironment(
         control=control,
-        judgement=JudgementClient.of(config.cfa, alarm_engine_url),
-        zones=ZoneStates(topology, admin_headers(config)),
+        judgement=AlarmEngineClient.from_config(config.cfa, alarm_engine_url),
+        zones=ZoneAdminClient(topology, admin_headers(config)),
         topology=topology,
         first_endpoint=config.cluster.endpoints[0],
         customer=customer,
@@ -69,14 +71,14 @@ async def _ground(config: Config) -> Ground:
     )
 
 
-async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: Progress) -> Verdict:
+async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, progress: Progress) -> Verdict:
     """Wait for a healthy stack, inject the faults, watch the alarms and evaluate. Faults are always removed."""
-    await until_calm(environment.zones, environment.judgement, progress)
-    watch = Watch(environment.judgement, time.time())
-    await watch.look()
-    pipeline = Pipeline(environment.judgement, progress)
-    faults = _Faults(seeded(scenario, seed), environment.control, pipeline, progress)
-    sampler = Sampler(scenario, environment.zones, watch)
+    await wait_until_steady(environment.zones, environment.judgement, progress)
+    watch = AlarmWatcher(environment.judgement, time.time())
+    await watch.poll()
+    pipeline = DeploymentPipeline(environment.judgement, progress)
+    faults = _FaultScheduler(with_seed(scenario, seed), environment.control, pipeline, progress)
+    sampler = FigureSampler(scenario, environment.zones, watch)
     started = time.monotonic()
     try:
         async with asyncio.TaskGroup() as group:
@@ -87,10 +89,10 @@ async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: P
             )
             sampling.cancel()
             faults.finish()
-        await watch.look()
+        await watch.poll()
     finally:
         await faults.clear()
-    observations = Seen(
+    observations = DrillObservations(
         in_force_at=faults.in_force_at,
         ended_at=time.time(),
         incidents=watch.incidents,
@@ -99,13 +101,13 @@ async def run(scenario: Scenario, environment: Ground, *, seed: int, progress: P
         failed_probes=watch.failed_probes,
         actions=watch.actions,
         blind_at=watch.blind_at,
-        figures=sampler.measured(),
+        figures=sampler.evaluate(),
         gate=pipeline.decisions,
     )
-    return judge(scenario, observations, seed=seed)
+    return evaluate_drill(scenario, observations, seed=seed)
 
 
-def seeded(scenario: Scenario, seed: int) -> Scenario:
+def with_seed(scenario: Scenario, seed: int) -> Scenario:
     """Return the scenario with ``seed`` set on every probabilistic fault that has no seed of its own."""
     faults = tuple(
         scheduled.model_copy(update={"fault": scheduled.fault.model_copy(update={"seed": seed})})
@@ -116,14 +118,16 @@ def seeded(scenario: Scenario, seed: int) -> Scenario:
     return scenario.model_copy(update={"faults": faults})
 
 
-class _Faults:
+class _FaultScheduler:
     """Injects and removes the scenario's faults on schedule.
 
     ``in_force_at`` is the time at which the first fault took effect, ``over_at`` the time at which the last was
     removed.
     """
 
-    def __init__(self, scenario: Scenario, control: Control, pipeline: Pipeline, progress: Progress) -> None:
+    def __init__(
+        self, scenario: Scenario, control: FaultInjector, pipeline: DeploymentPipeline, progress: Progress
+    ) -> None:
         self._scenario = scenario
         self._control = control
         self._pipeline = pipeline
@@ -137,10 +141,10 @@ class _Faults:
         """Inject and remove every fault at its scheduled times."""
         async with asyncio.TaskGroup() as group:
             for scheduled in self._scenario.faults:
-                group.create_task(self._one(scheduled))
+                group.create_task(self._run_fault(scheduled))
         self.over_at = time.time()
 
-    async def _one(self, scheduled: ScheduledFault) -> None:
+    async def _run_fault(self, scheduled: ScheduledFault) -> None:
         with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(self._finished.wait(), scheduled.at)
         if self._finished.is_set():
@@ -152,7 +156,7 @@ class _Faults:
         self._progress(f"in force: {scheduled.fault.model_dump(mode='json', by_alias=True, exclude_defaults=True)}")
         with contextlib.suppress(TimeoutError):
             if (version := scheduled.fault.version) and version in self._scenario.expect.gate:
-                await asyncio.wait_for(self._pipeline.until_rolled_back(version, at, self._finished), scheduled.lasts)
+                await asyncio.wait_for(self._pipeline.wait_for_rollback(version, at, self._finished), scheduled.lasts)
             else:
                 await asyncio.wait_for(self._finished.wait(), scheduled.lasts)
         await self._remove(added["id"])
@@ -175,11 +179,17 @@ class _Faults:
 
 
 async def _watch_until_settled(
-    scenario: Scenario, watch: Watch, faults: _Faults, started: float, *, look_seconds: float, progress: Progress
+    scenario: Scenario,
+    watch: AlarmWatcher,
+    faults: _FaultScheduler,
+    started: float,
+    *,
+    look_seconds: float,
+    progress: Progress,
 ) -> None:
     reported: dict[str, tuple[Any, ...]] = {}
     while True:
-        await watch.look()
+        await watch.poll()
         for incident in watch.incidents:
             current = (incident["state"], incident["severity"], incident["scope"], incident["side"])
             if reported.get(incident["id"]) != current:
@@ -188,27 +198,27 @@ async def _watch_until_settled(
         now = time.time()
         if now - faults_start(faults, now) > _give_up_seconds(scenario):
             return
-        if settled(scenario, watch, faults.in_force_at, faults.over_at, now) and time.monotonic() - started >= (
+        if is_settled(scenario, watch, faults.in_force_at, faults.over_at, now) and time.monotonic() - started >= (
             scenario.lasts or 0.0
         ):
             return
-        if faults.in_force_at and _endless(scenario) and _all_told(scenario, watch):
+        if faults.in_force_at and _has_open_ended_fault(scenario) and _all_expected_raised(scenario, watch):
             faults.finish()
         await asyncio.sleep(look_seconds)
 
 
-def faults_start(faults: _Faults, now: float) -> float:
+def faults_start(faults: _FaultScheduler, now: float) -> float:
     """Return the time at which the first fault took effect, or ``now`` if none has yet."""
     return faults.in_force_at or now
 
 
-def _endless(scenario: Scenario) -> bool:
+def _has_open_ended_fault(scenario: Scenario) -> bool:
     return any(fault.lasts is None for fault in scenario.faults)
 
 
-def _all_told(scenario: Scenario, watch: Watch) -> bool:
+def _all_expected_raised(scenario: Scenario, watch: AlarmWatcher) -> bool:
     """Return whether the scenario expects incidents, and all have opened and, if they should, paged."""
-    pairs = matched(scenario.expect.expected, watch.incidents)
+    pairs = match_incidents(scenario.expect.expected, watch.incidents)
     raised = (i is not None and (e.severity != "page" or i["paged_at"] is not None) for e, i in pairs)
     return bool(pairs) and all(raised)
 
@@ -220,7 +230,9 @@ def _give_up_seconds(scenario: Scenario) -> float:
     return max(scenario.faults_over_seconds + max(within, clears, blind), scenario.lasts or 0.0) + SETTLE_SECONDS
 
 
-def settled(scenario: Scenario, watch: Watch, in_force_at: float | None, over_at: float | None, now: float) -> bool:
+def is_settled(
+    scenario: Scenario, watch: AlarmWatcher, in_force_at: float | None, over_at: float | None, now: float
+) -> bool:
     """Return whether the drill can stop: the faults are over, and the expected incidents have opened and closed."""
     if over_at is None:
         return False

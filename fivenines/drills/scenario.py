@@ -14,14 +14,14 @@ from fivenines.drills.figures import Duration, ExpectedFigure, Figure
 from fivenines.drills.power_off import RandomPowerOffs
 from fivenines.drills.region_loss import ExpectedRegionLoss
 from fivenines_core.io.encodings import FileError
-from fivenines_core.io.validation_errors import explained
-from fivenines_core.io.yaml_tree import Node, document
+from fivenines_core.io.validation_errors import explain_errors
+from fivenines_core.io.yaml_tree import Node, parse_document
 from fivenines_core.io.yaml_values import shape_of, values_of
 
 MAX_SCENARIO_BYTES = 256 * 1024
 
 
-def flat(scope: object) -> object:
+def flatten_path_scope(scope: object) -> object:
     """Convert the scope of a network path from fault notation to incident notation; return other scopes unchanged.
 
     ``{from: {zone: az1, role: router}, to: az2-node-1}`` becomes ``{from: az1, node: az2-node-1}``.
@@ -36,7 +36,7 @@ def flat(scope: object) -> object:
     return {"from": routers.zone, "node": scope["to"]}
 
 
-Scope = Annotated[dict[str, str], BeforeValidator(flat)]
+Scope = Annotated[dict[str, str], BeforeValidator(flatten_path_scope)]
 
 
 class Frozen(BaseModel):
@@ -122,7 +122,7 @@ class Expectation(Frozen):
     whole_within: Duration = Field(120.0, description="time limit for 'whole' after the last power-off")
 
     @model_validator(mode="after")
-    def _one_or_several(self) -> Self:
+    def _check_incident_or_incidents(self) -> Self:
         if self.incidents and self.incident != "none":
             raise ValueError("'incident' is one, 'incidents' are several: give one of the two")
         return self
@@ -170,7 +170,7 @@ class Scenario(Frozen):
     expect: Expectation = Expectation()
 
     @model_validator(mode="after")
-    def _can_be_judged(self) -> Self:
+    def _check_consistency(self) -> Self:
         if (self.power_offs is None) != (self.traffic is None):
             raise ValueError("random power-offs and traffic go together: one breaks, the other one proves")
         if self.power_offs is not None and (self.faults or self.lasts is None):
@@ -189,7 +189,7 @@ class Scenario(Frozen):
         return self
 
     @model_validator(mode="after")
-    def _a_lost_region_is_the_only_fault(self) -> Self:
+    def _check_region_loss(self) -> Self:
         is_alone = len(self.faults) == 1 and self.faults[0].fault.is_regional and self.faults[0].lasts
         if self.expect.region_loss and (not is_alone or self.figures):
             raise ValueError(
@@ -226,59 +226,66 @@ def parse(text: str, name: str) -> Scenario:
     if len(text) > MAX_SCENARIO_BYTES:
         raise ScenarioError(f"{name}:1: larger than {MAX_SCENARIO_BYTES} bytes")
     try:
-        tree = document(text, name)
+        tree = parse_document(text, name)
     except FileError as error:
         raise ScenarioError(str(error)) from error
     shape = shape_of(Scenario | _Faults)
     values = values_of(tree, shape)
-    fault_indexes, random_index = _places(values.get("faults"))
+    fault_indexes, random_index = _fault_indexes(values.get("faults"))
     try:
-        return Scenario.model_validate({**values, **_sorted(values.get("faults"), tree)})
+        return Scenario.model_validate({**values, **_split_faults(values.get("faults"), tree)})
     except ValidationError as error:
         problems = [
-            {**problem, "loc": _location(problem["loc"], fault_indexes, random_index)}
+            {**problem, "loc": _to_file_location(problem["loc"], fault_indexes, random_index)}
             for problem in error.errors()
-            if not _of_another_branch(problem["loc"], problem["type"], problem["input"])
+            if not _is_other_union_branch(problem["loc"], problem["type"], problem["input"])
         ]
-        raise ScenarioError(explained(problems, tree, shape)) from error
+        raise ScenarioError(explain_errors(problems, tree, shape)) from error
 
 
-def _places(faults: object) -> tuple[list[int], int]:
+def _fault_indexes(faults: object) -> tuple[list[int], int]:
     """Return the indexes in the file's list of the scheduled faults, and the index of the random fault."""
     entries = faults if isinstance(faults, list) else []
     random = [index for index, fault in enumerate(entries) if isinstance(fault, dict) and "random" in fault]
     return [index for index in range(len(entries)) if index not in random], next(iter(random), 0)
 
 
-def _location(location: tuple[str | int, ...], places: list[int], random: int) -> tuple[str | int, ...]:
+def _to_file_location(
+    location: tuple[str | int, ...], fault_indexes: list[int], random_index: int
+) -> tuple[str | int, ...]:
     """Translate the location of a validation error in the models to its location in the file."""
     if location[:1] == ("power_offs",):
-        return ("faults", random, "random", *location[1:])
-    if len(location) > 1 and location[0] == "faults" and isinstance(location[1], int) and location[1] < len(places):
+        return ("faults", random_index, "random", *location[1:])
+    if (
+        len(location) > 1
+        and location[0] == "faults"
+        and isinstance(location[1], int)
+        and location[1] < len(fault_indexes)
+    ):
         rest = ["for" if part == "lasts" else part for part in location[2:] if part != "fault"]
-        return ("faults", places[location[1]], *rest)
+        return ("faults", fault_indexes[location[1]], *rest)
     return tuple(part for part in location if part not in _UNION_BRANCHES)
 
 
-def _of_another_branch(location: tuple[str | int, ...], kind: str, given: object) -> bool:
+def _is_other_union_branch(location: tuple[str | int, ...], kind: str, value: object) -> bool:
     """Return whether an error is about the union branch that the input was not meant for (string or mapping)."""
     branch = next((part for part in location if part in _UNION_BRANCHES), None)
     if branch is None:
         return False
-    return kind == "model_type" if branch == "ExpectedIncident" else isinstance(given, dict)
+    return kind == "model_type" if branch == "ExpectedIncident" else isinstance(value, dict)
 
 
 _UNION_BRANCHES = frozenset({"ExpectedIncident", "literal['none','any']"})
 """Names that pydantic adds to an error location for the branches of a union. They do not occur in the file."""
 
 
-def _sorted(faults: object, tree: Node) -> dict[str, object]:
+def _split_faults(faults: object, tree: Node) -> dict[str, object]:
     """Split the file's faults into scheduled ones and the random one. A non-list is left for the model to reject."""
     if not isinstance(faults, list):
         return {"faults": () if faults is None else faults}
     random_indexes = [index for index, fault in enumerate(faults) if isinstance(fault, dict) and "random" in fault]
     scheduled: dict[str, object] = {
-        "faults": [_schedule(f) for index, f in enumerate(faults) if index not in random_indexes]
+        "faults": [_nest_fault(f) for index, f in enumerate(faults) if index not in random_indexes]
     }
     if not random_indexes:
         return scheduled
@@ -291,7 +298,7 @@ def _sorted(faults: object, tree: Node) -> dict[str, object]:
     return scheduled | {"power_offs": first["random"]}
 
 
-def _schedule(fault: object) -> object:
+def _nest_fault(fault: object) -> object:
     """Convert a flat ``{at, for, kind, …}`` entry to the nested form of :class:`ScheduledFault`."""
     if not isinstance(fault, dict):
         return fault
@@ -313,7 +320,7 @@ def for_region(scenario: Scenario, region: str) -> Scenario:
     return scenario.model_copy(update={"expect": Expectation.model_validate(values)})
 
 
-def not_built(scenario: Scenario) -> list[str]:
+def unsupported_faults(scenario: Scenario) -> list[str]:
     """Return the fault kinds that the scenario uses but the store does not implement yet."""
     return sorted(
         {scheduled.fault.kind.value for scheduled in scenario.faults if scheduled.fault.kind in NOT_BUILT_YET}

@@ -4,44 +4,44 @@ from pathlib import Path
 
 from fivenines.drills import power_off_run, region_loss_run
 from fivenines.drills import run as drill_run
-from fivenines.drills.ground import Ground
+from fivenines.drills.environment import DrillEnvironment
 from fivenines.drills.scenario import MAX_SCENARIO_BYTES, Scenario, ScenarioError, for_region, parse
-from fivenines.drills.tables import own_tables
+from fivenines.drills.tables import temporary_tables
 from fivenines.drills.verdict import Verdict
-from fivenines.drills.watch import Progress, until_calm
-from fivenines_core.io.text_file import text_in
+from fivenines.drills.watch import Progress, wait_until_steady
+from fivenines_core.io.text_file import read_text_file
 
 FOLDER = Path(__file__).parent / "scenarios"
 
 
-def names() -> list[str]:
+def builtin_names() -> list[str]:
     """Return the names of the built-in scenarios."""
     return sorted(path.stem for path in FOLDER.glob("*.yaml"))
 
 
-def named(name: str) -> Scenario:
+def load_builtin(name: str) -> Scenario:
     """Load a built-in scenario; raise :class:`ScenarioError` if there is none of that name."""
-    if name not in names():
+    if name not in builtin_names():
         raise ScenarioError(
-            f"there is no scenario '{name}'; there is: {', '.join(names())}; or run your own with --file"
+            f"there is no scenario '{name}'; there is: {', '.join(builtin_names())}; or run your own with --file"
         )
-    return from_file(FOLDER / f"{name}.yaml")
+    return load_file(FOLDER / f"{name}.yaml")
 
 
-def from_file(path: Path) -> Scenario:
+def load_file(path: Path) -> Scenario:
     """Load the scenario in ``path``; raise :class:`ScenarioError`, naming the file, if it is invalid."""
     try:
-        return parse(text_in(path, MAX_SCENARIO_BYTES), str(path))
+        return parse(read_text_file(path, MAX_SCENARIO_BYTES), str(path))
     except ValueError as error:
         raise ScenarioError(str(error)) from error
 
 
-async def run_one(scenario: Scenario, environment: Ground, *, seed: int, progress: Progress) -> Verdict:
+async def run_scenario(scenario: Scenario, environment: DrillEnvironment, *, seed: int, progress: Progress) -> Verdict:
     """Run one scenario; raise :class:`~fivenines.drills.watch.DrillFailed` if it cannot start."""
     run = drill_run.run if scenario.power_offs is None else power_off_run.run
     if scenario.expect.region_loss:
         run = region_loss_run.run
     if scenario.tables:
-        await until_calm(environment.zones, environment.judgement, progress)
-    async with own_tables(scenario.tables, environment, progress):
+        await wait_until_steady(environment.zones, environment.judgement, progress)
+    async with temporary_tables(scenario.tables, environment, progress):
         return await run(for_region(scenario, environment.region), environment, seed=seed, progress=progress)

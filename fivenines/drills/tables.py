@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
 from typing import Any
 
-from fivenines.drills.ground import Ground
+from fivenines.drills.environment import DrillEnvironment
 from fivenines.drills.scenario import DrillTable
 from fivenines.drills.watch import DrillFailed, Progress
 
@@ -15,13 +15,15 @@ _KEYS = {
 
 
 @asynccontextmanager
-async def own_tables(tables: Sequence[DrillTable], environment: Ground, progress: Progress) -> AsyncIterator[None]:
+async def temporary_tables(
+    tables: Sequence[DrillTable], environment: DrillEnvironment, progress: Progress
+) -> AsyncIterator[None]:
     """Create the tables for the duration of the block. If one exists, leave it and raise :class:`DrillFailed`."""
     url = f"http://{environment.topology.routers[0].http[environment.first_endpoint]}"
 
     async def request(operation: str, name: str, **parameters: Any) -> Any:
         async with environment.customer() as customer:
-            return await customer.ask(url, operation, {"TableName": name, **parameters})
+            return await customer.request(url, operation, {"TableName": name, **parameters})
 
     async def delete(name: str) -> None:
         if (response := await request("DeleteTable", name)).status != 200:

@@ -5,18 +5,18 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from fivenines.drills.durability import Durability
-from fivenines.drills.figures import Measured
+from fivenines.drills.figures import MeasuredFigure
 from fivenines.drills.region_loss import RegionLoss
 from fivenines.drills.scenario import ExpectedIncident, Scenario, Scoped
 
-Told = dict[str, Any]
+ApiObject = dict[str, Any]
 """An incident, page or mitigation action as the alarm engine's API returns it."""
 
 _RANK = {"page": 0, "ticket": 1, "watch": 2}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Seen:
+class DrillObservations:
     """Everything observed during one drill. Times are UTC epoch seconds.
 
     ``in_force_at`` is the time at which the first fault took effect. ``recused`` lists the canary hosts that the alarm
@@ -25,22 +25,22 @@ class Seen:
 
     in_force_at: float | None
     ended_at: float
-    incidents: tuple[Told, ...] = ()
-    pages: tuple[Told, ...] = ()
+    incidents: tuple[ApiObject, ...] = ()
+    pages: tuple[ApiObject, ...] = ()
     recused: tuple[str, ...] = ()
     failed_probes: int | None = None
-    actions: tuple[Told, ...] = ()
+    actions: tuple[ApiObject, ...] = ()
     """The automatic mitigation actions."""
     blind_at: float | None = None
     """The time at which the alarm engine first reported that it has no data, or None if it never did."""
-    figures: Sequence[Measured] = ()
+    figures: Sequence[MeasuredFigure] = ()
     region_loss: RegionLoss | None = None
     gate: dict[str, str] = field(default_factory=dict)
     """The deployment gate's latest decision for each version."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Found:
+class IncidentMatch:
     """The scope and timings of the incident that was matched to one of several expected incidents."""
 
     expected_scope: dict[str, str]
@@ -69,9 +69,9 @@ class Verdict:
     failed_probes: int | None = None
     blind_seconds: float | None = None
     mitigated_seconds: float | None = None
-    found: list[Found] | None = None
+    found: list[IncidentMatch] | None = None
     durability: Durability | None = None
-    figures: Sequence[Measured] | None = None
+    figures: Sequence[MeasuredFigure] | None = None
     region_loss: RegionLoss | None = None
 
     def to_json(self) -> dict[str, Any]:
@@ -91,45 +91,51 @@ class Verdict:
         return fields
 
 
-def judge(scenario: Scenario, seen: Seen, *, seed: int, durability: Durability | None = None) -> Verdict:
+def evaluate_drill(
+    scenario: Scenario, observed: DrillObservations, *, seed: int, durability: Durability | None = None
+) -> Verdict:
     """Check the observations against the scenario; the verdict's ``reason`` lists every unmet expectation."""
     expect = scenario.expect
-    pairs = matched(expect.expected, seen.incidents)
-    incident = pairs[0][1] if pairs else _severest(seen.incidents)
-    problems = [*_counted(scenario, seen), *_unwanted(scenario, seen), *_witnesses(scenario, seen)]
-    problems += [check.text for figure in seen.figures for check in figure.checks if not check.passed]
-    problems += [
-        f"the gate answered {seen.gate.get(version, 'nothing')} for {version}, not {decision}"
-        for version, decision in expect.gate.items()
-        if seen.gate.get(version) != decision
+    pairs = match_incidents(expect.expected, observed.incidents)
+    incident = pairs[0][1] if pairs else _most_severe(observed.incidents)
+    problems = [
+        *_count_problems(scenario, observed),
+        *_unwanted_incident_problems(scenario, observed),
+        *_canary_problems(scenario, observed),
     ]
-    if expect.region_loss and seen.region_loss:
-        problems += seen.region_loss.problems(expect.region_loss)
+    problems += [check.text for figure in observed.figures for check in figure.checks if not check.passed]
+    problems += [
+        f"the gate answered {observed.gate.get(version, 'nothing')} for {version}, not {decision}"
+        for version, decision in expect.gate.items()
+        if observed.gate.get(version) != decision
+    ]
+    if expect.region_loss and observed.region_loss:
+        problems += observed.region_loss.problems(expect.region_loss)
     if durability is not None:
         problems += durability.problems(durable=expect.durable, whole=expect.whole)
     for expected, actual in pairs:
-        problems += incident_problems(scenario, expected, actual, seen)
-    paged = expect.incident == "none" and any(i["severity"] == "page" for i in seen.incidents)
+        problems += incident_problems(scenario, expected, actual, observed)
+    paged = expect.incident == "none" and any(i["severity"] == "page" for i in observed.incidents)
     return Verdict(
         scenario=scenario.name,
         seed=seed,
         passed=not problems,
-        detected_seconds=since(seen, incident, "opened_at"),
-        paged_seconds=since(seen, incident, "paged_at"),
-        cleared_seconds=since(seen, incident, "closed_at"),
+        detected_seconds=seconds_until(observed, incident, "opened_at"),
+        paged_seconds=seconds_until(observed, incident, "paged_at"),
+        cleared_seconds=seconds_until(observed, incident, "closed_at"),
         scope=incident["scope"] if incident else None,
         expected_scope=pairs[0][0].scope if pairs else None,
         scope_correct=all(t is not None and t["scope"] in e.scopes for e, t in pairs) if pairs else not paged,
-        pages=page_count(seen.pages),
-        recused=sorted(seen.recused),
+        pages=page_count(observed.pages),
+        recused=sorted(observed.recused),
         reason="; ".join(problems) or "as expected",
-        failed_probes=None if expect.failed_probes_at_most is None else seen.failed_probes,
-        blind_seconds=_after(seen, seen.blind_at),
-        mitigated_seconds=_mitigated(scenario, seen),
-        found=[_found(seen, *pair) for pair in pairs] if len(pairs) > 1 else None,
+        failed_probes=None if expect.failed_probes_at_most is None else observed.failed_probes,
+        blind_seconds=_seconds_after_fault(observed, observed.blind_at),
+        mitigated_seconds=_seconds_to_mitigation(scenario, observed),
+        found=[_build_match(observed, *pair) for pair in pairs] if len(pairs) > 1 else None,
         durability=durability,
-        region_loss=seen.region_loss,
-        figures=seen.figures or None,
+        region_loss=observed.region_loss,
+        figures=observed.figures or None,
     )
 
 
@@ -154,12 +160,12 @@ def could_not_run(scenario: Scenario, seed: int, reason: str) -> Verdict:
 # --- matching incidents to expectations ---------------------------------------------------------------------------
 
 
-def matched(
-    expected: Sequence[ExpectedIncident], incidents: Sequence[Told]
-) -> list[tuple[ExpectedIncident, Told | None]]:
+def match_incidents(
+    expected: Sequence[ExpectedIncident], incidents: Sequence[ApiObject]
+) -> list[tuple[ExpectedIncident, ApiObject | None]]:
     """Pair each expected incident with an actual one: by scope if possible, else the most severe, then the earliest."""
     unmatched = sorted(incidents, key=lambda i: (_RANK.get(i["severity"], 3), i["opened_at"]))
-    matches: dict[int, Told | None] = {}
+    matches: dict[int, ApiObject | None] = {}
     for exact in (True, False):
         for index, wanted in enumerate(expected):
             if matches.get(index) is None:
@@ -169,75 +175,79 @@ def matched(
     return [(wanted, matches[index]) for index, wanted in enumerate(expected)]
 
 
-def _severest(incidents: Sequence[Told]) -> Told | None:
+def _most_severe(incidents: Sequence[ApiObject]) -> ApiObject | None:
     return min(incidents, key=lambda i: (_RANK.get(i["severity"], 3), i["opened_at"]), default=None)
 
 
-def pick(scenario: Scenario, incidents: Sequence[Told]) -> Told | None:
+def primary_incident(scenario: Scenario, incidents: Sequence[ApiObject]) -> ApiObject | None:
     """Return the incident that matches the first expectation, or the most severe one if none is expected."""
-    pairs = matched(scenario.expect.expected, incidents)
-    return pairs[0][1] if pairs else _severest(incidents)
+    pairs = match_incidents(scenario.expect.expected, incidents)
+    return pairs[0][1] if pairs else _most_severe(incidents)
 
 
-def page_count(pages: Sequence[Told]) -> int:
+def page_count(pages: Sequence[ApiObject]) -> int:
     """Count the triggered pages, each once regardless of how many destinations it went to."""
     return len({(page["incident"], page["created_at"]) for page in pages if page["event"] == "trigger"})
 
 
-def since(seen: Seen, incident: Told | None, key: str) -> float | None:
+def seconds_until(observed: DrillObservations, incident: ApiObject | None, key: str) -> float | None:
     """Return the seconds from the first fault to the incident's timestamp ``key``, or None if either is missing."""
-    return _after(seen, None if incident is None else incident.get(key))
+    return _seconds_after_fault(observed, None if incident is None else incident.get(key))
 
 
-def _after(seen: Seen, at: float | None) -> float | None:
-    return None if at is None or seen.in_force_at is None else round(float(at) - seen.in_force_at, 3)
+def _seconds_after_fault(observed: DrillObservations, at: float | None) -> float | None:
+    return None if at is None or observed.in_force_at is None else round(float(at) - observed.in_force_at, 3)
 
 
-def describe(scope: dict[str, str]) -> str:
+def describe_scope(scope: dict[str, str]) -> str:
     """Format a scope as text, such as ``zone az1, endpoint fips``."""
     return ", ".join(f"{kind} {name}" for kind, name in scope.items()) or "nothing"
 
 
-def _found(seen: Seen, expected: ExpectedIncident, told: Told | None) -> Found:
-    return Found(
+def _build_match(observed: DrillObservations, expected: ExpectedIncident, incident: ApiObject | None) -> IncidentMatch:
+    return IncidentMatch(
         expected_scope=expected.scope,
-        scope=told["scope"] if told else None,
-        detected_seconds=since(seen, told, "opened_at"),
-        paged_seconds=since(seen, told, "paged_at"),
-        cleared_seconds=since(seen, told, "closed_at"),
+        scope=incident["scope"] if incident else None,
+        detected_seconds=seconds_until(observed, incident, "opened_at"),
+        paged_seconds=seconds_until(observed, incident, "paged_at"),
+        cleared_seconds=seconds_until(observed, incident, "closed_at"),
     )
 
 
 # --- unmet expectations -------------------------------------------------------------------------------------------
 
 
-def _counted(scenario: Scenario, seen: Seen) -> list[str]:
+def _count_problems(scenario: Scenario, observed: DrillObservations) -> list[str]:
     """Report pages and tickets above the limits. By default, one page is allowed for each expected paging incident."""
-    expect, pages = scenario.expect, page_count(seen.pages)
+    expect, pages = scenario.expect, page_count(observed.pages)
     limit = expect.pages_at_most
     if limit is None:
         limit = pages if expect.incident == "any" else sum(e.severity == "page" for e in expect.expected)
     problems = [f"{pages} pages, at most {limit} expected"] if pages > limit else []
-    tickets = [i for i in seen.incidents if i["severity"] == "ticket"]
+    tickets = [i for i in observed.incidents if i["severity"] == "ticket"]
     if expect.tickets_at_most is not None and len(tickets) > expect.tickets_at_most:
-        named = ", ".join(describe(i["scope"]) for i in tickets)
+        named = ", ".join(describe_scope(i["scope"]) for i in tickets)
         problems.append(f"{len(tickets)} tickets ({named}), at most {expect.tickets_at_most} expected")
     return problems
 
 
-def _unwanted(scenario: Scenario, seen: Seen) -> list[str]:
+def _unwanted_incident_problems(scenario: Scenario, observed: DrillObservations) -> list[str]:
     """Report incidents that must not have opened."""
     expect = scenario.expect
     problems = []
     if expect.incident == "none" and not expect.incidents:
-        paged = [i for i in seen.incidents if i["severity"] == "page"]
-        problems += [f"paged for {describe(i['scope'])}: {i['summary']}" for i in paged]
+        paged = [i for i in observed.incidents if i["severity"] == "page"]
+        problems += [f"paged for {describe_scope(i['scope'])}: {i['summary']}" for i in paged]
     for unwanted in expect.must_not_fire:
-        problems += [f"fired: {i['severity']} for {describe(i['scope'])}" for i in seen.incidents if _is(i, unwanted)]
+        problems += [
+            f"fired: {i['severity']} for {describe_scope(i['scope'])}"
+            for i in observed.incidents
+            if _matches_filter(i, unwanted)
+        ]
     return problems
 
 
-def _is(incident: Told, incident_filter: Scoped) -> bool:
+def _matches_filter(incident: ApiObject, incident_filter: Scoped) -> bool:
     return all(
         incident.get(name) == value
         for name, value in incident_filter.model_dump(exclude_none=True).items()
@@ -245,16 +255,22 @@ def _is(incident: Told, incident_filter: Scoped) -> bool:
     )
 
 
-def _witnesses(scenario: Scenario, seen: Seen) -> list[str]:
+def _canary_problems(scenario: Scenario, observed: DrillObservations) -> list[str]:
     """Report unmet expectations on untrusted canary hosts, missing data, mitigation and failed probes."""
     expect = scenario.expect
-    missing = sorted(set(expect.recused) - set(seen.recused))
+    missing = sorted(set(expect.recused) - set(observed.recused))
     problems = [f"not reported as sick: {', '.join(missing)}"] if missing else []
     if expect.blind_within is not None:
-        problems += _late(_after(seen, seen.blind_at), expect.blind_within, "told that it is blind")
+        problems += _deadline_problems(
+            _seconds_after_fault(observed, observed.blind_at), expect.blind_within, "told that it is blind"
+        )
     if expect.mitigated is not None:
-        problems += _late(_mitigated(scenario, seen), expect.mitigated.within, f"well again by {expect.mitigated.hook}")
-    limit, failed = expect.failed_probes_at_most, seen.failed_probes
+        problems += _deadline_problems(
+            _seconds_to_mitigation(scenario, observed),
+            expect.mitigated.within,
+            f"well again by {expect.mitigated.hook}",
+        )
+    limit, failed = expect.failed_probes_at_most, observed.failed_probes
     if limit is not None and failed is None:
         problems.append("nobody could say how many probes failed")
     elif limit is not None and failed is not None and failed > limit:
@@ -262,26 +278,28 @@ def _witnesses(scenario: Scenario, seen: Seen) -> list[str]:
     return problems
 
 
-def _mitigated(scenario: Scenario, seen: Seen) -> float | None:
+def _seconds_to_mitigation(scenario: Scenario, observed: DrillObservations) -> float | None:
     """Return the seconds from the first fault until probes stopped failing after the expected hook had run."""
     wanted = scenario.expect.mitigated
-    begun = seen.in_force_at or 0.0
+    begun = observed.in_force_at or 0.0
     recovery_times = (
         action["recovered_at"]
-        for action in seen.actions
+        for action in observed.actions
         if wanted is not None and action["hook"] == wanted.hook and not action["dry_run"] and action["recovered_at"]
     )
-    return _after(seen, min((at for at in recovery_times if at > begun), default=None))
+    return _seconds_after_fault(observed, min((at for at in recovery_times if at > begun), default=None))
 
 
-def incident_problems(scenario: Scenario, expected: ExpectedIncident, incident: Told | None, seen: Seen) -> list[str]:
+def incident_problems(
+    scenario: Scenario, expected: ExpectedIncident, incident: ApiObject | None, observed: DrillObservations
+) -> list[str]:
     """Report each way in which the incident differs from the expected one."""
     if incident is None:
-        return [f"no incident; expected {describe(expected.scope)}"]
+        return [f"no incident; expected {describe_scope(expected.scope)}"]
     problems = []
     if incident["scope"] not in expected.scopes:
-        wanted = " or ".join(describe(scope) for scope in expected.scopes)
-        problems.append(f"scope is {describe(incident['scope'])}, expected {wanted}")
+        wanted = " or ".join(describe_scope(scope) for scope in expected.scopes)
+        problems.append(f"scope is {describe_scope(incident['scope'])}, expected {wanted}")
     if expected.operations is not None and sorted(incident["operations"]) != sorted(expected.operations):
         problems.append(f"operations are {incident['operations']}, expected {list(expected.operations)}")
     for attribute, wanted_value in (
@@ -293,19 +311,26 @@ def incident_problems(scenario: Scenario, expected: ExpectedIncident, incident: 
         if wanted_value is not None and incident.get(attribute) != wanted_value:
             problems.append(f"{attribute} is {incident.get(attribute)}, expected {wanted_value}")
     key = "paged_at" if expected.severity == "page" else "opened_at"
-    problems += _late(since(seen, incident, key), expected.within, "paged" if key == "paged_at" else "opened")
+    problems += _deadline_problems(
+        seconds_until(observed, incident, key), expected.within, "paged" if key == "paged_at" else "opened"
+    )
     if scenario.expect.clears_within is not None:
-        problems += _late(since(seen, incident, "closed_at"), scenario.expect.clears_within, "cleared")
-    return [*problems, *_too_early(since(seen, incident, "closed_at"), scenario.expect.clears_after)]
+        problems += _deadline_problems(
+            seconds_until(observed, incident, "closed_at"), scenario.expect.clears_within, "cleared"
+        )
+    return [
+        *problems,
+        *_closed_early_problems(seconds_until(observed, incident, "closed_at"), scenario.expect.clears_after),
+    ]
 
 
-def _too_early(took: float | None, minimum: float | None) -> list[str]:
+def _closed_early_problems(took: float | None, minimum: float | None) -> list[str]:
     if took is None or minimum is None or took >= minimum:
         return []
     return [f"told to be over after {took:.1f} s, while its fault was in force (expected: not before {minimum:g} s)"]
 
 
-def _late(took: float | None, within: float, what: str) -> list[str]:
+def _deadline_problems(took: float | None, within: float, event: str) -> list[str]:
     if took is None:
-        return [f"never {what}"]
-    return [f"{what} after {took:.1f} s, expected within {within:g} s"] if took > within else []
+        return [f"never {event}"]
+    return [f"{event} after {took:.1f} s, expected within {within:g} s"] if took > within else []

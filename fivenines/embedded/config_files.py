@@ -14,31 +14,31 @@ from pydantic import BaseModel
 from canary.config.checks import PythonCheck
 from canary.kinds.checks import load_probe
 from fivenines.config import Config
-from fivenines.config.watched import Watched
-from fivenines_core.io.certificates import UnusableFile, identify, verifying
-from fivenines_core.io.secret_file import secret_in, token_in
+from fivenines.config.shorthand import Watched
+from fivenines_core.io.certificates import UnusableFile, load_certificate, verifying_context
+from fivenines_core.io.secret_file import read_secret, read_token
 from fivenines_core.io.yaml_tree import Node
-from fivenines_core.io.yaml_values import at_home
+from fivenines_core.io.yaml_values import expand_home
 
 SECTIONS = tuple(name for name in Config.model_fields if name not in (*Watched.model_fields, "state_dir"))
 _URLS = {"url", "endpoint_url", "console_url", "collector", "collectors", "more_ledgers", "feeds", "counters_feed", "cfa", "peer"}  # fmt: skip
 _MAY_BE_PATHS = ("collector.history.", "cfa.destinations.")
-_SEVERAL_LINES = {"url_file", "credentials_file", "nkey_file", "secret_file"}
+_MULTILINE_SECRETS = {"url_file", "credentials_file", "nkey_file", "secret_file"}
 
 
-def mistakes(config: Config, tree: Node, files_of: Collection[str]) -> Iterator[str]:
+def find_problems(config: Config, tree: Node, files_of: Collection[str]) -> Iterator[str]:
     """Yield ``file:line: key: problem`` for each problem; files are read only for the sections in ``files_of``."""
     lines_by_value: dict[Path, dict[str, int]] = {}
     for keys, leaf in tree.leaves():
-        lines_by_value.setdefault(Path(at_home(leaf.text())), {})[".".join(map(str, keys))] = leaf.line
+        lines_by_value.setdefault(Path(expand_home(leaf.text())), {})[".".join(map(str, keys))] = leaf.line
     for section in SECTIONS:
-        for at, model, name, value in _settings(getattr(config, section), section):
+        for at, model, name, value in _walk_settings(getattr(config, section), section):
             key, bad_value = at, value
             try:
                 if isinstance(value, str):
-                    _try_text(at, name, value)
-                if section in files_of and not _is_made_by_up(value, config):
-                    _try_here(model, name, value)
+                    _check_text(at, name, value)
+                if section in files_of and not _is_generated_later(value, config):
+                    _check_local_file(model, name, value)
             except UnusableFile as error:
                 key, bad_value, problem = at.replace(name, error.setting), error.file, f"{error.file} {error.problem}"
             except (OSError, ValueError) as error:
@@ -50,7 +50,7 @@ def mistakes(config: Config, tree: Node, files_of: Collection[str]) -> Iterator[
             yield f"{tree.file}:{lines[key]}: {key}: {problem}"
 
 
-def _settings(model: BaseModel, at: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:
+def _walk_settings(model: BaseModel, at: str) -> Iterator[tuple[str, BaseModel, str, str | Path]]:
     """Yield (full key, model, field name, value) for each string and path that is set."""
     for name, value in model:
         if name not in model.model_fields_set:
@@ -61,17 +61,17 @@ def _settings(model: BaseModel, at: str) -> Iterator[tuple[str, BaseModel, str, 
         for index, entry in entries.items():
             key = f"{at}.{name}.{index}".removesuffix(".")
             if isinstance(entry, BaseModel):
-                yield from _settings(entry, key)
+                yield from _walk_settings(entry, key)
             elif isinstance(entry, str | Path):
                 yield key, model, name, entry
 
 
-def _is_made_by_up(value: str | Path, config: Config) -> bool:
+def _is_generated_later(value: str | Path, config: Config) -> bool:
     folders = (config.state_dir / "secrets", config.state_dir / "certificates")
     return isinstance(value, Path) and value.parent in folders and not value.parent.exists()
 
 
-def _try_text(key: str, name: str, text: str) -> None:
+def _check_text(key: str, name: str, text: str) -> None:
     if name in _URLS and text and (text.startswith(("http:", "https:")) or not key.startswith(_MAY_BE_PATHS)):
         if not _is_url(text):
             raise ValueError(f"write an address such as http://10.0.1.5:8081, not {text!r}")
@@ -93,7 +93,7 @@ def _is_url(text: str) -> bool:
     return parts.scheme in ("http", "https") and bool(re.fullmatch(r"[^\s,;]+", parts.hostname or "")) and port != 0
 
 
-def _try_here(model: BaseModel, name: str, value: str | Path) -> None:
+def _check_local_file(model: BaseModel, name: str, value: str | Path) -> None:
     """Load a file or Python probe the way its component will; raise OSError or ValueError if that fails."""
     if isinstance(model, PythonCheck) and name == "probe":
         load_probe(model.probe)
@@ -102,14 +102,16 @@ def _try_here(model: BaseModel, name: str, value: str | Path) -> None:
     if re.match(r"\w\w+:/", str(value)):
         raise ValueError("this is an address; write it into a file, and name that file")
     if name.endswith("ca_file"):
-        verifying(value, name)
+        verifying_context(value, name)
     elif name.endswith("certificate_file"):
         prefix = name.removesuffix("certificate_file")
-        identify(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), value, getattr(model, f"{prefix}key_file") or value, prefix)
+        load_certificate(
+            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), value, getattr(model, f"{prefix}key_file") or value, prefix
+        )
     elif name == "url_file" and getattr(model, "kind", None) != "apprise":
-        if not _is_url(token_in(value)):
+        if not _is_url(read_token(value)):
             raise ValueError(f"{value} holds no http:// or https:// address; write the address alone, without quotes")
-    elif name in _SEVERAL_LINES:
-        secret_in(value)
+    elif name in _MULTILINE_SECRETS:
+        read_secret(value)
     elif not hasattr(model, f"{name.removesuffix('key_file')}certificate_file"):  # a key is checked with its cert
-        token_in(value)
+        read_token(value)

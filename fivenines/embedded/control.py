@@ -42,7 +42,7 @@ def socket_path(state_dir: Path) -> Path:
 
 
 @asynccontextmanager
-async def served(
+async def serve_control_socket(
     state_dir: Path, faults: FaultControl, mitigations: Mitigations, state: Callable[[], dict[str, Any]]
 ) -> AsyncIterator[None]:
     """Serve the control socket while the block runs."""
@@ -94,7 +94,7 @@ def _add_handler(faults: FaultControl) -> Handler:
             fault = Fault.model_validate(body["fault"])
             active = await faults.add(fault, body.get("lasts"))
         except (ValidationError, FaultRefused, ValueError, KeyError, TypeError) as error:
-            return web.json_response({"error": explain(error)}, status=422)
+            return web.json_response({"error": describe_error(error)}, status=422)
         return web.json_response(active.to_json())
 
     return handle
@@ -125,13 +125,13 @@ def _mitigate_handler(mitigations: Mitigations) -> Handler:
             order = Order.model_validate_json(await request.read())
             done = await mitigations.carry_out(order)
         except (ValidationError, MitigationRefused) as error:
-            return web.json_response({"error": explain(error)}, status=422)
+            return web.json_response({"error": describe_error(error)}, status=422)
         return web.json_response({"done": done}, status=200 if done else 409)
 
     return handle
 
 
-def explain(error: Exception) -> str:
+def describe_error(error: Exception) -> str:
     """Format an error, such as a failed validation of a fault, as a short message."""
     if isinstance(error, ValidationError):
         problems = (

@@ -16,7 +16,7 @@ import aiohttp
 from cluster.config.topology import Topology
 from cluster.faults.fault import Fault
 from fivenines.config import Config
-from fivenines.embedded.fault_routing import FaultRefused, Plan, plan
+from fivenines.embedded.fault_routing import FaultPlan, FaultRefused, plan_fault
 from fivenines.embedded.supervisor import Supervisor
 
 logger = logging.getLogger("fivenines")
@@ -28,7 +28,7 @@ class ActiveFault:
 
     id: str
     fault: Fault
-    plan: Plan
+    plan: FaultPlan
     in_force_at: float
     until: float | None
 
@@ -56,12 +56,12 @@ class FaultControl:
 
     async def add(self, fault: Fault, lasts: float | None) -> ActiveFault:
         """Inject ``fault`` for ``lasts`` seconds and return once it is in effect; raise :class:`FaultRefused`."""
-        fault_plan = plan(fault, self._config, self._topology)
+        fault_plan = plan_fault(fault, self._config, self._topology)
         fault_id = f"f{next(self._ids)}"
         await asyncio.gather(*(self._supervisor.hold_and_wait(name, fault_id) for name in fault_plan.kill))
         for name in fault_plan.freeze:
             self._supervisor.freeze(name)
-        await self._tell_all(fault_id, fault, fault_plan)
+        await self._send_to_all(fault_id, fault, fault_plan)
         in_force_at = time.time()
         restarts = [asyncio.create_task(self._supervisor.restart(name)) for name in fault_plan.restart]
         until = in_force_at + lasts if lasts is not None else None
@@ -89,29 +89,29 @@ class FaultControl:
         for name in active.plan.freeze:
             self._supervisor.thaw(name)
         await asyncio.gather(*(self._supervisor.release(name, fault_id) for name in active.plan.kill))
-        await asyncio.gather(*(self._untell(name, fault_id) for name in active.plan.tell))
+        await asyncio.gather(*(self._withdraw_fault(name, fault_id) for name in active.plan.tell))
         logger.info("fault_removed id=%s kind=%s", fault_id, active.fault.kind)
         return time.time()
 
-    async def tell_again(self, part: str) -> None:
+    async def resend_faults(self, part: str) -> None:
         """Send the active faults that concern it to a process that has just started."""
         for active in self.active():
             if part in active.plan.tell:
                 with contextlib.suppress(FaultRefused):
-                    await self._tell(part, active.id, active.fault)
+                    await self._send_fault(part, active.id, active.fault)
 
-    async def _tell_all(self, fault_id: str, fault: Fault, what: Plan) -> None:
-        running = [name for name in what.tell if self._supervisor.children[name].running]
+    async def _send_to_all(self, fault_id: str, fault: Fault, fault_plan: FaultPlan) -> None:
+        running = [name for name in fault_plan.tell if self._supervisor.children[name].running]
         try:
-            await asyncio.gather(*(self._tell(name, fault_id, fault) for name in running))
+            await asyncio.gather(*(self._send_fault(name, fault_id, fault) for name in running))
         except FaultRefused:
-            await asyncio.gather(*(self._untell(name, fault_id) for name in running))
+            await asyncio.gather(*(self._withdraw_fault(name, fault_id) for name in running))
             raise
 
     def _url(self, part: str) -> str:
         return self._supervisor.children[part].part.ready_url.removesuffix("/ready") + "/faults"
 
-    async def _tell(self, part: str, fault_id: str, fault: Fault) -> None:
+    async def _send_fault(self, part: str, fault_id: str, fault: Fault) -> None:
         body = {"id": fault_id, "fault": fault.as_told()}
         try:
             async with self._session() as session, session.post(self._url(part), json=body) as response:
@@ -120,7 +120,7 @@ class FaultControl:
         except (aiohttp.ClientError, TimeoutError, OSError) as error:
             raise FaultRefused(f"{part} does not answer: {error or type(error).__name__}") from error
 
-    async def _untell(self, part: str, fault_id: str) -> None:
+    async def _withdraw_fault(self, part: str, fault_id: str) -> None:
         # Errors can be ignored: a process that is down has lost its faults anyway.
         with contextlib.suppress(aiohttp.ClientError, TimeoutError, OSError):
             async with self._session() as session, session.delete(f"{self._url(part)}/{fault_id}"):

@@ -13,7 +13,7 @@ class FaultRefused(ValueError):
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class FaultPlan:
     """The names of the processes to kill (and keep down), freeze, restart or notify for one fault."""
 
     kill: tuple[str, ...] = ()
@@ -23,61 +23,63 @@ class Plan:
     """The processes that receive the fault through their admin API."""
 
 
-_TOLD_TO_ALL_ZONES = {FaultKind.TLS, FaultKind.ERROR}
+_SENT_TO_ALL_ZONES = {FaultKind.TLS, FaultKind.ERROR}
 _NETWORK = {FaultKind.PARTITION, FaultKind.DELAY, FaultKind.DROP}
 
 
-def plan(fault: Fault, config: Config, topology: Topology) -> Plan:
+def plan_fault(fault: Fault, config: Config, topology: Topology) -> FaultPlan:
     """Validate ``fault`` and return the plan for injecting it; raise :class:`FaultRefused` if it is invalid."""
     if fault.kind in NOT_BUILT_YET:
         raise FaultRefused(f"{fault.kind} is not built yet: the bundled store has no such part to break")
-    _check_places(fault, config, topology)
-    fault_plan = _plan(fault, config, topology)
+    _check_targets(fault, config, topology)
+    fault_plan = _select_processes(fault, config, topology)
     if is_witness(config):
-        fault_plan = Plan(*(tuple(name for name in names if name.startswith("zone-")) for names in astuple(fault_plan)))
-        if fault_plan == Plan():
+        fault_plan = FaultPlan(
+            *(tuple(name for name in names if name.startswith("zone-")) for names in astuple(fault_plan))
+        )
+        if fault_plan == FaultPlan():
             raise FaultRefused(f"{config.cluster.region} is the witness: it runs only the store's zones")
     return fault_plan
 
 
-def _plan(fault: Fault, config: Config, topology: Topology) -> Plan:
+def _select_processes(fault: Fault, config: Config, topology: Topology) -> FaultPlan:
     zones = tuple(f"zone-{zone.name}" for zone in topology.zones)
     canaries = tuple(f"canary-{zone}" for zone in config.canary.zones)
     if fault.is_regional:
-        return Plan(kill=(*zones, *canaries) if fault.kind is FaultKind.POWER_OFF else zones)
+        return FaultPlan(kill=(*zones, *canaries) if fault.kind is FaultKind.POWER_OFF else zones)
     if fault.kind is FaultKind.COLLECTOR_DOWN:
-        return Plan(kill=("collector",))
+        return FaultPlan(kill=("collector",))
     if fault.kind is FaultKind.LOAD:
-        return Plan(tell=("traffic",))
+        return FaultPlan(tell=("traffic",))
     if fault.kind is FaultKind.DNS:
-        return Plan(tell=("dns",))
+        return FaultPlan(tell=("dns",))
     if fault.kind in _NETWORK:
-        return Plan(tell=(*zones, *canaries))
+        return FaultPlan(tell=(*zones, *canaries))
     if fault.canary:
-        return Plan(tell=(f"canary-{fault.canary.rsplit('-', 2)[0]}",))
+        return FaultPlan(tell=(f"canary-{fault.canary.rsplit('-', 2)[0]}",))
     if fault.zone:
         return _zone_plan(fault, fault.zone)
-    if not places_of(fault.kind) or (fault.endpoint and fault.kind in _TOLD_TO_ALL_ZONES):
-        return Plan(tell=zones)
-    return Plan(tell=(f"zone-{topology.zone_of(fault.node or fault.router or '')}",))
+    if not places_of(fault.kind) or (fault.endpoint and fault.kind in _SENT_TO_ALL_ZONES):
+        return FaultPlan(tell=zones)
+    return FaultPlan(tell=(f"zone-{topology.zone_of(fault.node or fault.router or '')}",))
 
 
-def _zone_plan(fault: Fault, zone: str) -> Plan:
+def _zone_plan(fault: Fault, zone: str) -> FaultPlan:
     store = f"zone-{zone}"
     match fault.kind:
         case FaultKind.POWER_OFF:
-            return Plan(kill=(store, f"canary-{zone}"))
+            return FaultPlan(kill=(store, f"canary-{zone}"))
         case FaultKind.CRASH:
-            return Plan(kill=(store,))
+            return FaultPlan(kill=(store,))
         case FaultKind.PAUSE:
-            return Plan(freeze=(store,))
+            return FaultPlan(freeze=(store,))
         case FaultKind.RESTART:
-            return Plan(restart=(store,))
+            return FaultPlan(restart=(store,))
         case _:
-            return Plan(tell=(store,))
+            return FaultPlan(tell=(store,))
 
 
-def _check_places(fault: Fault, config: Config, topology: Topology) -> None:
+def _check_targets(fault: Fault, config: Config, topology: Topology) -> None:
     hosts = {f"{z}-canary-{n}" for z in config.canary.zones for n in range(1, config.canary.hosts_per_zone + 1)}
     routers, nodes = {r.name for r in topology.routers}, {n.name for n in topology.nodes}
     known = {

@@ -12,7 +12,7 @@ SERVICES = {"eventual": "global", "strong": "global-strong"}
 """The service name for each consistency mode. Each is shown as a separate service next to ``store``."""
 
 
-def table_of(service: str) -> str:
+def canary_table_name(service: str) -> str:
     """Return the name of the canaries' own table for a service; they never write to a customer's table."""
     return f"canary-{service}"
 
@@ -25,7 +25,7 @@ def _services(cluster: ClusterConfig) -> dict[str, str]:
 def tables(cluster: ClusterConfig) -> tuple[TableConfig, ...]:
     """Return the configured tables plus the canaries' global tables."""
     known = {table.name for table in cluster.tables}
-    added = [{"name": table_of(service), "global": mode} for mode, service in _services(cluster).items()]
+    added = [{"name": canary_table_name(service), "global": mode} for mode, service in _services(cluster).items()]
     return (
         *cluster.tables,
         *(
@@ -44,17 +44,19 @@ def endpoints(cluster: ClusterConfig, regional: EndpointConfig) -> tuple[Endpoin
         "operations": ("write", "strong_read", "eventual_read"),
     }
     return tuple(
-        regional.model_copy(update={"name": service, "service": service, "table": table_of(service), **shared})
+        regional.model_copy(update={"name": service, "service": service, "table": canary_table_name(service), **shared})
         for service in _services(cluster).values()
     )
 
 
-def via(cluster: ClusterConfig) -> dict[str, str]:
+def underlying_endpoints(cluster: ClusterConfig) -> dict[str, str]:
     """Map each of :func:`endpoints` to the regional endpoint it uses, so that its failure opens one incident."""
     return dict.fromkeys(_services(cluster).values(), cluster.endpoints[0])
 
 
 def objectives(cluster: ClusterConfig) -> dict[str, float]:
     """Return the objective of every global table, under the names used by servers, customers and canaries."""
-    probed = [name for service in _services(cluster).values() for name in (service, f"{service}/{table_of(service)}")]
+    probed = [
+        name for service in _services(cluster).values() for name in (service, f"{service}/{canary_table_name(service)}")
+    ]
     return dict.fromkeys([*probed, *(table.name for table in tables(cluster) if table.global_mode)], GLOBAL_OBJECTIVE)

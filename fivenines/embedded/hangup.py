@@ -5,7 +5,7 @@ import os
 import signal
 
 
-def hangups() -> asyncio.Event:
+def install_sighup_handler() -> asyncio.Event:
     """Return an event that SIGHUP sets. If the terminal was closed, raise SIGTERM instead, except under ``nohup``."""
     reload_requested = asyncio.Event()
     under_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN

@@ -14,7 +14,7 @@ from cluster.config.topology import Router, Topology
 from cluster.faults.fault import FaultKind
 from fivenines.embedded.fault_control import FaultControl
 
-HEALTH_SECONDS = 2.0
+REQUEST_TIMEOUT_SECONDS = 2.0
 
 
 class Order(BaseModel):
@@ -36,8 +36,8 @@ class Mitigations:
 
     def __init__(self, topology: Topology, faults: FaultControl, headers: dict[str, str]) -> None:
         self._topology, self._faults, self._headers = topology, faults, headers
-        self._out: dict[str, frozenset[str]] = {}
-        self._turn = asyncio.Lock()
+        self._withdrawn: dict[str, frozenset[str]] = {}
+        self._lock = asyncio.Lock()
 
     async def carry_out(self, order: Order) -> bool:
         """Apply, check or undo a mitigation; raise :class:`MitigationRefused` if that is not possible.
@@ -48,13 +48,13 @@ class Mitigations:
             return await self._roll_back(order)
         routers = self._routers(order.scope)
         if order.verb == "check":
-            return all(await asyncio.gather(*(self._is_well(router) for router in routers)))
-        async with self._turn:
-            withdrawn = {key: names for key, names in self._out.items() if key != order.key}
+            return all(await asyncio.gather(*(self._is_healthy(router) for router in routers)))
+        async with self._lock:
+            withdrawn = {key: names for key, names in self._withdrawn.items() if key != order.key}
             if order.verb == "do":
                 withdrawn[order.key] = frozenset(router.name for router in routers)
             await self._withdraw(frozenset().union(*withdrawn.values()))
-            self._out = withdrawn
+            self._withdrawn = withdrawn
         return True
 
     async def _roll_back(self, order: Order) -> bool:
@@ -76,13 +76,15 @@ class Mitigations:
             raise MitigationRefused(f"nothing can be done here about {scope}")
         return routers
 
-    async def _is_well(self, router: Router) -> bool:
+    async def _is_healthy(self, router: Router) -> bool:
         """Return True if the router responds to a ping and its zone reports that it is ready."""
         zone = next(zone for zone in self._topology.zones if zone.name == router.zone)
         first = next(iter(router.http.values()))
-        return all(await asyncio.gather(self._answers(f"http://{first}/"), self._answers(f"http://{zone.admin}/ready")))
+        return all(
+            await asyncio.gather(self._responds_ok(f"http://{first}/"), self._responds_ok(f"http://{zone.admin}/ready"))
+        )
 
-    async def _answers(self, url: str) -> bool:
+    async def _responds_ok(self, url: str) -> bool:
         try:
             async with self._session() as session, session.get(url) as response:
                 return response.status == 200
@@ -103,7 +105,7 @@ class Mitigations:
 
     def view(self) -> dict[str, Any]:
         """Return the withdrawn routers, by mitigation key."""
-        return {key: sorted(names) for key, names in sorted(self._out.items())}
+        return {key: sorted(names) for key, names in sorted(self._withdrawn.items())}
 
     def _session(self) -> aiohttp.ClientSession:
-        return aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=HEALTH_SECONDS))
+        return aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(total=REQUEST_TIMEOUT_SECONDS))

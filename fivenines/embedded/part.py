@@ -20,17 +20,19 @@ from typing import Any
 from prometheus_client import CollectorRegistry, disable_created_metrics
 
 from fivenines.config import Config, ConfigError, load
-from fivenines.embedded.reloading import last_reload
+from fivenines.embedded.reloading import last_reload_gauge
 from fivenines.embedded.removed import with_removed
 from fivenines_core.io.process_metrics import PROCESS
 from fivenines_core.io.validation_errors import without_secrets
 
 KINDS = ("zone", "dns", "canary", "collector", "cfa", "console", "traffic")
-REFUSED = "reload.refused"
+RELOAD_REJECTED_FILE = "reload.refused"
 """A file of this name exists in ``state_dir`` as long as the supervisor's latest reload was rejected."""
 
 
-def coroutine_of(kind: str, config: Config, zone: str | None, ready: asyncio.Event | None = None) -> Awaitable[None]:
+def component_coroutine(
+    kind: str, config: Config, zone: str | None, ready: asyncio.Event | None = None
+) -> Awaitable[None]:
     """Return the main coroutine of a component. Imports are local, so that a process loads only what it runs."""
     zone_name = zone or ""
     match kind:
@@ -67,7 +69,7 @@ def coroutine_of(kind: str, config: Config, zone: str | None, ready: asyncio.Eve
     raise ValueError(f"no part '{kind}'; there is: {', '.join(KINDS)}")
 
 
-async def until_stopped(make: Callable[[], Awaitable[None]], parent_pipe: int | None = None) -> None:
+async def run_until_stopped(make: Callable[[], Awaitable[None]], parent_pipe: int | None = None) -> None:
     """Run ``make()`` until SIGINT, SIGTERM or the closing of the supervisor's pipe, then cancel and await it."""
     loop = asyncio.get_running_loop()
     task = asyncio.ensure_future(make())
@@ -80,7 +82,7 @@ async def until_stopped(make: Callable[[], Awaitable[None]], parent_pipe: int | 
         await task
 
 
-def settle() -> None:
+def tune_gc() -> None:
     """Exempt everything imported so far from garbage collection, and collect less often.
 
     A full collection paused the process, and so a canary's probes, for 54 ms (`make bench NAME=canary-cost`). Young
@@ -95,13 +97,13 @@ def serve(kind: str, config: Config, zone: str | None, parent_pipe: int | None =
     """Run a component in this process until it is stopped."""
 
     def make_coroutine() -> Awaitable[None]:
-        coroutine = coroutine_of(kind, config, zone)
-        settle()
+        coroutine = component_coroutine(kind, config, zone)
+        tune_gc()
         return coroutine
 
     disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
 
-    run(until_stopped(make_coroutine, parent_pipe))
+    run(run_until_stopped(make_coroutine, parent_pipe))
 
 
 def run(work: Coroutine[Any, Any, None]) -> None:
@@ -114,7 +116,7 @@ def run(work: Coroutine[Any, Any, None]) -> None:
         uvloop.run(work)
 
 
-class _WithoutSecrets(logging.Formatter):
+class _RedactingFormatter(logging.Formatter):
     """A log formatter that strips credentials and queries from URLs, also in tracebacks and library messages."""
 
     def format(self, record: logging.LogRecord) -> str:
@@ -126,7 +128,7 @@ def configure_logging(handler: logging.Handler | None = None) -> None:
     logging.Formatter.converter = time.gmtime
     handler = handler or logging.StreamHandler()
     handler.setFormatter(
-        _WithoutSecrets("%(asctime)s.%(msecs)03dZ %(levelname)s %(name)s %(message)s", "%Y-%m-%dT%H:%M:%S")
+        _RedactingFormatter("%(asctime)s.%(msecs)03dZ %(levelname)s %(name)s %(message)s", "%Y-%m-%dT%H:%M:%S")
     )
     logging.basicConfig(level=os.environ.get("FIVENINES_LOG", "INFO"), handlers=[handler])
 
@@ -145,7 +147,7 @@ def main() -> int:
     except ConfigError as error:
         print(error, file=sys.stderr)
         return 2
-    last_reload().set_function(lambda: not (config.state_dir / REFUSED).exists())
+    last_reload_gauge().set_function(lambda: not (config.state_dir / RELOAD_REJECTED_FILE).exists())
     serve(arguments.kind, config, arguments.zone, arguments.parent_pipe)
     return 0
 

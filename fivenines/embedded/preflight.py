@@ -11,22 +11,22 @@ from pathlib import Path
 
 from cluster.config.topology import Address
 from cluster.storage.format import OtherFormat, check
-from fivenines.embedded.parts import Part
+from fivenines.embedded.component_specs import ComponentSpec
 
 
-class InTheWay(Exception):
+class StartupConflict(Exception):
     """Something prevents the stack from starting; the message says what it is and how to fix it."""
 
 
 @contextlib.contextmanager
-def only_one(state_dir: Path, console_url: str) -> Iterator[None]:
-    """Hold the lock of ``state_dir``; raise :class:`InTheWay` if another stack holds it."""
+def lock_state_dir(state_dir: Path, console_url: str) -> Iterator[None]:
+    """Hold the lock of ``state_dir``; raise :class:`StartupConflict` if another stack holds it."""
     state_dir.mkdir(parents=True, exist_ok=True)
     with (state_dir / "lock").open("a+", encoding="utf-8") as file:
         try:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError as error:
-            raise InTheWay(_already_up(state_dir, file.name)) from error
+            raise StartupConflict(_already_running_message(state_dir, file.name)) from error
         file.seek(0)
         file.truncate()
         json.dump({"pid": os.getpid(), "started_at": time.time(), "console": console_url}, file)
@@ -35,7 +35,7 @@ def only_one(state_dir: Path, console_url: str) -> Iterator[None]:
         file.truncate(0)
 
 
-def _already_up(state_dir: Path, lock: str) -> str:
+def _already_running_message(state_dir: Path, lock: str) -> str:
     try:
         holder = json.loads(Path(lock).read_text(encoding="utf-8"))
     except (OSError, ValueError):
@@ -47,30 +47,30 @@ def _already_up(state_dir: Path, lock: str) -> str:
 
 
 def check_state(data_dir: Path) -> None:
-    """Raise :class:`InTheWay` if the store's files have another format version."""
+    """Raise :class:`StartupConflict` if the store's files have another format version."""
     try:
         check(data_dir)
     except OtherFormat as error:
-        raise InTheWay(str(error)) from error
+        raise StartupConflict(str(error)) from error
 
 
-def check_ports(parts: tuple[Part, ...]) -> None:
-    """Raise :class:`InTheWay` listing each address in use, the component that needs it and, if known, its holder."""
-    taken = [(part.name, address) for part in parts for address in part.listens if not _free(address)]
+def check_ports(parts: tuple[ComponentSpec, ...]) -> None:
+    """Raise :class:`StartupConflict` listing each address in use, the component that needs it and, if known, its holder."""
+    taken = [(part.name, address) for part in parts for address in part.listens if not _is_free(address)]
     if not taken:
         return
-    lines = [f"  {address}  needed by {name}, {_holder(address)}" for name, address in taken]
+    lines = [f"  {address}  needed by {name}, {_describe_holder(address)}" for name, address in taken]
     advice = "Stop what listens there (another fivenines?), or choose other ports in fivenines.yaml: 'fivenines config schema'."
-    raise InTheWay("\n".join(["these addresses are taken:", *lines, advice]))
+    raise StartupConflict("\n".join(["these addresses are taken:", *lines, advice]))
 
 
-def check_new_ports(old: tuple[Part, ...], new: tuple[Part, ...]) -> None:
+def check_new_ports(old: tuple[ComponentSpec, ...], new: tuple[ComponentSpec, ...]) -> None:
     """Run :func:`check_ports` for the new IPv4 ports, leaving out those that ``old`` already listens on."""
     held = {address.port for part in old for address in part.listens}
     check_ports(tuple(part for part in new if all(a.port not in held and ":" not in a.host for a in part.listens)))
 
 
-def _free(address: Address) -> bool:
+def _is_free(address: Address) -> bool:
     with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
         # Like asyncio's servers, so that a connection in TIME_WAIT does not count as a conflict.
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
@@ -81,7 +81,7 @@ def _free(address: Address) -> bool:
     return True
 
 
-def _holder(address: Address) -> str:
+def _describe_holder(address: Address) -> str:
     """Describe the process listening at ``address``; this works on Linux, for processes that we may inspect."""
     inode = _listening_inode(address)
     if inode is not None:

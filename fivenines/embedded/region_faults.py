@@ -4,7 +4,7 @@ from typing import Any
 
 from cluster.faults.fault import Fault
 from fivenines.config import Config
-from fivenines.config.regions import regions
+from fivenines.config.regions import region_configs
 from fivenines.embedded.control import ControlClient, ControlError
 
 
@@ -14,24 +14,26 @@ class RegionFaults:
     def __init__(self, config: Config) -> None:
         self._first = config.cluster.region
         self._clients = {
-            name: ControlClient(region_config.state_dir) for name, region_config in regions(config).items()
+            name: ControlClient(region_config.state_dir) for name, region_config in region_configs(config).items()
         }
 
     async def add(self, fault: Fault, lasts: float | None = None) -> dict[str, Any]:
         """Inject a fault in its region, as :meth:`ControlClient.add` does."""
         region = fault.region or self._first
-        return self._named(region, await self._client(region).add(fault, lasts))
+        return self._with_region_prefix(region, await self._client(region).add(fault, lasts))
 
     async def remove(self, fault_id: str) -> dict[str, Any]:
         """Remove a fault from the region that its id names."""
         region, _, local_id = fault_id.rpartition("/")
         region = region or self._first
-        return self._named(region, await self._client(region).remove(local_id))
+        return self._with_region_prefix(region, await self._client(region).remove(local_id))
 
     async def faults(self) -> list[dict[str, Any]]:
         """Return the active faults of all regions."""
         return [
-            self._named(region, fault) for region, client in self._clients.items() for fault in await client.faults()
+            self._with_region_prefix(region, fault)
+            for region, client in self._clients.items()
+            for fault in await client.faults()
         ]
 
     def _client(self, region: str) -> ControlClient:
@@ -39,5 +41,5 @@ class RegionFaults:
             raise ControlError(f"there is no region '{region}'; there is: {', '.join(self._clients)}")
         return self._clients[region]
 
-    def _named(self, region: str, answer: dict[str, Any]) -> dict[str, Any]:
-        return answer if region == self._first else answer | {"id": f"{region}/{answer['id']}"}
+    def _with_region_prefix(self, region: str, response: dict[str, Any]) -> dict[str, Any]:
+        return response if region == self._first else response | {"id": f"{region}/{response['id']}"}

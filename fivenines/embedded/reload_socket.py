@@ -18,17 +18,17 @@ import msgspec
 logger = logging.getLogger("fivenines")
 MAX_PATH_BYTES = 100
 """The kernel's limit is 108 bytes on Linux and 104 on macOS."""
-PATIENCE_SECONDS = 180.0
+RESPONSE_TIMEOUT_SECONDS = 180.0
 
 
-class Request(msgspec.Struct, frozen=True):
+class ReloadRequest(msgspec.Struct, frozen=True):
     """A request to reload. Without ``apply``, only validate. With ``file``, only processes using that file respond."""
 
     apply: bool = True
     file: str | None = None
 
 
-class Outcome(msgspec.Struct, frozen=True):
+class ReloadOutcome(msgspec.Struct, frozen=True):
     """The result of a reload in one process. If there are ``problems``, it has kept its old settings."""
 
     process: str
@@ -46,28 +46,28 @@ class Outcome(msgspec.Struct, frozen=True):
 
 
 @contextlib.asynccontextmanager
-async def served(
-    state_dir: Path, name: str, answer: Callable[[Request], Awaitable[Outcome | None]]
+async def serve_reload_socket(
+    state_dir: Path, name: str, handle_request: Callable[[ReloadRequest], Awaitable[ReloadOutcome | None]]
 ) -> AsyncIterator[None]:
     """Serve reload requests for the duration of the block. If the socket cannot be created, only log a warning."""
 
     async def handle_connection(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer), contextlib.suppress(ValueError, OSError, asyncio.CancelledError):
-            request = msgspec.json.decode(await reader.readline(), type=Request)
-            writer.write(msgspec.json.encode(await answer(request)) + b"\n")
+            request = msgspec.json.decode(await reader.readline(), type=ReloadRequest)
+            writer.write(msgspec.json.encode(await handle_request(request)) + b"\n")
             await writer.drain()
 
     path = state_dir.absolute() / "reload" / f"{name}.{os.getpid()}.sock"  # noqa: ASYNC240 -- no I/O
     with contextlib.ExitStack() as stack:
         try:
-            server = await asyncio.start_unix_server(handle_connection, _prepared(path, stack))
+            server = await asyncio.start_unix_server(handle_connection, _prepare_socket_path(path, stack))
             stack.callback(server.close)
         except OSError as error:
             logger.warning("`fivenines config reload` cannot reach this process, SIGHUP can: %s", error)
         yield
 
 
-def _prepared(path: Path, stack: contextlib.ExitStack) -> str:
+def _prepare_socket_path(path: Path, stack: contextlib.ExitStack) -> str:
     """Create the socket's folder and return the path to bind; a path that is too long is linked to a short one."""
     for folder in (path.parent.parent, path.parent):
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -78,7 +78,7 @@ def _prepared(path: Path, stack: contextlib.ExitStack) -> str:
     return str(path.resolve())
 
 
-def sockets(state_dir: Path, pid: int | None) -> list[Path]:
+def find_reload_sockets(state_dir: Path, pid: int | None) -> list[Path]:
     """Return the sockets of all processes, canaries first, or only that of ``pid``."""
     try:
         return sorted(path for path in (state_dir / "reload").iterdir() if path.match(f"*.{pid or '*'}.sock"))
@@ -86,10 +86,10 @@ def sockets(state_dir: Path, pid: int | None) -> list[Path]:
         return []
 
 
-def ask(path: Path, request: Request) -> Outcome | None:
+def send_reload_request(path: Path, request: ReloadRequest) -> ReloadOutcome | None:
     """Return the outcome, or None if the process is gone or uses another file; raise ``OSError`` on no response."""
     with socket.socket(socket.AF_UNIX) as connection:
-        connection.settimeout(PATIENCE_SECONDS)
+        connection.settimeout(RESPONSE_TIMEOUT_SECONDS)
         try:
             connection.connect(str(path.resolve()))
         except (ConnectionRefusedError, FileNotFoundError):
@@ -100,5 +100,5 @@ def ask(path: Path, request: Request) -> Outcome | None:
             response = stream.readline()
     if not response:
         raise ConnectionError(f"{path.stem} ended before it answered; see its log")
-    outcome: Outcome | None = msgspec.json.decode(response, type=Outcome | None)
+    outcome: ReloadOutcome | None = msgspec.json.decode(response, type=ReloadOutcome | None)
     return outcome

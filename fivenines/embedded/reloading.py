@@ -16,49 +16,56 @@ from pathlib import Path
 
 from prometheus_client import Gauge
 
-from fivenines.config import Config, ConfigError, default_file, parse, text_of
-from fivenines.config.changes import FIXED, changed, renumbered, settings, watched, within
+from fivenines.config import Config, ConfigError, default_file, parse, read_config_text
+from fivenines.config.changes import (
+    RESTART_ONLY_KEYS,
+    changed_keys,
+    comparable_settings,
+    keys_under,
+    monitored_scopes,
+    renamed_destination_problems,
+)
 from fivenines.embedded import preflight
-from fivenines.embedded.hangup import hangups
-from fivenines.embedded.parts import Part
-from fivenines.embedded.reload_socket import Outcome, Request, served
+from fivenines.embedded.component_specs import ComponentSpec
+from fivenines.embedded.hangup import install_sighup_handler
+from fivenines.embedded.reload_socket import ReloadOutcome, ReloadRequest, serve_reload_socket
 from fivenines_core.io.process_metrics import PROCESS
-from fivenines_core.io.yaml_tree import document
+from fivenines_core.io.yaml_tree import parse_document
 
 logger = logging.getLogger("fivenines")
 
 
-class Refused(Exception):
+class ReloadRejected(Exception):
     """The new settings cannot be applied; the message has one line per reason."""
 
 
 @cache
-def last_reload() -> Gauge:
+def last_reload_gauge() -> Gauge:
     """Return the process's gauge for the success of the last reload, creating it on first use."""
     help_text = "0 while the last reload of the configuration was refused and older settings run; else 1."
     return Gauge("fivenines_config_last_reload_successful", help_text, registry=PROCESS)
 
 
-class Running(ABC):
+class ComponentRunner(ABC):
     """Starts and stops the components of one command for a :class:`Reloader`. ``fixed`` keys need a full restart."""
 
     name = "up"
-    fixed: tuple[str, ...] = FIXED
+    fixed: tuple[str, ...] = RESTART_ONLY_KEYS
 
     @abstractmethod
-    def resolve(self, given: Config) -> Config:
-        """Return ``config`` with the derived values filled in; raise :class:`Refused` if it cannot be used."""
+    def resolve(self, config: Config) -> Config:
+        """Return ``config`` with the derived values filled in; raise :class:`ReloadRejected` if it cannot be used."""
 
     @abstractmethod
-    def parts(self, config: Config) -> tuple[Part, ...]:
+    def parts(self, config: Config) -> tuple[ComponentSpec, ...]:
         """Return the components to run, in startup order."""
 
     @abstractmethod
-    async def start(self, part: Part, config: Config, /) -> None:
+    async def start(self, part: ComponentSpec, config: Config, /) -> None:
         """Start a component; raise whatever prevents it from starting."""
 
     @abstractmethod
-    async def stop(self, part: Part) -> None:
+    async def stop(self, part: ComponentSpec) -> None:
         """Stop a component, if it is running, and wait for it to finish."""
 
     def save(self, given: Config, resolved: Config) -> None:  # noqa: B027 -- a single component saves nothing
@@ -66,7 +73,7 @@ class Running(ABC):
 
     def report(self, *, successful: bool) -> None:
         """Publish the success or failure of the last reload as a metric."""
-        last_reload().set(successful)
+        last_reload_gauge().set(successful)
 
 
 class Reloader:
@@ -82,24 +89,24 @@ class Reloader:
         amend: Callable[[Config], Config] = lambda config: config,
         say: Callable[[str], None] | None = None,
     ) -> None:
-        self.config, self._settings = config, settings(config)
+        self.config, self._settings = config, comparable_settings(config)
         self._path = path or default_file() or Path("fivenines.yaml")
-        self._amend, self._say = amend, say
+        self._amend, self._print_progress = amend, say
         self._hangup = asyncio.Event()
-        self._turn = asyncio.Lock()
+        self._lock = asyncio.Lock()
 
     def catch_sighup(self) -> None:
         """Install the SIGHUP handler. Call this before the components start, so that an early SIGHUP is kept."""
-        self._hangup = hangups()
+        self._hangup = install_sighup_handler()
 
     @contextlib.asynccontextmanager
-    async def serving(self, running: Running) -> AsyncIterator[None]:
+    async def serving(self, running: ComponentRunner) -> AsyncIterator[None]:
         """Reload ``running`` on SIGHUP and on request. If a rollback fails to start, its error ends the block."""
         running.report(successful=True)
-        tasks: set[asyncio.Task[Outcome | None]] = set()
+        tasks: set[asyncio.Task[ReloadOutcome | None]] = set()
 
-        async def handle_request(request: Request) -> Outcome | None:
-            task = group.create_task(self._answer(running, request))
+        async def handle_request(request: ReloadRequest) -> ReloadOutcome | None:
+            task = group.create_task(self._handle_request(running, request))
             tasks.add(task)
             task.add_done_callback(tasks.discard)
             return await task
@@ -107,78 +114,88 @@ class Reloader:
         async def on_sighup() -> None:
             while await self._hangup.wait():
                 self._hangup.clear()
-                await self._answer(running, Request())
+                await self._handle_request(running, ReloadRequest())
 
-        async with asyncio.TaskGroup() as group, served(self.config.state_dir, running.name, handle_request):
+        async with (
+            asyncio.TaskGroup() as group,
+            serve_reload_socket(self.config.state_dir, running.name, handle_request),
+        ):
             tasks.add(group.create_task(on_sighup()))
             yield
             for task in tasks:
                 task.cancel()
 
-    async def _answer(self, running: Running, request: Request) -> Outcome | None:
+    async def _handle_request(self, running: ComponentRunner, request: ReloadRequest) -> ReloadOutcome | None:
         if request.file not in (None, str(self._path.resolve())):
             return None
-        async with self._turn:
+        async with self._lock:
             try:
                 outcome = await self._reload(running, apply=request.apply)
-            except Refused as rejection:
-                outcome = Outcome(running.name, os.getpid(), problems=str(rejection).splitlines())
+            except ReloadRejected as rejection:
+                outcome = ReloadOutcome(running.name, os.getpid(), problems=str(rejection).splitlines())
         if request.apply or outcome.problems:
             logger.log(logging.ERROR if outcome.problems else logging.INFO, "%s", outcome)
             with contextlib.suppress(OSError):  # a full disk or a closed terminal must not end the monitoring
                 running.report(successful=not outcome.problems)
-                if self._say is not None:
-                    self._say(str(outcome))
+                if self._print_progress is not None:
+                    self._print_progress(str(outcome))
         return outcome
 
-    async def _reload(self, running: Running, *, apply: bool) -> Outcome:
+    async def _reload(self, running: ComponentRunner, *, apply: bool) -> ReloadOutcome:
         try:
-            new_config, keys, sections = await asyncio.to_thread(self._checked, running)
+            new_config, keys, sections = await asyncio.to_thread(self._load_and_validate, running)
         except Exception as error:  # whatever is wrong with the new file, keep the old settings
-            raise Refused(_reason(error)) from error
+            raise ReloadRejected(_error_message(error)) from error
         if not apply:
-            return Outcome(running.name, os.getpid(), keys)
+            return ReloadOutcome(running.name, os.getpid(), keys)
         try:
-            restarted = await _switch(running, self.config, new_config, sections)
+            restarted = await _restart_sections(running, self.config, new_config, sections)
         except Exception as error:  # noqa: BLE001 -- any failure must lead to a rollback
-            reason = f"cannot start with the new settings: {_reason(error)}"
+            reason = f"cannot start with the new settings: {_error_message(error)}"
         else:
-            self.config, self._settings = new_config, settings(new_config)
-            return Outcome(running.name, os.getpid(), keys, restarted)
+            self.config, self._settings = new_config, comparable_settings(new_config)
+            return ReloadOutcome(running.name, os.getpid(), keys, restarted)
         gc.collect()  # closes the files and locks of a partly constructed component
-        await _switch(running, new_config, self.config, sections, back=True)
-        raise Refused(reason)
+        await _restart_sections(running, new_config, self.config, sections, rollback=True)
+        raise ReloadRejected(reason)
 
-    def _checked(self, running: Running) -> tuple[Config, list[str], set[str]]:
+    def _load_and_validate(self, running: ComponentRunner) -> tuple[Config, list[str], set[str]]:
         """Validate the file; return its configuration, the relevant changed keys, and the sections to restart."""
-        from fivenines.embedded.config_files import mistakes  # noqa: PLC0415 -- imports the canary package
+        from fivenines.embedded.config_files import find_problems  # noqa: PLC0415 -- imports the canary package
 
-        text, name = text_of(self._path), str(self._path)
+        text, name = read_config_text(self._path), str(self._path)
         new_config = self._amend(parse(text, name))
         if not text.strip():
             raise ConfigError(f"{self._path} is empty; is it still being written?")
         old, new = running.resolve(self.config), running.resolve(new_config)
         own_sections = {part.section for part in (*running.parts(old), *running.parts(new))}
-        keys = within(changed(self._settings, settings(new_config)), {"state_dir", "services", "notify", *own_sections})
-        problems = [f"{key} cannot change while running; restart for it" for key in within(keys, running.fixed)]
-        problems += renumbered(old, new) if "cfa" in own_sections else []
+        keys = keys_under(
+            changed_keys(self._settings, comparable_settings(new_config)),
+            {"state_dir", "services", "notify", *own_sections},
+        )
+        problems = [f"{key} cannot change while running; restart for it" for key in keys_under(keys, running.fixed)]
+        problems += renamed_destination_problems(old, new) if "cfa" in own_sections else []
         if problems:
-            raise Refused("\n".join(problems))
+            raise ReloadRejected("\n".join(problems))
         sections = {
-            key.partition(".")[0] for key in (*keys, *changed(old.model_dump(), new.model_dump()))
+            key.partition(".")[0] for key in (*keys, *changed_keys(old.model_dump(), new.model_dump()))
         } & own_sections
-        if "cfa" in own_sections and watched(old) != watched(new):  # the engine must close their incidents
+        if "cfa" in own_sections and monitored_scopes(old) != monitored_scopes(
+            new
+        ):  # the engine must close their incidents
             keys, sections = keys or ["canary"], sections | {"cfa"}
-        if problems := list(mistakes(new_config, document(text, name), sections)):
-            raise Refused("\n".join(problems))
+        if problems := list(find_problems(new_config, parse_document(text, name), sections)):
+            raise ReloadRejected("\n".join(problems))
         preflight.check_new_ports(running.parts(old), running.parts(new))
         return new_config, keys if sections else [], sections
 
 
-async def _switch(running: Running, old: Config, new: Config, sections: set[str], *, back: bool = False) -> list[str]:
+async def _restart_sections(
+    running: ComponentRunner, old: Config, new: Config, sections: set[str], *, rollback: bool = False
+) -> list[str]:
     """Stop the components of ``sections``, start them with the configuration ``new``, and return their names."""
     resolved = running.resolve(new)
-    with contextlib.suppress(*([OSError] if back else [])):  # a full disk may be the reason for the rollback
+    with contextlib.suppress(*([OSError] if rollback else [])):  # a full disk may be the reason for the rollback
         running.save(new, resolved)
     starting = [part for part in running.parts(resolved) if part.section in sections]
     stopping = [part for part in running.parts(running.resolve(old)) if part.section in sections]
@@ -189,5 +206,5 @@ async def _switch(running: Running, old: Config, new: Config, sections: set[str]
     return [part.name for part in starting]
 
 
-def _reason(error: BaseException) -> str:
-    return _reason(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else str(error) or repr(error)
+def _error_message(error: BaseException) -> str:
+    return _error_message(error.exceptions[0]) if isinstance(error, BaseExceptionGroup) else str(error) or repr(error)

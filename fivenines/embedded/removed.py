@@ -7,7 +7,7 @@ import msgspec
 
 from cfa.config import CfaConfig
 from fivenines.config import Config
-from fivenines.config.changes import watched
+from fivenines.config.changes import monitored_scopes
 
 
 def with_removed(config: Config) -> CfaConfig:
@@ -16,7 +16,7 @@ def with_removed(config: Config) -> CfaConfig:
     That file lists every name ever configured, with the time of its removal if it is gone.
     """
     path = config.cfa.data_dir / "watched.json"
-    names = watched(config)
+    names = monitored_scopes(config)
     known: dict[str, float | None] = {}
     with contextlib.suppress(OSError, msgspec.DecodeError):
         known = msgspec.json.decode(path.read_bytes(), type=dict[str, float | None])

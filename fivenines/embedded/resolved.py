@@ -8,16 +8,16 @@ import tempfile
 from pathlib import Path
 
 from fivenines.config import Config, load
-from fivenines.config.watched import Watched
+from fivenines.config.shorthand import Watched
 
 RESOLVED, GIVEN = "resolved.json", "given.json"
-UNFOLDED = set(Watched.model_fields)
+SHORTHAND_SECTIONS = set(Watched.model_fields)
 
 
 def save(state_dir: Path, given: Config, resolved: Config) -> None:
     """Save ``resolved``, without the already expanded shorthand sections, and the settings it was derived from."""
-    _write_private(state_dir / RESOLVED, resolved.model_dump_json(indent=1, exclude=UNFOLDED))
-    _write_private(state_dir / GIVEN, _settings(given))
+    _write_private(state_dir / RESOLVED, resolved.model_dump_json(indent=1, exclude=SHORTHAND_SECTIONS))
+    _write_private(state_dir / GIVEN, _serialize(given))
 
 
 def _write_private(path: Path, text: str) -> None:
@@ -31,14 +31,14 @@ def _write_private(path: Path, text: str) -> None:
         Path(draft).unlink(missing_ok=True)
 
 
-def read(given: Config) -> Config:
+def read_resolved(config: Config) -> Config:
     """Return the saved resolved configuration if it was derived from ``config``, otherwise ``config`` itself."""
     try:
-        same = (given.state_dir / GIVEN).read_text(encoding="utf-8") == _settings(given)
+        same = (config.state_dir / GIVEN).read_text(encoding="utf-8") == _serialize(config)
     except (FileNotFoundError, PermissionError):  # missing, or owned by another user
-        return given
-    return load(given.state_dir / RESOLVED) if same else given
+        return config
+    return load(config.state_dir / RESOLVED) if same else config
 
 
-def _settings(config: Config) -> str:
+def _serialize(config: Config) -> str:
     return config.model_dump_json(exclude={"state_dir"})

@@ -11,7 +11,7 @@ import time
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from collector.customers.recorder import Key, Recorder
+from collector.customers.recorder import CountKey, Recorder
 from collector.customers.vocabulary import operation_of, outcome_of
 from fivenines_core.wire.observation import Connection, Level, Observation, Outcome, Phase
 
@@ -19,7 +19,7 @@ REGION = "local"
 
 
 @dataclass(slots=True, kw_only=True)
-class Asked:
+class SdkRequest:
     """One attempt, or a whole call with the result of its last attempt.
 
     ``at`` is the start in UTC epoch seconds; ``exception`` is the name that the SDK gives the error.
@@ -40,11 +40,11 @@ class Asked:
 class EventSink(Protocol):
     """Reports an application's request results to the collector."""
 
-    def attempt(self, asked: Asked) -> None:
+    def attempt(self, request: SdkRequest) -> None:
         """Report a finished attempt."""
         ...
 
-    def call(self, asked: Asked) -> None:
+    def call(self, request: SdkRequest) -> None:
         """Report a finished call, which includes all its retries."""
         ...
 
@@ -53,7 +53,7 @@ class EventSink(Protocol):
         ...
 
 
-class Datagrams(Protocol):
+class DatagramSocket(Protocol):
     """The subset of a UDP socket's interface that :class:`SdkMonitor` uses."""
 
     def sendto(self, data: bytes, address: tuple[str, int], /) -> int:
@@ -65,7 +65,7 @@ class Datagrams(Protocol):
         ...
 
 
-def _udp() -> socket.socket:
+def _open_udp_socket() -> socket.socket:
     sock = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     sock.setblocking(False)
     return sock
@@ -74,36 +74,40 @@ def _udp() -> socket.socket:
 class SdkMonitor:
     """Sends client-side monitoring datagrams in botocore's format (``botocore/monitoring.py``)."""
 
-    def __init__(self, client_id: str, address: tuple[str, int], sock: Datagrams | None = None) -> None:
+    def __init__(self, client_id: str, address: tuple[str, int], sock: DatagramSocket | None = None) -> None:
         self._client_id, self._address = client_id, address
-        self._socket = sock or _udp()
+        self._socket = sock or _open_udp_socket()
 
-    def attempt(self, asked: Asked) -> None:
+    def attempt(self, request: SdkRequest) -> None:
         """Send an ``ApiCallAttempt`` event."""
-        extra_fields = {"Fqdn": asked.host, "AttemptLatency": int(asked.latency_ms), "XAmznRequestId": asked.request_id}
-        self._send("ApiCallAttempt", asked, extra_fields, "")
+        extra_fields = {
+            "Fqdn": request.host,
+            "AttemptLatency": int(request.latency_ms),
+            "XAmznRequestId": request.request_id,
+        }
+        self._send("ApiCallAttempt", request, extra_fields, "")
 
-    def call(self, asked: Asked) -> None:
+    def call(self, request: SdkRequest) -> None:
         """Send an ``ApiCall`` event."""
-        self._send("ApiCall", asked, {"Latency": int(asked.latency_ms)}, "Final")
+        self._send("ApiCall", request, {"Latency": int(request.latency_ms)}, "Final")
 
     def close(self) -> None:
         """Close the socket; nothing is buffered."""
         self._socket.close()
 
-    def _send(self, kind: str, asked: Asked, more: dict[str, Any], prefix: str) -> None:
+    def _send(self, kind: str, request: SdkRequest, extra_fields: dict[str, Any], prefix: str) -> None:
         event = {
             "Version": 1,
             "ClientId": self._client_id,
             "Type": kind,
             "Service": "DynamoDB",
-            "Api": asked.api,
+            "Api": request.api,
             "Region": REGION,
-            "Timestamp": int(asked.at * 1000),
-            f"{prefix}HttpStatusCode": asked.status,
-            f"{prefix}AwsException": asked.code,
-            f"{prefix}SdkException": asked.exception,
-            **more,
+            "Timestamp": int(request.at * 1000),
+            f"{prefix}HttpStatusCode": request.status,
+            f"{prefix}AwsException": request.code,
+            f"{prefix}SdkException": request.exception,
+            **extra_fields,
         }
         fields = {name: value for name, value in event.items() if value is not None}
         with contextlib.suppress(OSError):  # like an SDK, carry on if nothing is listening
@@ -116,40 +120,40 @@ class HookMonitor:
     def __init__(self, recorder: Recorder) -> None:
         self._recorder = recorder
 
-    def attempt(self, asked: Asked) -> None:
+    def attempt(self, request: SdkRequest) -> None:
         """Count a finished attempt."""
-        self._count(asked, Level.ATTEMPT)
+        self._count(request, Level.ATTEMPT)
 
-    def call(self, asked: Asked) -> None:
+    def call(self, request: SdkRequest) -> None:
         """Count a finished call."""
-        self._count(asked, Level.CALL)
+        self._count(request, Level.CALL)
 
     def close(self) -> None:
         """Post the remaining counts."""
         self._recorder.close()
 
-    def _count(self, asked: Asked, level: Level) -> None:
-        outcome, reason = outcome_of(asked.status, asked.code, asked.exception)
-        key = Key(operation_of(asked.api, strong=asked.strong), asked.table, level)
+    def _count(self, request: SdkRequest, level: Level) -> None:
+        outcome, reason = outcome_of(request.status, request.code, request.exception)
+        key = CountKey(operation_of(request.api, strong=request.strong), request.table, level)
         failure = None
         if level is Level.ATTEMPT and outcome is not Outcome.SUCCESS:
             failure = Observation(
-                at=asked.at,
-                endpoint=asked.host,
+                at=request.at,
+                endpoint=request.host,
                 connection=Connection.POOLED,
                 operation=key.operation,
-                table=asked.table,
+                table=request.table,
                 outcome=outcome,
                 reason=reason,
-                phase=Phase.WAIT if asked.status is None else Phase.HTTP,
-                status=asked.status,
-                request_id=asked.request_id,
-                total_ms=asked.latency_ms,
+                phase=Phase.WAIT if request.status is None else Phase.HTTP,
+                status=request.status,
+                request_id=request.request_id,
+                total_ms=request.latency_ms,
             )
-        self._recorder.count(key, asked.at, outcome, asked.latency_ms, failure)
+        self._recorder.count(key, request.at, outcome, request.latency_ms, failure)
 
 
-def ended(asked: Asked, began: float) -> Asked:
+def set_latency(request: SdkRequest, began: float) -> SdkRequest:
     """Set the request's latency to the time since ``began`` (monotonic), and return the request."""
-    asked.latency_ms = (time.monotonic() - began) * 1000
-    return asked
+    request.latency_ms = (time.monotonic() - began) * 1000
+    return request

@@ -5,7 +5,7 @@ import secrets
 from pathlib import Path
 
 from fivenines.embedded.wiring import secrets_dir
-from fivenines_core.io.secret_file import token_in
+from fivenines_core.io.secret_file import read_token
 
 NAMES = ("admin_token", "transport_token", "collector_token", "operator_token", "store_key")
 
@@ -33,4 +33,4 @@ def share(state_dir: Path, other: Path) -> None:
 
 def read(path: Path | None) -> str | None:
     """Return the secret in ``path``, or None if no path is configured."""
-    return token_in(path) if path else None
+    return read_token(path) if path else None

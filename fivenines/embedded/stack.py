@@ -15,17 +15,17 @@ from cfa.config.mitigation import Hook, ScopeKind
 from cluster.config.loopback import load_topology
 from cluster.config.topology import Topology
 from fivenines.config import Config
-from fivenines.config.regions import is_witness, regions
+from fivenines.config.regions import is_witness, region_configs
 from fivenines.embedded import control, preflight, secrets
+from fivenines.embedded.component_specs import stack_components
 from fivenines.embedded.fault_control import FaultControl
 from fivenines.embedded.mitigation import Mitigations
-from fivenines.embedded.parts import parts_of
 from fivenines.embedded.resolved import RESOLVED, save
-from fivenines.embedded.supervisor import Supervisor, status_of
+from fivenines.embedded.supervisor import Supervisor, http_status
 from fivenines.embedded.wiring import resolve, secrets_dir
 
 Progress = Callable[[str], None]
-READY_PATIENCE_SECONDS = 60.0
+READY_TIMEOUT_SECONDS = 60.0
 
 
 class StackFailed(Exception):
@@ -66,19 +66,19 @@ class Stack:
         cfa = f"http://{self.config.cfa.host}:{self.config.cfa.port}"
         return {"started_at": self.started_at, "pid": os.getpid(), "console": console, "cfa": cfa, "parts": parts}
 
-    async def until_ready(self, progress: Progress, patience: float = READY_PATIENCE_SECONDS) -> None:
+    async def until_ready(self, progress: Progress, timeout_seconds: float = READY_TIMEOUT_SECONDS) -> None:
         """Wait for the store and collector, start the canaries, and wait for a first result from every probe.
 
         Raises :class:`StackFailed` if a component fails, and TimeoutError if the time runs out.
         """
         started = time.monotonic()
-        async with asyncio.timeout(patience):
-            await self._first_wave(progress)
+        async with asyncio.timeout(timeout_seconds):
+            await self._wait_for_first_wave(progress)
             if not is_witness(self.config):
-                await self._second_wave(progress)
+                await self._start_second_wave(progress)
         progress(f"ready in {time.monotonic() - started:.1f} s")
 
-    async def _first_wave(self, progress: Progress) -> None:
+    async def _wait_for_first_wave(self, progress: Progress) -> None:
         children = self.supervisor.children
         waiting = {
             name
@@ -87,26 +87,28 @@ class Stack:
         }
         progress(f"starting {len(waiting)} parts: {', '.join(sorted(waiting))}")
         while waiting:
-            self._refuse_failed()
+            self._raise_if_failed()
             for name in sorted(n for n in waiting if children[n].ready_at):
                 progress(f"{name} is ready")
                 waiting.discard(name)
             await asyncio.sleep(0.05)
 
-    async def _second_wave(self, progress: Progress) -> None:
+    async def _start_second_wave(self, progress: Progress) -> None:
         for name, child in self.supervisor.children.items():
             if child.part.wave == 1:
                 await self.supervisor.start(name)
         progress("starting canaries and sample traffic; waiting for every cell's first answer")
         url = f"http://{self.config.console.host}:{self.config.console.port}/api/health"
-        while await status_of(url) != 200:
-            self._refuse_failed()
+        while await http_status(url) != 200:
+            self._raise_if_failed()
             await asyncio.sleep(0.1)
 
-    def _refuse_failed(self) -> None:
+    def _raise_if_failed(self) -> None:
         failed = [name for name, child in self.supervisor.children.items() if child.failed]
         if failed:
-            raise StackFailed("\n".join([f"failed: {', '.join(failed)}", *map(self.supervisor.last_words, failed)]))
+            raise StackFailed(
+                "\n".join([f"failed: {', '.join(failed)}", *map(self.supervisor.failure_summary, failed)])
+            )
 
 
 def prepare(config: Config) -> tuple[Config, Topology]:
@@ -115,13 +117,13 @@ def prepare(config: Config) -> tuple[Config, Topology]:
     state_dir.mkdir(parents=True, exist_ok=True, mode=0o700)
     secrets.ensure(state_dir)
     topology = load_topology(config.cluster)
-    resolved = with_hooks(resolve(config, topology, state_dir))
+    resolved = with_default_hooks(resolve(config, topology, state_dir))
     cluster.api.certificates.ensure(resolved.cluster, topology)
     save(state_dir, config, resolved)
     return resolved, topology
 
 
-def with_hooks(config: Config) -> Config:
+def with_default_hooks(config: Config) -> Config:
     """Add mitigation hooks that call the stack's own control socket, unless the user has configured hooks."""
     mitigation = config.cfa.mitigation
     if mitigation.hooks:
@@ -138,20 +140,20 @@ def with_hooks(config: Config) -> Config:
 
 
 @asynccontextmanager
-async def running(config: Config, progress: Progress) -> AsyncIterator[Stack]:
+async def running_stack(config: Config, progress: Progress) -> AsyncIterator[Stack]:
     """Start a stack, yield it once it is ready, and stop all its processes when the block ends.
 
-    Raises :class:`~fivenines.embedded.preflight.InTheWay` before anything starts, and :class:`StackFailed`.
+    Raises :class:`~fivenines.embedded.preflight.StartupConflict` before anything starts, and :class:`StackFailed`.
     """
     console = f"http://{config.console.host}:{config.console.port}"
-    with preflight.only_one(config.state_dir.resolve(), console):
+    with preflight.lock_state_dir(config.state_dir.resolve(), console):
         resolved, topology = prepare(config)
-        parts = parts_of(resolved, topology)
+        parts = stack_components(resolved, topology)
         preflight.check_ports(parts)
         preflight.check_state(resolved.cluster.data_dir)
         stack = _assemble(resolved, topology)
         try:
-            async with control.served(resolved.state_dir, stack.faults, stack.mitigations, stack.state):
+            async with control.serve_control_socket(resolved.state_dir, stack.faults, stack.mitigations, stack.state):
                 await _start(stack, progress)
                 yield stack
         finally:
@@ -161,21 +163,21 @@ async def running(config: Config, progress: Progress) -> AsyncIterator[Stack]:
 
 @asynccontextmanager
 async def running_regions(config: Config, progress: Progress) -> AsyncIterator[list[Stack]]:
-    """Run one stack per region, like :func:`running`. They start together: strong consistency needs two regions."""
+    """Run one stack per region, like :func:`running_stack`. They start together: strong consistency needs two regions."""
     cluster = config.cluster
     if cluster.region != cluster.region_names[0] or is_witness(config):
         raise StackFailed(
             "to start all regions, leave cluster.region out, and do not name the witness first in cluster.regions"
         )
-    first, *others = regions(config).values()
+    first, *others = region_configs(config).values()
     async with AsyncExitStack() as stacks:
         if not others:
-            yield [await stacks.enter_async_context(running(first, progress))]
+            yield [await stacks.enter_async_context(running_stack(first, progress))]
             return
 
         async def start(region_config: Config) -> Stack:
             return await stacks.enter_async_context(
-                running(region_config, lambda line: progress(f"{region_config.cluster.region}: {line}"))
+                running_stack(region_config, lambda line: progress(f"{region_config.cluster.region}: {line}"))
             )
 
         for other in others:
@@ -186,7 +188,7 @@ async def running_regions(config: Config, progress: Progress) -> AsyncIterator[l
 
 
 def _assemble(config: Config, topology: Topology) -> Stack:
-    supervisor = Supervisor(parts_of(config, topology), config.state_dir / RESOLVED, config.state_dir / "logs")
+    supervisor = Supervisor(stack_components(config, topology), config.state_dir / RESOLVED, config.state_dir / "logs")
     token = secrets.read(secrets_dir(config.state_dir) / "admin_token")
     faults = FaultControl(config, topology, supervisor, token)
     headers = {"Authorization": f"Bearer {token}"} if token else {}
@@ -194,7 +196,7 @@ def _assemble(config: Config, topology: Topology) -> Stack:
     tasks: set[asyncio.Task[None]] = set()
 
     def resend_faults(name: str) -> None:
-        task = asyncio.create_task(faults.tell_again(name))
+        task = asyncio.create_task(faults.resend_faults(name))
         tasks.add(task)
         task.add_done_callback(tasks.discard)
 
@@ -204,15 +206,15 @@ def _assemble(config: Config, topology: Topology) -> Stack:
 
 async def _start(stack: Stack, progress: Progress) -> None:
     children = stack.supervisor.children
-    timeout_seconds = READY_PATIENCE_SECONDS * len(stack.config.cluster.region_names)
+    timeout_seconds = READY_TIMEOUT_SECONDS * len(stack.config.cluster.region_names)
     await asyncio.gather(*(stack.supervisor.start(name) for name, child in children.items() if child.part.wave == 0))
     try:
         await stack.until_ready(progress, timeout_seconds)
     except TimeoutError as error:
-        raise StackFailed(_why_not_ready(stack.supervisor, timeout_seconds)) from error
+        raise StackFailed(_not_ready_message(stack.supervisor, timeout_seconds)) from error
 
 
-def _why_not_ready(supervisor: Supervisor, patience: float) -> str:
+def _not_ready_message(supervisor: Supervisor, timeout_seconds: float) -> str:
     late = [name for name, child in supervisor.children.items() if child.ready_at is None]
-    lines = [f"not ready after {patience:g} s: {', '.join(late) or 'some cells have not answered'}"]
-    return "\n".join([*lines, *map(supervisor.last_words, late)])
+    lines = [f"not ready after {timeout_seconds:g} s: {', '.join(late) or 'some cells have not answered'}"]
+    return "\n".join([*lines, *map(supervisor.failure_summary, late)])

@@ -13,18 +13,18 @@ from pathlib import Path
 
 import aiohttp
 
-from fivenines.embedded.last_words import last_words
-from fivenines.embedded.parts import Part
+from fivenines.embedded.component_specs import ComponentSpec
+from fivenines.embedded.log_errors import last_errors
 
 logger = logging.getLogger("fivenines")
 MAX_LOG_BYTES = 20 * 1024 * 1024
 READY_POLL_SECONDS = 0.1
-STOP_PATIENCE_SECONDS = 8.0
-DISK_REFUSES = 507
+STOP_TIMEOUT_SECONDS = 8.0
+INSUFFICIENT_STORAGE = 507
 
 
 @dataclass(slots=True)
-class Child:
+class ChildProcess:
     """A component and the state of its process.
 
     ``holders`` are the faults or reloads that keep it down. ``ready_at`` is in UTC epoch seconds. ``refused`` means
@@ -32,7 +32,7 @@ class Child:
     writing.
     """
 
-    part: Part
+    part: ComponentSpec
     process: asyncio.subprocess.Process | None = None
     holders: set[str] = field(default_factory=set)
     ready_at: float | None = None
@@ -54,8 +54,8 @@ class Child:
 class Supervisor:
     """Keeps each component's process running, unless a fault or reload keeps it down."""
 
-    def __init__(self, parts: tuple[Part, ...], config_file: Path, logs_dir: Path) -> None:
-        self.children = {part.name: Child(part) for part in parts}
+    def __init__(self, parts: tuple[ComponentSpec, ...], config_file: Path, logs_dir: Path) -> None:
+        self.children = {part.name: ChildProcess(part) for part in parts}
         self.on_ready: Callable[[str], None] = lambda _name: None
         self._config_file = config_file
         self._logs_dir = logs_dir
@@ -73,7 +73,7 @@ class Supervisor:
         if child.part.zone:
             arguments += ["--zone", child.part.zone]
         child.ready_at = None
-        with self._log_of(name) as log:
+        with self._open_log(name) as log:
             child.process = await asyncio.create_subprocess_exec(
                 sys.executable,
                 *arguments,
@@ -81,14 +81,14 @@ class Supervisor:
                 stdout=log,
                 stderr=log,
                 pass_fds=(self._pipe_read,),
-                env=_environment(),
+                env=_child_environment(),
                 start_new_session=True,  # the supervisor, not the terminal, handles Ctrl-C
             )
-        self._keep(self._watch(child, child.process))
-        self._keep(self._report_ready(child, child.process))
+        self._spawn_task(self._restart_on_exit(child, child.process))
+        self._spawn_task(self._report_ready(child, child.process))
 
     @contextlib.contextmanager
-    def _log_of(self, name: str) -> Iterator[int]:
+    def _open_log(self, name: str) -> Iterator[int]:
         """Yield a descriptor for appending to the component's log; a large log is rotated, keeping one old file."""
         self._logs_dir.mkdir(parents=True, exist_ok=True)
         path = self._logs_dir / f"{name}.log"
@@ -101,16 +101,16 @@ class Supervisor:
         finally:
             os.close(handle)
 
-    def last_words(self, name: str) -> str:
+    def failure_summary(self, name: str) -> str:
         """Return the component's name, the last errors that its process logged, and the path of the log."""
         path = self._logs_dir / f"{name}.log"
         output = b""
         with contextlib.suppress(OSError):
             output = path.read_bytes()[self.children[name].log_start :]
-        errors = last_words(output.decode(errors="replace")) or ["it said nothing"]
+        errors = last_errors(output.decode(errors="replace")) or ["it said nothing"]
         return "\n    ".join([f"  {name}:", *errors, f"(all of it: {path})"])
 
-    async def _watch(self, child: Child, process: asyncio.subprocess.Process) -> None:
+    async def _restart_on_exit(self, child: ChildProcess, process: asyncio.subprocess.Process) -> None:
         code = await process.wait()
         child.ready_at = None
         if self._stopping or child.holders or child.process is not process:
@@ -121,10 +121,10 @@ class Supervisor:
         await asyncio.sleep(delay)
         await self.start(child.part.name)
 
-    async def _report_ready(self, child: Child, process: asyncio.subprocess.Process) -> None:
+    async def _report_ready(self, child: ChildProcess, process: asyncio.subprocess.Process) -> None:
         while process.returncode is None:
-            status = await status_of(child.part.ready_url)
-            child.refused = status == DISK_REFUSES
+            status = await http_status(child.part.ready_url)
+            child.refused = status == INSUFFICIENT_STORAGE
             if status == 200:
                 child.ready_at = time.time()
                 self.on_ready(child.part.name)
@@ -166,16 +166,16 @@ class Supervisor:
     async def shut_down(self, name: str, holder: str) -> None:
         """Send SIGTERM, wait for the exit, and keep the process down until :meth:`release`."""
         self.children[name].holders.add(holder)
-        await self._end(self.children[name])
+        await self._terminate(self.children[name])
 
-    async def _end(self, child: Child) -> None:
+    async def _terminate(self, child: ChildProcess) -> None:
         process = child.process
         if process is None or process.returncode is not None:
             return
         _signal(child, signal.SIGCONT)
         _signal(child, signal.SIGTERM)
         try:
-            await asyncio.wait_for(process.wait(), STOP_PATIENCE_SECONDS)
+            await asyncio.wait_for(process.wait(), STOP_TIMEOUT_SECONDS)
         except TimeoutError:
             logger.warning("part_did_not_stop part=%s; killed", child.part.name)
             _signal(child, signal.SIGKILL)
@@ -184,7 +184,7 @@ class Supervisor:
     async def stop(self) -> None:
         """Terminate all processes and wait until they have exited."""
         self._stopping = True
-        await asyncio.gather(*(self._end(child) for child in self.children.values()))
+        await asyncio.gather(*(self._terminate(child) for child in self.children.values()))
         for task in list(self._tasks):
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
@@ -192,13 +192,13 @@ class Supervisor:
             with contextlib.suppress(OSError):
                 os.close(end)
 
-    def _keep(self, work: Coroutine[None, None, None]) -> None:
-        task = asyncio.create_task(work)
+    def _spawn_task(self, coroutine: Coroutine[None, None, None]) -> None:
+        task = asyncio.create_task(coroutine)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 
 
-async def status_of(url: str) -> int | None:
+async def http_status(url: str) -> int | None:
     """Return the HTTP status of a GET of ``url``, or None if there is no response within a second."""
     timeout = aiohttp.ClientTimeout(total=1.0)
     try:
@@ -208,13 +208,13 @@ async def status_of(url: str) -> int | None:
         return None
 
 
-def _signal(child: Child, number: int) -> None:
+def _signal(child: ChildProcess, number: int) -> None:
     if child.running and child.process is not None:
         with contextlib.suppress(ProcessLookupError):
             child.process.send_signal(number)
 
 
-def _environment() -> dict[str, str]:
+def _child_environment() -> dict[str, str]:
     """Return our environment without proxy variables: components use loopback, and probes must be direct."""
     proxies = {"http_proxy", "https_proxy", "all_proxy"}
     return {name: value for name, value in os.environ.items() if name.lower() not in proxies}

@@ -21,10 +21,10 @@ from collector.customers.recorder import Recorder
 from collector.customers.vocabulary import outcome_of
 from fivenines.config import TrafficConfig
 from fivenines.embedded import secrets
-from fivenines.embedded.sdk_events import Asked, EventSink, HookMonitor, SdkMonitor, ended
-from fivenines_core.io.access import Access, Token
+from fivenines.embedded.sdk_events import EventSink, HookMonitor, SdkMonitor, SdkRequest, set_latency
+from fivenines_core.io.access import AccessPolicy, Token
 from fivenines_core.io.listener import listening
-from fivenines_core.io.responses import Refused
+from fivenines_core.io.responses import RequestRejected
 from fivenines_core.wire.observation import Outcome
 
 logger = logging.getLogger("traffic")
@@ -34,7 +34,7 @@ KEYS = 500
 MAX_LOAD_IN_FLIGHT = 200
 
 
-class Application:
+class SampleApplication:
     """A sample customer of one table: sends requests, counts the outcomes, and reports them as an SDK would."""
 
     def __init__(
@@ -57,7 +57,7 @@ class Application:
         events = self._events if reported else None
         at, began = time.time(), time.monotonic()
         for _ in range(attempts):
-            request = Asked(
+            request = SdkRequest(
                 api=api, table=parameters["TableName"], strong=parameters.get("ConsistentRead", False), host="", at=0.0
             )
             await self._attempt(request, body)
@@ -71,15 +71,15 @@ class Application:
         ] += 1
         if events is not None:
             request.at = at
-            events.call(ended(request, began))
+            events.call(set_latency(request, began))
 
-    async def _attempt(self, asked: Asked, body: bytes) -> None:
+    async def _attempt(self, request: SdkRequest, body: bytes) -> None:
         url = next(self._routers)
-        target = f"DynamoDB_20120810.{asked.api}"
+        target = f"DynamoDB_20120810.{request.api}"
         digest = hashlib.sha256(body).hexdigest()
-        asked.host = url.removeprefix("http://")
-        asked.at, began = time.time(), time.monotonic()
-        date, authorization = self._signer.sign(host=asked.host, target=target, body_sha256=digest, at=asked.at)
+        request.host = url.removeprefix("http://")
+        request.at, began = time.time(), time.monotonic()
+        date, authorization = self._signer.sign(host=request.host, target=target, body_sha256=digest, at=request.at)
         headers = {
             "Content-Type": CONTENT_TYPE,
             "X-Amz-Target": target,
@@ -90,17 +90,17 @@ class Application:
             async with self._session.post(url, data=body, headers=headers) as response:
                 reply = await response.read()
         except TimeoutError:
-            asked.exception = "ReadTimeoutError"
+            request.exception = "ReadTimeoutError"
         except aiohttp.ClientConnectorError:
-            asked.exception = "EndpointConnectionError"
+            request.exception = "EndpointConnectionError"
         except (aiohttp.ClientError, OSError):
-            asked.exception = "ConnectionClosedError"
+            request.exception = "ConnectionClosedError"
         else:
-            asked.status, asked.request_id = response.status, response.headers.get("x-amzn-RequestId")
-            asked.code = _code(reply) if response.status >= 400 else None
-        ended(asked, began)
+            request.status, request.request_id = response.status, response.headers.get("x-amzn-RequestId")
+            request.code = _error_code(reply) if response.status >= 400 else None
+        set_latency(request, began)
 
-    async def one(self) -> None:
+    async def random_call(self) -> None:
         """Make one call for a random key, with three reads for every write on average."""
         key = {"pk": {"S": f"{self.table}-{self._random.randrange(KEYS)}"}, "sk": {"S": "current"}}
         if self._random.random() < 0.75:
@@ -111,7 +111,7 @@ class Application:
             await self.call("PutItem", {"TableName": self.table, "Item": item})
 
 
-def _code(reply: bytes) -> str | None:
+def _error_code(reply: bytes) -> str | None:
     """Return the error code in a response body from the store, if there is one."""
     try:
         return str(json.loads(reply)["__type"]).rpartition("#")[2] or None
@@ -129,17 +129,17 @@ def event_sink(table: str, index: int, config: TrafficConfig) -> EventSink | Non
     return HookMonitor(Recorder(name, config.collector, token=secrets.read(config.collector_token_file)))
 
 
-async def steady(config: TrafficConfig, applications: list[Application]) -> None:
+async def send_steady_traffic(config: TrafficConfig, applications: list[SampleApplication]) -> None:
     """Start calls at a fixed rate without waiting for responses, so that a slow store does not reduce the load."""
     if config.requests_per_second <= 0 or not applications:
         return
     async with asyncio.TaskGroup() as group:
         for application in itertools.cycle(applications):
-            group.create_task(application.one())
+            group.create_task(application.random_call())
             await asyncio.sleep(1.0 / config.requests_per_second)
 
 
-async def load(application: Application, fault: dict[str, Any]) -> None:
+async def generate_load(application: SampleApplication, fault: dict[str, Any]) -> None:
     """Run the ``load`` fault: write to one key at the fault's rate, without retries."""
     size = 400 + 1024 * ((fault.get("units") or 1) - 1)
     item = {"pk": {"S": fault["key"]}, "sk": {"S": "current"}, "note": {"S": "y" * size}}
@@ -156,10 +156,10 @@ async def load(application: Application, fault: dict[str, Any]) -> None:
         await asyncio.sleep(0.02)
 
 
-class _Admin:
+class _TrafficAdminApi:
     """The admin API of the traffic process: readiness, and starting and stopping ``load`` faults."""
 
-    def __init__(self, access: Access, applications: list[Application], loader: Application) -> None:
+    def __init__(self, access: AccessPolicy, applications: list[SampleApplication], loader: SampleApplication) -> None:
         self._access = access
         self._applications = applications
         self._loader = loader
@@ -186,10 +186,10 @@ class _Admin:
             body = json.loads(await request.read())
             name, kind = str(body["id"]), body["fault"]["kind"]
         except (ValueError, LookupError, TypeError) as error:
-            raise Refused(400, "malformed", "send JSON in UTF-8, with id and fault") from error
+            raise RequestRejected(400, "malformed", "send JSON in UTF-8, with id and fault") from error
         if kind != "load":
             return web.json_response({"error": "only load"}, status=422)
-        self._loads[name] = asyncio.create_task(load(self._loader, body["fault"]))
+        self._loads[name] = asyncio.create_task(generate_load(self._loader, body["fault"]))
         return web.json_response({"in_force_at": time.time()})
 
     async def _remove(self, request: web.Request) -> web.StreamResponse:
@@ -211,14 +211,16 @@ async def run(config: TrafficConfig) -> None:
     async with aiohttp.ClientSession(timeout=timeout, connector=connector) as session:
         sinks = [event_sink(table, index, config) for index, table in enumerate(config.tables)]
         applications = [
-            Application(table, config, session, sink, seed)
+            SampleApplication(table, config, session, sink, seed)
             for seed, (table, sink) in enumerate(zip(config.tables, sinks, strict=True))
         ]
-        loader = Application("", config, session, None, seed=0)
-        admin = _Admin(Access(Token("traffic.admin_token_file", config.admin_token_file)), applications, loader)
+        loader = SampleApplication("", config, session, None, seed=0)
+        admin = _TrafficAdminApi(
+            AccessPolicy(Token("traffic.admin_token_file", config.admin_token_file)), applications, loader
+        )
         try:
             async with listening(admin.application(), config.admin_host, config.admin_port):
-                await steady(config, applications)
+                await send_steady_traffic(config, applications)
                 await asyncio.Event().wait()
         finally:
             await admin.close()

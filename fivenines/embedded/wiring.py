@@ -17,7 +17,7 @@ from cluster.config.topology import Topology
 from collector.config.customers import CustomersConfig
 from collector.config.scrape import ScrapeTarget
 from fivenines.config import Config, TrafficConfig
-from fivenines.config.regions import CSM_PORT, consoles
+from fivenines.config.regions import CSM_PORT, console_urls
 from fivenines.embedded import global_canaries
 
 Section = TypeVar("Section", bound=BaseModel)
@@ -47,30 +47,30 @@ def store_config(config: Config, state_dir: Path) -> ClusterConfig:
         "transport_token_file": secrets / "transport_token",
         "credentials": (Credential(access_key_id=ACCESS_KEY_ID, secret_access_key_file=secrets / "store_key"),),
     }
-    return _fill(config.cluster, filled).model_copy(update={"tables": global_canaries.tables(config.cluster)})
+    return _fill_defaults(config.cluster, filled).model_copy(update={"tables": global_canaries.tables(config.cluster)})
 
 
-def joined(config: Config, state_dir: Path) -> Config:
+def resolve_monitoring(config: Config, state_dir: Path) -> Config:
     """Connect the collector, canaries, alarm engine and console to each other, keeping the user's own settings."""
     secrets = secrets_dir(state_dir)
-    collector = _fill(
+    collector = _fill_defaults(
         config.collector, {"data_dir": state_dir / "collector", "token_file": secrets / "collector_token"}
     )
     collector_url = f"http://{collector.host}:{collector.port}"
-    canary = _fill(
+    canary = _fill_defaults(
         config.canary,
         {
             "collectors": (collector_url,),
             "collector_token_file": collector.token_file,
-            "spool": _fill(config.canary.spool, {"dir": state_dir / "canary"}),
+            "spool": _fill_defaults(config.canary.spool, {"dir": state_dir / "canary"}),
             "admin_token_file": secrets / "admin_token",
         },
     )
-    rare_operations = _seldom(canary)
-    cfa = _fill(
+    rare_operations = _rare_operations(canary)
+    cfa = _fill_defaults(
         config.cfa,
         {
-            "matrix_cells": _awaited(canary, rare_operations) if config.services else 0,
+            "matrix_cells": _required_cells(canary, rare_operations) if config.services else 0,
             "collector": collector_url,
             "collector_token_file": collector.token_file,
             "operator_token_file": secrets / "operator_token",
@@ -80,17 +80,19 @@ def joined(config: Config, state_dir: Path) -> Config:
             "destinations": (Destination(kind="log"),),
         },
     )
-    console = _fill(config.console, {"cfa": f"http://{cfa.host}:{cfa.port}", "cfa_token_file": cfa.read_token_file})
+    console = _fill_defaults(
+        config.console, {"cfa": f"http://{cfa.host}:{cfa.port}", "cfa_token_file": cfa.read_token_file}
+    )
     sections = {"collector": collector, "canary": canary, "cfa": cfa, "console": console}
     return config.model_copy(update={"state_dir": state_dir, **sections})
 
 
-def _awaited(canary: CanaryConfig, seldom: Collection[str]) -> int:
+def _required_cells(canary: CanaryConfig, rare_operations: Collection[str]) -> int:
     """Count the probes (cells) that must have a result before the alarm engine is ready: all but the rare ones."""
-    return len(canary.zones) * sum(cell.operation.value not in seldom for cell in cells(canary))
+    return len(canary.zones) * sum(cell.operation.value not in rare_operations for cell in cells(canary))
 
 
-def _seldom(canary: CanaryConfig) -> dict[str, float]:
+def _rare_operations(canary: CanaryConfig) -> dict[str, float]:
     """Return the probe interval of each operation that has its own; for checks, the longest interval."""
     slowest = max((check.cadence_seconds or 0.0 for check in canary.checks), default=0.0)
     cadences: dict[str, float] = dict(canary.operation_cadence_seconds.items())
@@ -100,31 +102,33 @@ def _seldom(canary: CanaryConfig) -> dict[str, float]:
 def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
     """Resolve the configuration of the stack with the bundled store from its topology, keeping the user's settings."""
     cluster = store_config(config, state_dir)
-    canary = _canary(config, topology, state_dir)
-    collector = _fill(config.collector, {"scrape": _scrape(topology)})
-    collector = collector.model_copy(update={"customers": _customers(config, topology)})
+    canary = _canary_config(config, topology, state_dir)
+    collector = _fill_defaults(config.collector, {"scrape": _scrape_targets(topology)})
+    collector = collector.model_copy(update={"customers": _customers_config(config, topology)})
     # Readiness waits only for the bundled store: a user's endpoint may be down, which must be reported.
     cells = 0 if config.canary.endpoints else len(canary.zones) * quick_cells(canary)
     region = {
         "region": cluster.region,
         "zones": cluster.zones,
         "endpoints": cluster.endpoints,
-        "endpoint_via": {} if config.canary.endpoints else global_canaries.via(cluster),
+        "endpoint_via": {} if config.canary.endpoints else global_canaries.underlying_endpoints(cluster),
         "matrix_cells": cells,
         "sla": "dynamodb",
     }
     configured = config.cfa.objectives
     objectives = configured.model_copy(update={"tables": global_canaries.objectives(cluster) | configured.tables})
-    cfa = _fill(config.cfa, region).model_copy(update={"objectives": objectives})
-    console = _fill(config.console, {"region": cluster.region, "regions": consoles(config)} if cluster.regions else {})
+    cfa = _fill_defaults(config.cfa, region).model_copy(update={"objectives": objectives})
+    console = _fill_defaults(
+        config.console, {"region": cluster.region, "regions": console_urls(config)} if cluster.regions else {}
+    )
     sections = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": cfa, "console": console}
-    connected = joined(config.model_copy(update=sections), state_dir)
-    return connected.model_copy(update={"traffic": _traffic(connected, topology)})
+    connected = resolve_monitoring(config.model_copy(update=sections), state_dir)
+    return connected.model_copy(update={"traffic": _traffic_config(connected, topology)})
 
 
-def _traffic(config: Config, topology: Topology) -> TrafficConfig:
+def _traffic_config(config: Config, topology: Topology) -> TrafficConfig:
     secrets, collector = secrets_dir(config.state_dir), config.collector
-    return _fill(
+    return _fill_defaults(
         config.traffic,
         {
             "routers": tuple(f"http://{router.http[config.cluster.endpoints[0]]}" for router in topology.routers),
@@ -138,9 +142,9 @@ def _traffic(config: Config, topology: Topology) -> TrafficConfig:
     )
 
 
-def _canary(config: Config, topology: Topology, state_dir: Path) -> CanaryConfig:
+def _canary_config(config: Config, topology: Topology, state_dir: Path) -> CanaryConfig:
     """Return the ``canary`` section, using the bundled name server only for the bundled store's domain."""
-    canary = _fill(config.canary, _canary_values(config, topology, state_dir))
+    canary = _fill_defaults(config.canary, _canary_values(config, topology, state_dir))
     domain_resolvers = {config.cluster.domain: str(topology.dns), **canary.domain_resolvers}
     return canary.model_copy(update={"domain_resolvers": domain_resolvers})
 
@@ -167,20 +171,20 @@ def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[
     }
 
 
-def _customers(config: Config, topology: Topology) -> CustomersConfig:
+def _customers_config(config: Config, topology: Topology) -> CustomersConfig:
     """Listen for SDK events on the SDKs' default port, and map the store's addresses to endpoint names."""
     endpoints = {str(address): name for router in topology.routers for name, address in router.http.items()}
     endpoints |= {host: name for name, host in topology.endpoint_hosts.items()}
-    return _fill(config.collector.customers, {"csm_port": CSM_PORT, "endpoints": endpoints})
+    return _fill_defaults(config.collector.customers, {"csm_port": CSM_PORT, "endpoints": endpoints})
 
 
-def _scrape(topology: Topology) -> tuple[ScrapeTarget, ...]:
+def _scrape_targets(topology: Topology) -> tuple[ScrapeTarget, ...]:
     routers = (ScrapeTarget(name=r.name, zone=r.zone, role="router", url=r.metrics_url) for r in topology.routers)
     nodes = (ScrapeTarget(name=n.name, zone=n.zone, role="node", url=n.metrics_url) for n in topology.nodes)
     return (*routers, *nodes)
 
 
-def _fill(section: Section, values: dict[str, Any]) -> Section:
+def _fill_defaults(section: Section, values: dict[str, Any]) -> Section:
     """Return ``section``, validated again, with ``values`` applied to the fields that still have their default."""
     fields = type(section).model_fields
     default = {name: field.get_default(call_default_factory=True) for name, field in fields.items()}

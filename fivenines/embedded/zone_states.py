@@ -38,14 +38,14 @@ def scrub_verdict(groups: dict[str, Any]) -> str:
     return "; ".join(wrong + partial) or ("clean" if groups else "nothing was scrubbed")
 
 
-class ZoneStates:
+class ZoneAdminClient:
     """Client for the admin APIs and metrics pages of all zones."""
 
     def __init__(self, topology: Topology, headers: dict[str, str]) -> None:
         self._urls = [f"http://{zone.admin}" for zone in topology.zones]
-        self._pages = {zone.name: f"http://{zone.admin}/metrics" for zone in topology.zones}
-        self._pages |= {router.name: router.metrics_url for router in topology.routers}
-        self._pages |= {node.name: node.metrics_url for node in topology.nodes}
+        self._metrics_urls = {zone.name: f"http://{zone.admin}/metrics" for zone in topology.zones}
+        self._metrics_urls |= {router.name: router.metrics_url for router in topology.routers}
+        self._metrics_urls |= {node.name: node.metrics_url for node in topology.nodes}
         self._headers = headers
         self.count = len(self._urls)
 
@@ -76,13 +76,13 @@ class ZoneStates:
                         lines = [line for line in (await response.text()).split("\n") if line.startswith(prefixes)]
                     pages[server] = list(text_string_to_metric_families("\n".join(lines)))
 
-            await asyncio.gather(*(fetch_metrics(server, url) for server, url in self._pages.items()))
+            await asyncio.gather(*(fetch_metrics(server, url) for server, url in self._metrics_urls.items()))
         return pages
 
     async def scrub(self) -> str:
         """Have each zone scrub the groups that it leads; return ``clean``, or a description of what is wrong."""
         try:
-            responses = await self._scrubs("/scrub")
+            responses = await self._post_to_each_zone("/scrub")
         except ControlError as error:
             return str(error)
         return scrub_verdict({name: view for response in responses for name, view in response["groups"].items()})
@@ -90,10 +90,12 @@ class ZoneStates:
     async def scrub_regions(self) -> list[dict[str, Any]]:
         """Compare all global tables with the other regions and return the results; raise :class:`ControlError`."""
         return [
-            comparison for response in await self._scrubs("/scrub/regions") for comparison in response["comparisons"]
+            comparison
+            for response in await self._post_to_each_zone("/scrub/regions")
+            for comparison in response["comparisons"]
         ]
 
-    async def _scrubs(self, path: str) -> list[dict[str, Any]]:
+    async def _post_to_each_zone(self, path: str) -> list[dict[str, Any]]:
         timeout, results = aiohttp.ClientTimeout(total=SCRUB_SECONDS), []
         async with aiohttp.ClientSession(headers=self._headers, timeout=timeout) as http:
             for url in self._urls:

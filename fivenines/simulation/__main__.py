@@ -6,10 +6,10 @@ import os
 import sys
 import time
 
-from fivenines.simulation.store.mutations import MUTATIONS, planted
+from fivenines.simulation.store.mutations import MUTATIONS, apply_mutation
+from fivenines.simulation.store.results import RunReport, RunTotals, format_failure
 from fivenines.simulation.store.run import run
-from fivenines.simulation.store.swarm import reports
-from fivenines.simulation.store.tally import Report, Tally, told
+from fivenines.simulation.store.swarm import run_seeds
 
 EPILOG = """
 Example: .venv/bin/python -m fivenines.simulation --seeds 200
@@ -19,7 +19,7 @@ Exit status: 0 all invariants held, 1 one was violated, 2 usage error.
 """
 
 
-def parser() -> argparse.ArgumentParser:
+def build_parser() -> argparse.ArgumentParser:
     """Build the command-line parser."""
     argument_parser = argparse.ArgumentParser(
         prog="python -m fivenines.simulation",
@@ -48,47 +48,47 @@ def parser() -> argparse.ArgumentParser:
 
 def main(arguments: list[str] | None = None) -> int:
     """Run the command and return its exit status."""
-    options = parser().parse_args(arguments)
+    options = build_parser().parse_args(arguments)
     if options.seeds < 1 or options.processes < 1:
-        parser().error("--seeds and --processes must be at least 1")
-    totals = Tally()
+        build_parser().error("--seeds and --processes must be at least 1")
+    totals = RunTotals()
     if options.seed is not None:
-        _one(options.seed, options.mutation, totals, trace=options.trace)
+        _run_one_seed(options.seed, options.mutation, totals, trace=options.trace)
     else:
-        _many(options, totals)
+        _run_many_seeds(options, totals)
     if options.json:
         print(json.dumps(totals.summary(), indent=2))
     elif not options.trace:
-        print(totals.table())
+        print(totals.format_table())
     return 1 if totals.failures else 0
 
 
-def _one(seed: int, mutation: str | None, tally: Tally, *, trace: bool) -> None:
-    with planted(mutation):
+def _run_one_seed(seed: int, mutation: str | None, totals: RunTotals, *, trace: bool) -> None:
+    with apply_mutation(mutation):
         for keep_lines in (trace, False):
             report = run(seed, keeps_trace=keep_lines)
             if keep_lines:
                 print("\n".join(report.lines))
-            _take(report, mutation, tally)
+            _record_report(report, mutation, totals)
 
 
-def _many(asked: argparse.Namespace, tally: Tally) -> None:
-    seeds = range(asked.first, asked.first + asked.seeds)
+def _run_many_seeds(options: argparse.Namespace, totals: RunTotals) -> None:
+    seeds = range(options.first, options.first + options.seeds)
     began, total = time.monotonic(), 2 * len(seeds)
-    for report in reports(seeds, mutation=asked.mutation, processes=asked.processes):
-        _take(report, asked.mutation, tally)
+    for report in run_seeds(seeds, mutation=options.mutation, processes=options.processes):
+        _record_report(report, options.mutation, totals)
         if sys.stderr.isatty():
-            done = f"{tally.runs} of {total} runs, {len(tally.failures)} failed, {time.monotonic() - began:.0f} s"
+            done = f"{totals.runs} of {total} runs, {len(totals.failures)} failed, {time.monotonic() - began:.0f} s"
             print(f"\r{done}\033[K", end="", file=sys.stderr, flush=True)
-        if tally.failures and not asked.keep_going:
+        if totals.failures and not options.keep_going:
             break
     if sys.stderr.isatty():
         print(file=sys.stderr)
 
 
-def _take(report: Report, mutation: str | None, tally: Tally) -> None:
-    if tally.add(report):
-        print(told(report.seed, tally.failures[report.seed], mutation), file=sys.stderr)
+def _record_report(report: RunReport, mutation: str | None, totals: RunTotals) -> None:
+    if totals.add(report):
+        print(format_failure(report.seed, totals.failures[report.seed], mutation), file=sys.stderr)
 
 
 if __name__ == "__main__":

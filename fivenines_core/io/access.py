@@ -12,10 +12,10 @@ from pathlib import Path
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
-from fivenines_core.io.responses import Refused
-from fivenines_core.io.secret_file import token_in
+from fivenines_core.io.responses import RequestRejected
+from fivenines_core.io.secret_file import read_token
 
-READING = ("GET", "HEAD")
+READ_METHODS = ("GET", "HEAD")
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,13 +31,13 @@ class Token:
         Raises :class:`RequestRejected` if the file has never been readable.
         """
         try:
-            return self.file is not None and hmac.compare_digest(presented, token_in(self.file).encode())
+            return self.file is not None and hmac.compare_digest(presented, read_token(self.file).encode())
         except (OSError, ValueError) as error:
-            raise Refused(503, "token_unreadable", f"the file of {self.setting} cannot be read") from error
+            raise RequestRejected(503, "token_unreadable", f"the file of {self.setting} cannot be read") from error
 
 
 @dataclass(frozen=True, slots=True)
-class Access:
+class AccessPolicy:
     """The read and write tokens of one HTTP API.
 
     Without ``write``, only programs on this machine may write. Without ``read``, everyone may read. The write token
@@ -56,15 +56,15 @@ class Access:
         for token in (self.write, self.read):
             try:
                 if token.file is not None:
-                    token_in(token.file)
+                    read_token(token.file)
             except (OSError, ValueError) as error:
                 raise OSError(f"{token.setting}: {error}") from error
 
     def check(self, request: web.Request) -> None:
         """Raise :class:`RequestRejected` unless the client may read (GET, HEAD) or write (any other method)."""
-        if request.method not in READING:
+        if request.method not in READ_METHODS:
             if not self.may_write(request):
-                raise self._write_refused()
+                raise self._write_rejection()
         elif request.path not in self.public and not self.may_read(request):
             raise _unauthorized(self.read)
 
@@ -94,11 +94,11 @@ class Access:
             return False
         return is_loopback(request.remote) or bool(request.get_extra_info("peercert"))
 
-    def _write_refused(self) -> Refused:
+    def _write_rejection(self) -> RequestRejected:
         if self.write.file is not None:
             return _unauthorized(self.write)
         detail = f"other machines and web pages may not write without a token: set {self.write.setting}"
-        return Refused(403, "not_from_here", detail)
+        return RequestRejected(403, "not_from_here", detail)
 
 
 def is_loopback(remote: str | None) -> bool:
@@ -109,8 +109,8 @@ def is_loopback(remote: str | None) -> bool:
         return False
 
 
-def _unauthorized(token: Token) -> Refused:
-    return Refused(401, "unauthorized", f"send the token of {token.setting} as Authorization: Bearer TOKEN")
+def _unauthorized(token: Token) -> RequestRejected:
+    return RequestRejected(401, "unauthorized", f"send the token of {token.setting} as Authorization: Bearer TOKEN")
 
 
 def _credentials(request: web.Request, scheme: str) -> bytes:

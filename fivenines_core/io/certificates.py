@@ -12,24 +12,24 @@ class UnusableFile(OSError):
         self.setting, self.file, self.problem = setting, file, problem
 
 
-def verifying(ca_file: Path | None, setting: str = "ca_file") -> ssl.SSLContext:
+def verifying_context(ca_file: Path | None, setting: str = "ca_file") -> ssl.SSLContext:
     """Return a client context that trusts ``ca_file``, or the system's CAs if None. Raises :class:`UnusableFile`."""
     if ca_file is None:
         return ssl.create_default_context()
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    trust(context, ca_file, setting)
+    load_ca_file(context, ca_file, setting)
     return context
 
 
-def trust(context: ssl.SSLContext, ca_file: Path, setting: str) -> None:
+def load_ca_file(context: ssl.SSLContext, ca_file: Path, setting: str) -> None:
     """Add the CA certificates in ``ca_file`` to ``context``. Raises :class:`UnusableFile`."""
     try:
         context.load_verify_locations(ca_file)
     except OSError as error:
-        raise UnusableFile(setting, ca_file, _problem(ca_file, "CERTIFICATE", "x509")) from error
+        raise UnusableFile(setting, ca_file, _diagnose_pem(ca_file, "CERTIFICATE", "x509")) from error
 
 
-def identify(context: ssl.SSLContext, certificate: Path, key: Path, prefix: str = "") -> None:
+def load_certificate(context: ssl.SSLContext, certificate: Path, key: Path, prefix: str = "") -> None:
     """Load our own certificate and key into ``context``.
 
     Raises :class:`UnusableFile`, naming the setting ``PREFIXcertificate_file`` or ``PREFIXkey_file``.
@@ -38,16 +38,16 @@ def identify(context: ssl.SSLContext, certificate: Path, key: Path, prefix: str 
         context.load_cert_chain(certificate, key, password="")  # without one, OpenSSL prompts at the terminal
     except OSError as error:
         setting, reason = f"{prefix}certificate_file", getattr(error, "reason", None) or ""
-        verifying(certificate, setting)
+        verifying_context(certificate, setting)
         if reason.endswith(("MISMATCH", "NO_CERTIFICATE_ASSIGNED")):
             problem = f"does not begin with the certificate of the key {key}; put that first, its authorities after it"
             raise UnusableFile(setting, certificate, problem) from error
         if reason.endswith(("TOO_SMALL", "TOO_WEAK")):
             raise UnusableFile(setting, certificate, "is too weak; use SHA-256, and 2048 bits for RSA") from error
-        raise UnusableFile(f"{prefix}key_file", key, _problem(key, "PRIVATE KEY", "pkey")) from error
+        raise UnusableFile(f"{prefix}key_file", key, _diagnose_pem(key, "PRIVATE KEY", "pkey")) from error
 
 
-def _problem(file: Path, label: str, tool: str) -> str:
+def _diagnose_pem(file: Path, label: str, tool: str) -> str:
     """Explain why OpenSSL found no PEM block with this label (RFC 7468).
 
     ``tool`` is the ``openssl`` subcommand that handles such a block.

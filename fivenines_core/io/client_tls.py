@@ -4,8 +4,8 @@ import ssl
 from functools import cache
 from pathlib import Path
 
-from fivenines_core.io.certificates import identify, verifying
-from fivenines_core.io.renewed_tls import RenewedTls
+from fivenines_core.io.certificates import load_certificate, verifying_context
+from fivenines_core.io.reloading_tls import ReloadingTlsContext
 
 
 @cache
@@ -18,9 +18,9 @@ def client_tls(
     """
 
     def make() -> ssl.SSLContext:
-        context = verifying(ca_file)
+        context = verifying_context(ca_file)
         if certificate_file is not None:
-            identify(context, certificate_file, key_file or certificate_file)
+            load_certificate(context, certificate_file, key_file or certificate_file)
         return context
 
-    return RenewedTls(make, ca_file, certificate_file, key_file)
+    return ReloadingTlsContext(make, ca_file, certificate_file, key_file)

@@ -20,7 +20,7 @@ _REMEDIES = {
 """Advice by SQLite's primary result code, the low byte of the extended one (https://www.sqlite.org/rescode.html)."""
 
 
-def lock(folder: Path, part: str) -> IO[str]:
+def lock(folder: Path, component: str) -> IO[str]:
     """Lock ``folder`` until the returned file is closed. Raises ``OSError`` with advice if that fails."""
     try:
         make_folder(folder)
@@ -31,14 +31,14 @@ def lock(folder: Path, part: str) -> IO[str]:
         fcntl.flock(lock_file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except OSError as error:
         lock_file.close()
-        raise OSError(f"{folder} is in use by another {part}; stop it or choose another data_dir") from error
+        raise OSError(f"{folder} is in use by another {component}; stop it or choose another data_dir") from error
     return lock_file
 
 
 @contextlib.contextmanager
-def data_folder(folder: Path, part: str) -> Iterator[None]:
+def data_folder(folder: Path, component: str) -> Iterator[None]:
     """Lock ``folder`` for the block, and re-raise SQLite's disk and file errors as an ``OSError`` with advice."""
-    with lock(folder, part):
+    with lock(folder, component):
         try:
             yield
         except (sqlite3.Error, ExceptionGroup) as raised:
@@ -48,4 +48,4 @@ def data_folder(folder: Path, part: str) -> Iterator[None]:
             remedy = _REMEDIES.get(getattr(error, "sqlite_errorcode", 0) & 0xFF)
             if remedy is None:
                 raise
-            raise OSError(f"the {part} cannot use {folder} ({error}): {remedy}") from raised
+            raise OSError(f"the {component} cannot use {folder} ({error}): {remedy}") from raised

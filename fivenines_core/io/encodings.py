@@ -4,7 +4,7 @@ import codecs
 import re
 from contextlib import suppress
 
-_MARKS = {
+_BYTE_ORDER_MARKS = {
     codecs.BOM_UTF32_LE: "utf-32",
     codecs.BOM_UTF32_BE: "utf-32",
     codecs.BOM_UTF16_LE: "utf-16",
@@ -23,12 +23,12 @@ class FileError(ValueError):
         self.file, self.line = file, line
 
 
-def decoded(data: bytes, file: str) -> str:
+def decode_text(data: bytes, file: str) -> str:
     """Decode ``data`` as UTF-8, UTF-16 or UTF-32 by its first bytes (YAML 1.2, section 5.2), else as Windows-1252.
 
     Raises :class:`FileError`.
     """
-    encoding = next((name for mark, name in _MARKS.items() if data.startswith(mark)), None)
+    encoding = next((name for mark, name in _BYTE_ORDER_MARKS.items() if data.startswith(mark)), None)
     encoding = encoding or {0: "utf-16-be", 1: "utf-16-le"}.get(data[:2].find(0))
     try:
         return data.decode(encoding or "utf-8").lstrip("\ufeff")

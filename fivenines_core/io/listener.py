@@ -19,8 +19,8 @@ from typing import cast
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
-from fivenines_core.io.access import READING
-from fivenines_core.io.responses import Refused
+from fivenines_core.io.access import READ_METHODS
+from fivenines_core.io.responses import RequestRejected
 
 logger = logging.getLogger("fivenines")
 
@@ -29,16 +29,16 @@ LONG_READ_SECONDS = 1.0
 """A GET or HEAD that takes longer is a long poll or has a slow client. It may be evicted if no connection is idle."""
 GRACE_SECONDS = 0.5
 """Added to the body timeout, so that a handler with its own deadline for the body responds first."""
-_FULL = (
+_BUSY_RESPONSE = (
     b"HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 69\r\nRetry-After: 1\r\nConnection: close\r\n\r\n"
     b'{"error": "busy", "detail": "too many connections: try again later."}'
 )
-_OF_THIS_PROCESS: set["_Listener"] = set()
+_ALL_LISTENERS: set["_Listener"] = set()
 """The listeners of this process. They share its file descriptors, even if they run on different threads."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Options:
+class ListenerOptions:
     """Limits, TLS context and callbacks of one listener."""
 
     connections_max: int = 256
@@ -56,16 +56,18 @@ class Options:
 
 
 @contextlib.asynccontextmanager
-async def listening(app: web.Application, host: str, port: int, options: Options | None = None) -> AsyncIterator[None]:
+async def listening(
+    app: web.Application, host: str, port: int, options: ListenerOptions | None = None
+) -> AsyncIterator[None]:
     """Serve ``app`` during the block, then give requests in flight a second to finish.
 
     Raises ``OSError`` if the address is in use.
     """
-    listener = _Listener(app, options or Options())
+    listener = _Listener(app, options or ListenerOptions())
     async with contextlib.AsyncExitStack() as stack:
         await listener.runner.setup()
         stack.push_async_callback(listener.close)
-        _OF_THIS_PROCESS.add(listener)
+        _ALL_LISTENERS.add(listener)
         listener.sweep()
         for bound in await _bind(host, port, stack):
             listener.loop.add_reader(bound, listener.accept, bound)
@@ -136,7 +138,9 @@ class _Connection(web.RequestHandler):
         """Respond to malformed HTTP here, because aiohttp would log and echo the bad line, which may hold a token."""
         if status != 400:
             return super().handle_error(request, status, exc, message)
-        response = Refused(400, "not_http", "the request is not valid HTTP, or a line of it is too long").answer()
+        response = RequestRejected(
+            400, "not_http", "the request is not valid HTTP, or a line of it is too long"
+        ).to_response()
         response.headers.update(self._listener.headers)
         response.force_close()
         return response
@@ -145,7 +149,7 @@ class _Connection(web.RequestHandler):
 class _Listener:
     """Accepts, limits and times out the connections of one application."""
 
-    def __init__(self, app: web.Application, options: Options) -> None:
+    def __init__(self, app: web.Application, options: ListenerOptions) -> None:
         self.options = options
         self.headers = {"Server": "fivenines", "X-Content-Type-Options": "nosniff", **options.headers}
         self.loop = asyncio.get_running_loop()
@@ -160,17 +164,17 @@ class _Listener:
         try:
             accepted, _ = bound.accept()
         except OSError as error:
-            if error.errno in (errno.EMFILE, errno.ENFILE) and not self._make_room():
+            if error.errno in (errno.EMFILE, errno.ENFILE) and not self._evict_connection():
                 logger.warning("cannot accept connections: %s", error.strerror)
                 self.loop.remove_reader(bound)
                 self.loop.call_later(1.0, self._resume, bound)
             return
         accepted.setblocking(False)
-        if self._is_full() and not self._make_room():
+        if self._is_full() and not self._evict_connection():
             self.options.on_dropped("too_many")
             with accepted, contextlib.suppress(OSError):
                 if self.options.tls is None:
-                    accepted.send(_FULL)
+                    accepted.send(_BUSY_RESPONSE)
                     accepted.recv(65536)  # closing with unread bytes would reset the connection
             return
         connection = _Connection(self, accepted)
@@ -190,11 +194,11 @@ class _Listener:
         third. So together they stay below two thirds, and a third is left for probes, feeds, files and pages.
         """
         held, limit = len(self.connections), resource.getrlimit(resource.RLIMIT_NOFILE)[0]
-        counts = [len(listener.connections) for listener in _OF_THIS_PROCESS.copy()]
+        counts = [len(listener.connections) for listener in _ALL_LISTENERS.copy()]
         scarce = limit != resource.RLIM_INFINITY and min(sum(counts), held * len(counts)) >= limit // 3
         return scarce or held >= self.options.connections_max
 
-    def _make_room(self) -> bool:
+    def _evict_connection(self) -> bool:
         """Close the connection that has waited longest for its client. Return False if none can be closed."""
         long_ago = self.loop.time() - LONG_READ_SECONDS
         evictable = [
@@ -204,7 +208,9 @@ class _Listener:
         ] or [
             connection
             for connection in self.connections
-            if connection.request is not None and connection.request.method in READING and connection.since < long_ago
+            if connection.request is not None
+            and connection.request.method in READ_METHODS
+            and connection.since < long_ago
         ]
         if evictable:
             self.options.on_dropped("idle")
@@ -224,7 +230,7 @@ class _Listener:
             connection.drop()
 
     async def close(self) -> None:
-        _OF_THIS_PROCESS.discard(self)
+        _ALL_LISTENERS.discard(self)
         self._next_sweep.cancel()
         try:
             await self.runner.cleanup()
@@ -242,8 +248,8 @@ class _Listener:
         connection.request, connection.since = request, self.loop.time()
         try:
             return await (handler(request) if request.content.is_eof() else self._with_deadline(request, handler))
-        except Refused as refused:
-            response = refused.answer()
+        except RequestRejected as refused:
+            response = refused.to_response()
             if not request.content.is_eof():
                 response.force_close()
             return response
@@ -265,6 +271,6 @@ class _Listener:
         except (TimeoutError, ConnectionError) as error:
             if request.content.is_eof() and not deadline.expired():
                 raise
-            raise Refused(408, "body_timeout", f"the body did not arrive within {seconds:g} s") from error
+            raise RequestRejected(408, "body_timeout", f"the body did not arrive within {seconds:g} s") from error
         finally:
             timer.cancel()

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Self
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from fivenines_core.io.client_tls import client_tls
-from fivenines_core.io.secret_file import token_in
+from fivenines_core.io.secret_file import read_token
 
 if TYPE_CHECKING:
     from nats.aio.client import Client
@@ -31,7 +31,7 @@ class NatsAccess(BaseModel):
     key_file: Path | None = Field(None, description="the certificate's key")
 
     @model_validator(mode="after")
-    def _one_way_in(self) -> Self:
+    def _check_credentials(self) -> Self:
         if sum(file is not None for file in (self.token_file, self.credentials_file, self.nkey_file)) > 1:
             raise ValueError("one of token_file, credentials_file and nkey_file")
         if (self.certificate_file is None) != (self.key_file is None):
@@ -39,7 +39,7 @@ class NatsAccess(BaseModel):
         return self
 
 
-def need_packages(access: NatsAccess, setting: str) -> None:
+def require_packages(access: NatsAccess, setting: str) -> None:
     """Raise ``ValueError`` if a package that ``setting`` needs is not installed."""
     if find_spec("nats") is None:
         raise ValueError(f"{setting} needs nats-py: python -m pip install 'nats-py>=2.10'")
@@ -69,7 +69,7 @@ def _credentials(access: NatsAccess) -> dict[str, Any]:
     """Return the authentication and TLS arguments for ``nats.connect``."""
     files = (access.ca_file, access.certificate_file, access.key_file)
     return {
-        "token": None if access.token_file is None else token_in(access.token_file),
+        "token": None if access.token_file is None else read_token(access.token_file),
         "user_credentials": None if access.credentials_file is None else str(access.credentials_file),
         "nkeys_seed": None if access.nkey_file is None else str(access.nkey_file),
         "tls": client_tls(*files) if any(files) else None,

@@ -15,10 +15,10 @@ _UNITS = {name: Decimal(seconds) for seconds, names in _NAMES.items() for name i
 _PART = re.compile(r"(\d{0,15}\.\d+|\d{1,15}(?:,\d\d?)?)\s*([A-Za-z]+)\s*")
 """A number and its unit. A comma before three digits is rejected, because ``1,500 ms`` is ambiguous."""
 _DURATION = re.compile(rf"(?:{_PART.pattern})+")
-_SHARE = re.compile(r"(\d+(?:[.,]\d*)?|\.\d+)\s*(%?)")
+_RATIO = re.compile(r"(\d+(?:[.,]\d*)?|\.\d+)\s*(%?)")
 
 
-def seconds_of(text: str | float) -> float:
+def parse_duration(text: str | float) -> float:
     """Parse a duration into seconds; an int or float already means seconds. Raises ValueError with an example."""
     if isinstance(text, int | float) and not isinstance(text, bool):
         return float(text)
@@ -28,9 +28,9 @@ def seconds_of(text: str | float) -> float:
     return float(sum(Decimal(number.replace(",", ".")) * _UNITS[unit.lower()] for number, unit in parts))
 
 
-def share_of(given: object) -> float:
+def parse_ratio(value: object) -> float:
     """Parse a ratio written as ``30 %`` or ``0.3``. Raises ValueError with an example."""
-    match = _SHARE.fullmatch(str(given).strip())
+    match = _RATIO.fullmatch(str(value).strip())
     if not match:
-        raise ValueError(f"'{given}' is not a share; write it like 99.9 % or 0.999")
+        raise ValueError(f"'{value}' is not a share; write it like 99.9 % or 0.999")
     return float(Decimal(match[1].replace(",", ".")) / (100 if match[2] else 1))

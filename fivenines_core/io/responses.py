@@ -8,7 +8,7 @@ from aiohttp import web
 T = TypeVar("T")
 
 
-def json_answer(value: object, status: int = 200) -> web.Response:
+def json_response(value: object, status: int = 200) -> web.Response:
     """Return ``value`` as a JSON response. A 503 carries ``Retry-After: 1``."""
     headers = {"Retry-After": "1"} if status == 503 else None
     return web.Response(
@@ -16,16 +16,16 @@ def json_answer(value: object, status: int = 200) -> web.Response:
     )
 
 
-class Refused(Exception):
+class RequestRejected(Exception):
     """A rejected request: the HTTP status, an error code for programs and a message for people."""
 
     def __init__(self, status: int, code: str, detail: str) -> None:
         super().__init__(detail)
-        self.status, self.word, self.detail = status, code, detail
+        self.status, self.code, self.detail = status, code, detail
 
-    def answer(self) -> web.Response:
+    def to_response(self) -> web.Response:
         """Return the JSON error response. A 401 names the authentication scheme (RFC 9110 §15.5.2)."""
-        response = json_answer({"error": self.word, "detail": self.detail}, self.status)
+        response = json_response({"error": self.code, "detail": self.detail}, self.status)
         if self.status == 401:
             response.headers["WWW-Authenticate"] = 'Bearer realm="fivenines"'
         return response
@@ -39,6 +39,8 @@ async def json_body(request: web.Request, kind: type[T]) -> T:
     try:
         return msgspec.json.decode((await request.read()).decode("utf-8-sig"), type=kind)
     except UnicodeDecodeError as error:
-        raise Refused(422, "bad_value", f"the body is not UTF-8 (byte {error.start}): send JSON as UTF-8") from error
+        raise RequestRejected(
+            422, "bad_value", f"the body is not UTF-8 (byte {error.start}): send JSON as UTF-8"
+        ) from error
     except (msgspec.DecodeError, RecursionError) as error:
-        raise Refused(422, "bad_value", str(error)) from error
+        raise RequestRejected(422, "bad_value", str(error)) from error

@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
-from fivenines_core.io.encodings import FileError, decoded
+from fivenines_core.io.encodings import FileError, decode_text
 
-BYTES_MOST = 8 * 1024 * 1024
+MAX_BYTES = 8 * 1024 * 1024
 
 
-def text_in(file: Path, max_bytes: int = BYTES_MOST) -> str:
+def read_text_file(file: Path, max_bytes: int = MAX_BYTES) -> str:
     """Return the file's text. Raises a ``ValueError`` that names the file and the cause."""
     try:
         with file.open("rb") as opened:
@@ -16,4 +16,4 @@ def text_in(file: Path, max_bytes: int = BYTES_MOST) -> str:
         raise ValueError(f"{file} cannot be read: {error.strerror}") from error
     if len(data) > max_bytes:
         raise FileError(str(file), 1, f"larger than {max_bytes} bytes; is it the right file?")
-    return decoded(data, str(file))
+    return decode_text(data, str(file))

@@ -7,10 +7,10 @@ from functools import lru_cache
 from typing import Any
 
 from fivenines_core.io.yaml_tree import Node
-from fivenines_core.io.yaml_values import Shape
+from fivenines_core.io.yaml_values import SchemaShape
 
-SHOWN_MOST = 20
-_WORDS = {
+MAX_ERRORS_SHOWN = 20
+_MESSAGES = {
     "missing": "this key is missing",
     "union_tag_not_found": "the key {discriminator} is missing",
     "union_tag_invalid": "{discriminator} is one of {expected_tags}, not {tag}",
@@ -39,7 +39,7 @@ _PATTERNS = {
     r"^([01]\d|2[0-3]):[0-5]\d$": "write a time of day such as 09:30 or 18:00",
     "^[^/]+$": "write a name without /",
 }
-_OTHER_TOOLS = {
+_KEYS_OF_OTHER_TOOLS = {
     "timeout": ("within", "deadline_seconds"),
     "interval": ("every", "cadence_seconds"),
     "status": ("expect_status",),
@@ -57,23 +57,23 @@ def without_secrets(message: str) -> str:
     return _QUERY.sub("?…", _LOGIN.sub("…@", message))
 
 
-def listed(lines: Iterable[str]) -> str:
+def format_error_list(lines: Iterable[str]) -> str:
     """Join the first distinct error lines, with secrets redacted, and say how many more there are."""
     distinct = list(dict.fromkeys(lines))
-    more = [f"… and {len(distinct) - SHOWN_MOST} more"] if len(distinct) > SHOWN_MOST else []
-    return "\n".join([*map(without_secrets, distinct[:SHOWN_MOST]), *more])
+    more = [f"… and {len(distinct) - MAX_ERRORS_SHOWN} more"] if len(distinct) > MAX_ERRORS_SHOWN else []
+    return "\n".join([*map(without_secrets, distinct[:MAX_ERRORS_SHOWN]), *more])
 
 
-def explained(errors: Sequence[Mapping[str, Any]], tree: Node, shape: Shape) -> str:
+def explain_errors(errors: Sequence[Mapping[str, Any]], tree: Node, shape: SchemaShape) -> str:
     """Return one line for each of pydantic's ``errors`` about the values in ``tree``."""
     parent_locations = {error["loc"][:length] for error in errors for length in range(len(error["loc"]))}
     relevant = (
         error for error in errors if error["type"] != "too_short" or error["loc"] not in parent_locations
     )  # skip lists that are too short only because their entries are invalid
-    return listed(_line(error, tree, shape) for error in relevant)
+    return format_error_list(_format_error(error, tree, shape) for error in relevant)
 
 
-def _line(error: Mapping[str, Any], node: Node, shape: Shape) -> str:
+def _format_error(error: Mapping[str, Any], node: Node, shape: SchemaShape) -> str:
     """Format one error, skipping location parts that are not in the file, such as a union's tag."""
     line, parent, keys = node.line, shape, []
     for part in error["loc"]:
@@ -83,18 +83,18 @@ def _line(error: Mapping[str, Any], node: Node, shape: Shape) -> str:
             line, node = node.value[part].line, node.value[part]
         else:
             continue
-        parent, shape = shape, shape.below(part)
+        parent, shape = shape, shape.child(part)
         keys.append(part)
     if error["type"] == "missing":
         keys.append(error["loc"][-1])
     if error["type"] == "extra_forbidden":
-        message = f"no such key{_hint(str(error['loc'][-1]), parent.keys_of(error['loc']))}"
+        message = f"no such key{_suggest_key(str(error['loc'][-1]), parent.keys_of(error['loc']))}"
     else:
-        message = _words(error, shape)
+        message = _error_message(error, shape)
     return ": ".join(filter(None, (f"{node.file}:{line}", ".".join(map(str, keys or error["loc"])), message)))
 
 
-def _words(error: Mapping[str, Any], shape: Shape) -> str:
+def _error_message(error: Mapping[str, Any], shape: SchemaShape) -> str:
     kind, context, value = error["type"], error.get("ctx", {}), error["input"]
     kinds = {dict: "keys and values", list: "a list", type(None): "an empty value"}
     given = kinds.get(type(value)) or without_secrets(repr(value))[:80]
@@ -103,16 +103,16 @@ def _words(error: Mapping[str, Any], shape: Shape) -> str:
     if value is None and kind.endswith("_type"):
         return "it has no value; write one, indent what belongs to it, or remove it"
     if kind == "string_pattern_mismatch":
-        return f"{_pattern(context['pattern'])}, not {given}"
-    if shape.is_share and kind.startswith(("float", "less", "greater")):
+        return f"{_describe_pattern(context['pattern'])}, not {given}"
+    if shape.is_ratio and kind.startswith(("float", "less", "greater")):
         return f"write a share between 0 and 1, such as 0.999 or 99.9 %, not {given}"
     if shape.per_second and kind.startswith("float"):
         return f"write a number, or a duration such as 500ms, 3s or 1h 30m, not {given}"
-    template = _WORDS.get(kind) or _WORDS.get(kind.partition("_")[0])
+    template = _MESSAGES.get(kind) or _MESSAGES.get(kind.partition("_")[0])
     return template.format(given=given, **context) if template else str(error["msg"])
 
 
-def _pattern(pattern: str) -> str:
+def _describe_pattern(pattern: str) -> str:
     name = re.fullmatch(r"\^(\[[\w-]+\])?\[(A-Z)?a-z0-9([._-]+)\](?:\*|\{\d+,(\d+)\})\$", pattern)
     if not name:
         return _PATTERNS.get(pattern, f"write a text like /{pattern}/")
@@ -123,12 +123,14 @@ def _pattern(pattern: str) -> str:
 
 
 @lru_cache(maxsize=256)
-def _hint(key: str, keys: frozenset[str]) -> str:
+def _suggest_key(key: str, keys: frozenset[str]) -> str:
     if key[:1].isdigit():
         return "; a comma within {…} begins a new key, so write decimals with a point"
     known, lowered = sorted(keys - {key}), key.lower()
     close = [candidate for candidate in known if candidate.rpartition("_")[0] == lowered]
-    close += [candidate for candidate in _OTHER_TOOLS.get(lowered.removesuffix("_seconds"), ()) if candidate in known]
+    close += [
+        candidate for candidate in _KEYS_OF_OTHER_TOOLS.get(lowered.removesuffix("_seconds"), ()) if candidate in known
+    ]
     if close := close or difflib.get_close_matches(lowered, known, n=1):
         return f"; did you mean '{close[0]}'?"
     return f"; known here: {', '.join(known)}" if known else ""

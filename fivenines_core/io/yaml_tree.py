@@ -14,9 +14,9 @@ import yaml
 
 from fivenines_core.io.encodings import FileError
 
-DEPTH_MOST = 64
-_FAST = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-_ODD_BLANK = re.compile("[\xa0\u2000-\u200a\u202f\u3000]")
+MAX_DEPTH = 64
+_FAST_LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+_UNICODE_SPACE = re.compile("[\xa0\u2000-\u200a\u202f\u3000]")
 _TEXT_TAGS = {"!", "str", "timestamp"}
 _OTHER_TAGS = {"int", "float", "bool", "null", "map", "seq"}
 
@@ -37,7 +37,7 @@ class Node:
     size: int = 1
     depth: int = 1
 
-    def refuse(self, problem: str, remedy: str) -> FileError:
+    def error(self, problem: str, remedy: str) -> FileError:
         """Return a :class:`FileError` at this node's line, for the caller to raise."""
         return FileError(self.file, self.line, f"{problem}; {remedy}")
 
@@ -49,22 +49,22 @@ class Node:
     def mapping(self) -> "dict[str, Node]":
         """Return the keys and values. Raises :class:`FileError` if this is not a mapping."""
         if not isinstance(self.value, dict):
-            raise self.refuse("a mapping is needed here", "write key: value")
+            raise self.error("a mapping is needed here", "write key: value")
         return self.value
 
     def items(self) -> "list[Node]":
         """Return the entries. Raises :class:`FileError` if this is not a list."""
         if not isinstance(self.value, list):
-            raise self.refuse("a list is needed here", "begin each entry with a dash")
+            raise self.error("a list is needed here", "begin each entry with a dash")
         return self.value
 
     def text(self) -> str:
         """Return the text as written. Raises :class:`FileError` if this is not a scalar."""
         if not isinstance(self.value, str):
-            raise self.refuse("a single value is needed here", "write one word or number, or put it in quotes")
+            raise self.error("a single value is needed here", "write one word or number, or put it in quotes")
         return self.value
 
-    def several(self) -> "list[Node]":
+    def as_list(self) -> "list[Node]":
         """Return a list's entries, or any other node as a list of one."""
         return self.value if isinstance(self.value, list) else [self]
 
@@ -84,7 +84,7 @@ class Node:
                 yield from child.leaves(*at, key)
 
 
-def documents(text: str, file: str) -> list[Node]:
+def parse_documents(text: str, file: str) -> list[Node]:
     """Parse ``text`` and return its non-empty documents. Raises :class:`FileError`."""
     text = re.sub(r"(?m)^\ufeff", "", text).rstrip(
         "\x1a"
@@ -93,8 +93,8 @@ def documents(text: str, file: str) -> list[Node]:
         line = text.count("\n", 0, control.start()) + 1
         raise FileError(file, line, f"not YAML: the control character U+{ord(control[0]):04X}; remove it")
     try:
-        text = _with_plain_blanks(text)
-        return _Composer(text, file, _FAST).documents()
+        text = _normalize_spaces(text)
+        return _Composer(text, file, _FAST_LOADER).documents()
     except yaml.MarkedYAMLError as error:
         if isinstance(error, yaml.scanner.ScannerError):  # only the slow parser accepts JSON's escapes for emoji
             with suppress(yaml.YAMLError, ValueError, OverflowError):
@@ -102,23 +102,23 @@ def documents(text: str, file: str) -> list[Node]:
         raise _syntax_error(error, text, file) from None
 
 
-def document(text: str, file: str) -> Node:
+def parse_document(text: str, file: str) -> Node:
     """Parse ``text`` as a single mapping; an empty file gives an empty one. Raises :class:`FileError`."""
-    first, *others = documents(text, file) or [Node(file, 1, {})]
+    first, *others = parse_documents(text, file) or [Node(file, 1, {})]
     if others:
-        raise others[0].refuse("a second document begins here", "remove the --- above it")
+        raise others[0].error("a second document begins here", "remove the --- above it")
     if not isinstance(first.value, dict):
-        raise first.refuse("the file must hold keys and values", "write a mapping, key: value")
+        raise first.error("the file must hold keys and values", "write a mapping, key: value")
     return first
 
 
-def _with_plain_blanks(text: str) -> str:
+def _normalize_spaces(text: str) -> str:
     """Replace Unicode spaces, which come with examples copied from web pages, by plain ones, except within values."""
-    if not _ODD_BLANK.search(text):
+    if not _UNICODE_SPACE.search(text):
         return text
-    text = re.sub(r"(?m)^\s+", lambda indent: _ODD_BLANK.sub(" ", indent[0]), text)
-    plain = list(_ODD_BLANK.sub(" ", text))
-    for token in yaml.scan("".join(plain), _FAST):
+    text = re.sub(r"(?m)^\s+", lambda indent: _UNICODE_SPACE.sub(" ", indent[0]), text)
+    plain = list(_UNICODE_SPACE.sub(" ", text))
+    for token in yaml.scan("".join(plain), _FAST_LOADER):
         if isinstance(token, yaml.ScalarToken):
             span = slice(token.start_mark.index, token.end_mark.index)
             plain[span] = text[span]
@@ -148,7 +148,7 @@ class _Composer:
         self._events: Iterator[Any] = yaml.parse(text, parser)
         self._file = file
         self._anchors: dict[str, Node] = {}
-        self._aliases_may_add = 100_000 + len(text)
+        self._alias_budget = 100_000 + len(text)
 
     def documents(self) -> list[Node]:
         roots = (self._node(event, 0) for event in self._events if isinstance(event, yaml.NodeEvent))
@@ -157,17 +157,17 @@ class _Composer:
     def _node(self, event: Any, depth: int) -> Node:
         node = Node(self._file, event.start_mark.line + 1, "")
         if isinstance(event, yaml.AliasEvent):
-            return self._aliased(node, str(event.anchor), depth)
-        if depth > DEPTH_MOST:
-            raise node.refuse(f"nested more than {DEPTH_MOST} levels deep", "check the brackets")
+            return self._resolve_alias(node, str(event.anchor), depth)
+        if depth > MAX_DEPTH:
+            raise node.error(f"nested more than {MAX_DEPTH} levels deep", "check the brackets")
         tag = (event.tag or "").removeprefix("tag:yaml.org,2002:")
         if tag and tag not in _TEXT_TAGS | _OTHER_TAGS:
-            raise node.refuse("not YAML that fivenines reads: a tag", "put a value that begins with ! in quotes")
+            raise node.error("not YAML that fivenines reads: a tag", "put a value that begins with ! in quotes")
         if isinstance(event, yaml.ScalarEvent):
             node.value, node.size = event.value, 1 + len(event.value) // 100
             node.plain = tag in _OTHER_TAGS if tag else not event.style
             if node.plain and re.fullmatch("[“„‘].*[”“’]", event.value):
-                raise node.refuse("typographic quotes", 'write straight ones: "…"')
+                raise node.error("typographic quotes", 'write straight ones: "…"')
         else:
             children = []
             while not isinstance(below := next(self._events), yaml.CollectionEndEvent):
@@ -176,22 +176,22 @@ class _Composer:
             node.depth += max((child.depth for child in children), default=0)
             node.value = children
             if isinstance(event, yaml.MappingStartEvent):
-                node.value, node.key_lines = _paired(children)
+                node.value, node.key_lines = _build_mapping(children)
         if event.anchor:
             self._anchors[event.anchor] = node
         return node
 
-    def _aliased(self, alias: Node, anchor: str, depth: int) -> Node:
+    def _resolve_alias(self, alias: Node, anchor: str, depth: int) -> Node:
         node = self._anchors.get(anchor)
         if node is None:
-            raise alias.refuse("an alias without an anchor above it", "put a value that begins with * in quotes")
-        self._aliases_may_add -= node.size
-        if self._aliases_may_add < 0 or depth + node.depth > DEPTH_MOST:
-            raise alias.refuse("the aliases make this file too large", "use fewer aliases within anchors")
+            raise alias.error("an alias without an anchor above it", "put a value that begins with * in quotes")
+        self._alias_budget -= node.size
+        if self._alias_budget < 0 or depth + node.depth > MAX_DEPTH:
+            raise alias.error("the aliases make this file too large", "use fewer aliases within anchors")
         return node
 
 
-def _paired(children: list[Node]) -> tuple[dict[str, Node], dict[str, int]]:
+def _build_mapping(children: list[Node]) -> tuple[dict[str, Node], dict[str, int]]:
     """Return a mapping's values and line numbers by key, applying ``<<`` merges.
 
     The mapping's own keys win over merged ones, and earlier merged mappings over later ones (yaml.org/type/merge.html).
@@ -202,9 +202,9 @@ def _paired(children: list[Node]) -> tuple[dict[str, Node], dict[str, int]]:
     for key, value in zip(children[::2], children[1::2], strict=True):
         name = key.text()
         if name in lines:
-            raise key.refuse(f"'{name}' is written twice, on line {lines[name]} and line {key.line}", "join the two")
+            raise key.error(f"'{name}' is written twice, on line {lines[name]} and line {key.line}", "join the two")
         if name == "<<" and key.plain:
-            merged = value.several() + merged
+            merged = value.as_list() + merged
         else:
             values[name], lines[name] = value, key.line
     for other in merged:

@@ -18,7 +18,7 @@ interval. Endpoints (with a bearer token in ``Authorization`` if one is configur
 * ``GET /v1/failures?start&end&limit`` → list of :class:`FailureRow`, oldest first.
 * ``GET /v1/targets`` → list of :class:`~fivenines_core.wire.series.TargetState`.
 
-Errors are ``{"error": code, "detail": text}``. The codes are those of :class:`collector.ingest.batch.Refusal`,
+Errors are ``{"error": code, "detail": text}``. The codes are those of :class:`collector.ingest.batch.RejectionReason`,
 ``bad_query`` and ``gone``.
 """
 
@@ -99,7 +99,7 @@ class FailureRow(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     """One failed or excluded attempt in full, with the host that observed it.
 
     ``recused`` means that the host had marked its results as untrusted. ``fate`` and ``fate_detail`` are the outcome
-    that the router reported for the request (:class:`collector.ingest.request_fate.Fate`), or None if it was not
+    that the router reported for the request (:class:`collector.ingest.server_outcome.ServerOutcome`), or None if it was not
     queried.
     """
 

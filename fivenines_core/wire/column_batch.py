@@ -207,14 +207,14 @@ def encode_names(
     if first is None:
         arrays.append(numbers.astype(_U4, copy=False))
     for dimension, texts in columns:
-        column, parts = _column(dimension, texts)
+        column, parts = _encode_column(dimension, texts)
         descriptions.append(column)
         arrays += parts
     host, zone, boot = sender
     return encode(Names(host=host, zone=zone, boot=boot, count=count, first=first, columns=tuple(descriptions)), arrays)
 
 
-def _column(dimension: str, texts: Sequence[str | None]) -> tuple[Column, list[NDArray[Any] | bytes]]:
+def _encode_column(dimension: str, texts: Sequence[str | None]) -> tuple[Column, list[NDArray[Any] | bytes]]:
     code_by_text: dict[str, int] = {}
     codes = [0 if text is None else code_by_text.setdefault(text, len(code_by_text) + 1) for text in texts]
     encoded = [text.encode() for text in code_by_text]
@@ -237,7 +237,7 @@ class _Cursor:
     def __init__(self, data: memoryview, at: int, end: int) -> None:
         self._data, self.at, self._end = data, at, end
 
-    def take(self, count: int, dtype: "np.dtype[Any]") -> NDArray[Any]:
+    def read_array(self, count: int, dtype: "np.dtype[Any]") -> NDArray[Any]:
         size = count * dtype.itemsize
         if count < 0 or size > self._end - self.at:
             raise FrameError(
@@ -250,10 +250,10 @@ class _Cursor:
 
 def decode_header(data: bytes | bytearray | memoryview, at: int = 0) -> Header:
     """Decode only the header of the frame at byte ``at``; the rest may be missing. Raises :class:`FrameError`."""
-    return _head(memoryview(data), at)[0]
+    return _read_header(memoryview(data), at)[0]
 
 
-def _head(view: memoryview, at: int) -> tuple[Header, int, int]:
+def _read_header(view: memoryview, at: int) -> tuple[Header, int, int]:
     """Return the header, its end offset, and the frame's declared end offset."""
     if len(view) - at < PREFIX.size:
         raise FrameError(f"byte {at}: {len(view) - at} bytes are less than a frame's beginning")
@@ -272,11 +272,11 @@ def _head(view: memoryview, at: int) -> tuple[Header, int, int]:
 def decode(data: bytes | bytearray | memoryview, at: int = 0) -> Frame:
     """Decode the frame at byte ``at``, checking the arrays' shape but not their values. Raises :class:`FrameError`."""
     view = memoryview(data)
-    header, header_end, end = _head(view, at)
+    header, header_end, end = _read_header(view, at)
     if end > len(view):
         raise FrameError(f"byte {at}: cut off, {end - len(view)} bytes are missing")
     cursor = _Cursor(view, header_end + -(header_end - at) % 8, end)
-    frame = _with_names(header, cursor) if isinstance(header, Names) else _with_increments(header, cursor)
+    frame = _read_names(header, cursor) if isinstance(header, Names) else _read_increments(header, cursor)
     if frame.end != end:
         raise FrameError(f"byte {frame.end}: {end - frame.end} bytes more than the header tells of")
     return frame
@@ -293,42 +293,42 @@ def decode_told(data: bytes) -> Iterator[tuple[Told, tuple[Increments, ...]]]:
         at = frame.end
 
 
-def _numbers(cursor: _Cursor, count: int, first: int | None) -> Numbers:
+def _read_numbers(cursor: _Cursor, count: int, first: int | None) -> Numbers:
     if first is None:
-        return cursor.take(count, _U4)
+        return cursor.read_array(count, _U4)
     if not 0 <= first <= 2**32 or not 0 <= count <= NUMBER_MAX or first + count > 2**32:
         raise FrameError(f"first: {first} and count: {count} are no series numbers")
     return np.arange(first, first + count, dtype=_U4)
 
 
-def _with_increments(header: Counts | Told, cursor: _Cursor) -> Frame:
+def _read_increments(header: Counts | Told, cursor: _Cursor) -> Frame:
     increments = []
     for section in header.sections:
         if section.place not in PLACES or section.width not in _DTYPES:
             raise FrameError(f"sections: place {section.place[:40]!r}, width {section.width}")
         # Read the values before generating numbers, so that a short frame cannot force a large allocation.
         if section.first is None:
-            numbers = _numbers(cursor, section.count, None)
-            values = cursor.take(section.count, _DTYPES[section.width])
+            numbers = _read_numbers(cursor, section.count, None)
+            values = cursor.read_array(section.count, _DTYPES[section.width])
         else:
-            values = cursor.take(section.count, _DTYPES[section.width])
-            numbers = _numbers(cursor, section.count, section.first)
+            values = cursor.read_array(section.count, _DTYPES[section.width])
+            numbers = _read_numbers(cursor, section.count, section.first)
         increments.append(Increments(section.place, numbers, values))
     return Frame(header, np.empty(0, _U4), tuple(increments), (), cursor.at)
 
 
-def _with_names(header: Names, cursor: _Cursor) -> Frame:
+def _read_names(header: Names, cursor: _Cursor) -> Frame:
     if not 0 <= header.count <= MAX_NAMES:
         raise FrameError(f"count: {header.count}, at most {MAX_NAMES}")
-    numbers = _numbers(cursor, header.count, header.first)
-    columns = tuple(_texts(column, header.count, cursor) for column in header.columns)
+    numbers = _read_numbers(cursor, header.count, header.first)
+    columns = tuple(_read_texts(column, header.count, cursor) for column in header.columns)
     return Frame(header, numbers, (), columns, cursor.at)
 
 
-def _texts(column: Column, count: int, cursor: _Cursor) -> Texts:
+def _read_texts(column: Column, count: int, cursor: _Cursor) -> Texts:
     name = column.dimension[:40]
-    lengths = cursor.take(column.distinct, _U2)
-    blob = cursor.take(column.text_bytes, _DTYPES[1]).tobytes()
+    lengths = cursor.read_array(column.distinct, _U2)
+    blob = cursor.read_array(column.text_bytes, _DTYPES[1]).tobytes()
     if int(lengths.sum(dtype=np.int64)) != len(blob) or (len(lengths) and int(lengths.max()) > MAX_TEXT_BYTES):
         raise FrameError(f"column {name!r}: lengths of texts that do not fit")
     ends = np.cumsum(lengths, dtype=np.int64).tolist()
@@ -340,7 +340,7 @@ def _texts(column: Column, count: int, cursor: _Cursor) -> Texts:
         if column.distinct > 1:
             raise FrameError(f"column {name!r}: constant with {column.distinct} texts")
         return Texts(column.dimension, texts, None)
-    codes = cursor.take(count, _U4)
+    codes = cursor.read_array(count, _U4)
     if count and int(codes.max()) > len(texts):
         raise FrameError(f"column {name!r}: a code beyond its texts")
     return Texts(column.dimension, texts, codes)

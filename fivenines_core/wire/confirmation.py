@@ -14,7 +14,7 @@ SUBJECT = "fivenines.asks"
 WAIT_SECONDS_MAX = 30.0
 
 
-class Ask(msgspec.Struct, frozen=True, kw_only=True):
+class ConfirmationRequest(msgspec.Struct, frozen=True, kw_only=True):
     """A failure that hosts in other zones should confirm or contradict. ``at`` is the collector's UTC time.
 
     ``partition`` and ``address`` locate the failure, as far as its observer knew. The same ones are probed if possible.
@@ -31,13 +31,13 @@ class Ask(msgspec.Struct, frozen=True, kw_only=True):
     address: str | None = None
 
 
-class Asks(msgspec.Struct, frozen=True):
+class ConfirmationRequests(msgspec.Struct, frozen=True):
     """New confirmation requests (``asks``), oldest first, and the number to poll from next (``after``)."""
 
     after: int
-    asks: tuple[Ask, ...] = ()
+    asks: tuple[ConfirmationRequest, ...] = ()
 
 
-def decode_asks(data: bytes) -> Asks:
+def decode_confirmation_requests(data: bytes) -> ConfirmationRequests:
     """Decode confirmation requests from JSON. Raises ``ValueError`` if the data is malformed."""
-    return msgspec.json.decode(data, type=Asks)
+    return msgspec.json.decode(data, type=ConfirmationRequests)

@@ -20,15 +20,15 @@ OUTCOME_COLUMNS: tuple[str, ...] = tuple(outcome.value for outcome in OUTCOMES)
 LATENCY_COLUMNS: tuple[str, ...] = (*(f"latency_le_{bound:g}_ms" for bound in LATENCY_BOUNDS_MS), "latency_over_ms")
 """Column names of a count vector's latency buckets, which follow ``OUTCOME_COLUMNS``."""
 
-Tally = tuple[int, ...]
+CountVector = tuple[int, ...]
 """``WIDTH`` integers: counts in the order of ``OUTCOMES``, then the latency buckets."""
 
-EMPTY: Tally = (0,) * WIDTH
+EMPTY: CountVector = (0,) * WIDTH
 _NO_LATENCY = (0,) * BUCKETS
 
 
 @dataclass(frozen=True, slots=True)
-class Key:
+class LedgerKey:
     """The key of a ledger row. ``recused`` separates counts from a host that had marked its results as untrusted."""
 
     start: int
@@ -36,39 +36,39 @@ class Key:
     recused: bool = False
 
 
-def tally_of(reading: Reading) -> Tally:
+def count_vector_of(reading: Reading) -> CountVector:
     """Return a reading's outcome counts and latency buckets as one vector."""
     counts = reading.counts
     return (*[counts.get(outcome, 0) for outcome in OUTCOMES], *(reading.latency or _NO_LATENCY))
 
 
-def merge(one: Tally, other: Tally) -> Tally:
+def merge(first: CountVector, second: CountVector) -> CountVector:
     """Add two count vectors."""
-    return tuple(map(add, one, other))
+    return tuple(map(add, first, second))
 
 
-def collect(readings: Iterable[Reading], *, recused: bool) -> dict[Key, Tally]:
+def collect(readings: Iterable[Reading], *, recused: bool) -> dict[LedgerKey, CountVector]:
     """Sum the readings' count vectors by ledger row, regardless of software version."""
-    rows: dict[Key, Tally] = {}
+    rows: dict[LedgerKey, CountVector] = {}
     for reading in readings:
-        key = Key(interval_of(reading.at), _lasting(reading.series), recused)
-        vector = tally_of(reading)
+        key = LedgerKey(interval_of(reading.at), _without_version(reading.series), recused)
+        vector = count_vector_of(reading)
         previous = rows.get(key)
         rows[key] = vector if previous is None else merge(previous, vector)
     return rows
 
 
-def _lasting(series: Series) -> Series:
+def _without_version(series: Series) -> Series:
     """Drop the software version, which the ledger omits because each deployment would double its series."""
     return series if series.software_version is None else replace(series, software_version=None)
 
 
-def counts_of(tally: Tally) -> dict[Outcome, int]:
+def counts_of(vector: CountVector) -> dict[Outcome, int]:
     """Return the non-zero outcome counts of a count vector."""
-    return {outcome: count for outcome, count in zip(OUTCOMES, tally, strict=False) if count}
+    return {outcome: count for outcome, count in zip(OUTCOMES, vector, strict=False) if count}
 
 
-def latency_of(tally: Tally) -> tuple[int, ...]:
+def latency_of(vector: CountVector) -> tuple[int, ...]:
     """Return the latency histogram of a count vector, or an empty tuple if nothing was measured."""
-    latency = tally[len(OUTCOMES) :]
+    latency = vector[len(OUTCOMES) :]
     return latency if any(latency) else ()

@@ -113,7 +113,7 @@ class TargetState:
 class RequestFate:
     """The outcome that a router reported for a failed attempt's request.
 
-    ``host`` and ``at`` identify the failure. ``fate`` is a value of :class:`collector.ingest.request_fate.Fate`.
+    ``host`` and ``at`` identify the failure. ``fate`` is a value of :class:`collector.ingest.server_outcome.ServerOutcome`.
     """
 
     host: str

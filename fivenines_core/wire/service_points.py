@@ -13,7 +13,7 @@ SOURCES = (
     (Vantage.CUSTOMER, Level.CALL),
 )
 """Sources of counts, in order of preference. They are never summed: a service uses the first that has counts."""
-SERVICES_MOST = 100
+MAX_SERVICES = 100
 
 
 class Point(msgspec.Struct, frozen=True, array_like=True, gc=False):

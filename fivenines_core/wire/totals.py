@@ -56,7 +56,7 @@ def key_of(kind: str, series: Series, *, recused: bool = False, excluded: bool =
     )
 
 
-class _Wire(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+class _EncodedTotals(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     kind: str
     keys: tuple[TotalKey, ...]
     columns: dict[str, bytes]
@@ -88,13 +88,13 @@ class Totals:
         columns = {"key": self.key, "start": self.start, "version": self.version}
         columns |= dict(zip(KINDS[self.kind], self.counts, strict=True))
         packed = {name: zlib.compress(column.astype("<i8").tobytes(), 1) for name, column in columns.items()}
-        return msgspec.json.encode(_Wire(self.kind, self.keys, packed))
+        return msgspec.json.encode(_EncodedTotals(self.kind, self.keys, packed))
 
     @classmethod
     def decode(cls, data: bytes) -> Self:
         """Decode totals from JSON. Raises ValueError."""
         try:
-            wire = msgspec.json.decode(data, type=_Wire)
+            wire = msgspec.json.decode(data, type=_EncodedTotals)
             columns = {name: np.frombuffer(zlib.decompress(raw), dtype="<i8") for name, raw in wire.columns.items()}
             counts = np.array([columns[name] for name in KINDS[wire.kind]], dtype=np.int64)
             totals = cls(wire.kind, wire.keys, columns["key"], columns["start"], columns["version"], counts)
@@ -113,7 +113,7 @@ class Totals:
         )
 
 
-def of_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
+def sum_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
     """Sum interval rows by the kind's dimensions."""
     keys: dict[TotalKey, int] = {}
     records = []
@@ -125,29 +125,29 @@ def of_rows(kind: str, rows: Iterable[IntervalRow]) -> Totals:
     if not records:
         return Totals.empty(kind)
     columns = np.array(records, dtype=np.int64).T
-    return merged([Totals(kind, tuple(keys), columns[0], columns[1], columns[2], columns[3:])])
+    return merge_totals([Totals(kind, tuple(keys), columns[0], columns[1], columns[2], columns[3:])])
 
 
-def merged(inputs: Sequence[Totals]) -> Totals:
+def merge_totals(inputs: Sequence[Totals]) -> Totals:
     """Sum totals by key and interval, and sort them that way. The order and grouping of the inputs do not matter.
 
     Each row gets the highest version of its inputs, or 0 (not sealed) if any of them is 0.
     """
     if len({totals.kind for totals in inputs}) > 1:
         raise ValueError("totals of different kinds are never added up")
-    keys, joined = _one_numbering(inputs)
+    keys, joined = _concatenate(inputs)
     if not joined[0].size:
         return Totals.empty(inputs[0].kind if inputs else "tables")
     key, start, version, counts = joined
-    order = order_of(key, start)
+    order = sort_order(key, start)
     firsts = np.flatnonzero(np.diff(key[order], prepend=-1) | np.diff(start[order], prepend=-1))
-    sums = added(counts, order, firsts)
+    sums = sum_groups(counts, order, firsts)
     lowest, highest = (ufunc.reduceat(version[order], firsts) for ufunc in (np.minimum, np.maximum))
     versions = np.where(lowest == 0, 0, highest)
     return Totals(inputs[0].kind, keys, key[order][firsts], start[order][firsts], versions, sums)
 
 
-def order_of(key: Ints, start: Ints) -> Ints:
+def sort_order(key: Ints, start: Ints) -> Ints:
     """Return the row indexes sorted by key, then by start, like ``np.lexsort`` but in half the time."""
     if not len(key):
         return np.zeros(0, dtype=np.int64)
@@ -155,7 +155,7 @@ def order_of(key: Ints, start: Ints) -> Ints:
     return np.argsort(key * (start.max() - first + 1) + (start - first), kind="stable")
 
 
-def added(counts: Ints, order: Ints, firsts: Ints) -> Ints:
+def sum_groups(counts: Ints, order: Ints, firsts: Ints) -> Ints:
     """Reorder the columns of ``counts`` by ``order``, and sum each group that starts at an index in ``firsts``.
 
     This works row by row, because numpy blocks other threads while it adds, which would take seconds for the millions
@@ -166,7 +166,7 @@ def added(counts: Ints, order: Ints, firsts: Ints) -> Ints:
     return np.array([np.add.reduceat(row[order], firsts) for row in counts], dtype=np.int64)
 
 
-def _one_numbering(inputs: Iterable[Totals]) -> tuple[tuple[TotalKey, ...], tuple[Ints, Ints, Ints, Ints]]:
+def _concatenate(inputs: Iterable[Totals]) -> tuple[tuple[TotalKey, ...], tuple[Ints, Ints, Ints, Ints]]:
     """Return the sorted union of the inputs' keys, and their concatenated columns renumbered to match."""
     pieces = [totals for totals in inputs if len(totals.key)]
     keys = sorted({key for piece in pieces for key in piece.keys}, key=msgspec.json.encode)

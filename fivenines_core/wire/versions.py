@@ -3,7 +3,7 @@
 VERSION_TEXT_MAX = 64
 VERSIONS_MAX = 32
 PERIOD_SECONDS = 1800
-GATE_ONLY = "header:"
+HEADER_VERSION_PREFIX = "header:"
 """The prefix of a version read from a check's ``version_header``.
 
 Only the deployment gate uses such versions. Pages omit them, because two services may have the same version number.
@@ -23,7 +23,7 @@ def header_text(value: str) -> str:
         return value
 
 
-class Versions:
+class VersionLimiter:
     """Limits the distinct versions of one source per period.
 
     Each version creates new series, and a misconfigured header may differ in every response.

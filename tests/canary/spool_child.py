@@ -9,9 +9,9 @@ from pathlib import Path
 from canary.client.clock import Clock
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.transport import SpoolConfig
-from canary.reporting.choice import way_of
+from canary.reporting.counts import ResultCounts
 from canary.reporting.reporter import Reporter
-from canary.reporting.tally import Tally
+from canary.reporting.transport_setup import build_result_transport
 from canary.schedule.plan import hosts
 from tests.canary.test_spool import series
 
@@ -32,8 +32,8 @@ async def main(folder: Path, url: str) -> None:
     """One life."""
     config = config_of(folder, url)
     (host,) = hosts(config)
-    way = way_of(config, host, f"{time.time_ns():x}", lambda: None)
-    tally = Tally()
+    way = build_result_transport(config, host, f"{time.time_ns():x}", lambda: None)
+    tally = ResultCounts()
     reporter = Reporter(tally, way.spool, way.transports, Clock(), lambda: None)
     record = os.open(folder / "record", os.O_WRONLY | os.O_APPEND | os.O_CREAT)
     began = time.time()
@@ -46,7 +46,7 @@ async def main(folder: Path, url: str) -> None:
         for _ in range(3):
             tally.success(series(), at, 1.0)
         if int(at * 100) % 7 == 0:
-            reporter.hurry()
+            reporter.flush_now()
         await asyncio.sleep(0.01)
         assert not reporting.done()
 

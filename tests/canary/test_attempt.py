@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
-from canary.client.attempt import Asker, Request, tls_context
+from canary.client.attempt import AttemptRequest, HttpClient, tls_context
 from canary.client.faults import Component, Fault
 from canary.client.network import Network
-from canary.client.path import Map
-from canary.client.pool import Pool
+from canary.client.path import PathMap
+from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.client.signature import Signer
 from canary.client.trace import Trace
@@ -37,17 +37,17 @@ class Bench:
         settings = config(dns, store, (), {})
         self.endpoint = EndpointConfig(name="standard", host=HOST, port=store.port, tls=authority is not None)
         self.resolver = Resolver(settings.resolver)
-        self.pool = Pool()
-        network = Network(ME, self.faults, Map(settings), 7)
+        self.pool = ConnectionPool()
+        network = Network(ME, self.faults, PathMap(settings), 7)
         tls = tls_context(str(authority)) if authority else None
-        self.asker = Asker(self.resolver, network, self.pool, tls)
+        self.asker = HttpClient(self.resolver, network, self.pool, tls)
 
-    def request(self, connection: Connection = Connection.FRESH, turn: int = 0, seconds: float = 2.0) -> Request:
+    def request(self, connection: Connection = Connection.FRESH, turn: int = 0, seconds: float = 2.0) -> AttemptRequest:
         """A strong read."""
         question = requests.get("canary", ("canary-1", "sk"), strong=True)
         signer = Signer("k", "s", "local")
         build = lambda host: requests.request(question, host, signer, time.time(), call_id="mine")  # noqa: E731
-        return Request(self.endpoint, connection, turn, build, time.monotonic() + seconds, "mine")
+        return AttemptRequest(self.endpoint, connection, turn, build, time.monotonic() + seconds, "mine")
 
     async def ask(self, connection: Connection = Connection.FRESH, turn: int = 0, seconds: float = 2.0) -> Trace:
         """One attempt at it."""

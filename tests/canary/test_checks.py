@@ -16,14 +16,14 @@ from pydantic import TypeAdapter, ValidationError
 
 from canary.client.faults import Component, Fault
 from canary.client.network import Network
-from canary.client.path import Map
+from canary.client.path import PathMap
 from canary.client.resolver import Resolver
 from canary.client.trace import Trace
 from canary.config import CanaryConfig
 from canary.config.checks import AnyCheck, TlsCheck
 from canary.kinds import checks as checks_module
-from canary.kinds.checks import Checks, load_probe
-from canary.kinds.expectations import least_days
+from canary.kinds.checks import CheckRunner, load_probe
+from canary.kinds.expectations import min_days_left
 from canary.kinds.python import ProbeContext, ProbeFailed
 from canary.schedule.plan import Host
 from fivenines_core.wire.observation import Outcome, Phase
@@ -41,9 +41,9 @@ async def run(
     wanted: AnyCheck, dns: FakeDns | None = None, seconds: float = 10.0, faults: Mapping[str, Fault] | None = None
 ) -> tuple[str, Phase | None, Trace]:
     """Reason, phase and trace of one attempt."""
-    network = Network(Component(HOST.name, HOST.zone, "canary"), faults or {}, Map(CanaryConfig()))
+    network = Network(Component(HOST.name, HOST.zone, "canary"), faults or {}, PathMap(CanaryConfig()))
     resolver = Resolver(f"127.0.0.1:{dns.port}" if dns else None)
-    runner = Checks((wanted,), HOST, network, resolver)
+    runner = CheckRunner((wanted,), HOST, network, resolver)
     try:
         trace, verdict = await runner.run(wanted, 0, monotonic() + seconds)
     finally:
@@ -184,7 +184,9 @@ async def test_http_sends_what_is_configured_and_keeps_a_pooled_connection() -> 
     async with site() as served:
         url = f"http://127.0.0.1:{served.port}/orders"
         sent = check(kind="http", url=url, method="POST", headers={"X-Key": "k"}, body='{"a": 1}', pooled=True)
-        runner = Checks((), HOST, Network(Component("h", "z", "canary"), {}, Map(CanaryConfig())), Resolver(None))
+        runner = CheckRunner(
+            (), HOST, Network(Component("h", "z", "canary"), {}, PathMap(CanaryConfig())), Resolver(None)
+        )
         for number in range(2):
             await runner.run(sent, number, monotonic() + 10)
         line, headers, body = served.requests[0]
@@ -203,10 +205,10 @@ async def test_a_pooled_check_follows_its_name_to_another_address() -> None:
         dns.addresses["shop.test"] = ["127.0.0.1"]
         wanted = check(kind="http", url=f"http://shop.test:{served.port}/", pooled=True)
         network, resolver = (
-            Network(Component("h", "z", "canary"), {}, Map(CanaryConfig())),
+            Network(Component("h", "z", "canary"), {}, PathMap(CanaryConfig())),
             Resolver(f"127.0.0.1:{dns.port}"),
         )
-        runner = Checks((wanted,), HOST, network, resolver)
+        runner = CheckRunner((wanted,), HOST, network, resolver)
         assert (await runner.run(wanted, 0, monotonic() + 10))[1].reason == ""
         dns.addresses["shop.test"] = ["127.0.0.9"]
         await runner.refresh(10.0)
@@ -224,7 +226,9 @@ async def test_a_name_that_nobody_answers_for_does_not_keep_a_pooled_check_at_it
             check(kind="http", name=n, url=f"http://{n}.test:{served.port}/", pooled=True) for n in ("dead", "shop")
         ]
         resolver = Resolver(f"127.0.0.1:{dns.port}", {"dead.test": f"127.0.0.1:{dead.port}"})
-        runner = Checks(tuple(checks), HOST, Network(Component("h", "z", "canary"), {}, Map(CanaryConfig())), resolver)
+        runner = CheckRunner(
+            tuple(checks), HOST, Network(Component("h", "z", "canary"), {}, PathMap(CanaryConfig())), resolver
+        )
         await runner.run(checks[1], 0, monotonic() + 10)
         dns.addresses["shop.test"] = ["127.0.0.9"]
         refreshing = asyncio.create_task(runner.refresh(600.0))
@@ -243,7 +247,9 @@ async def test_addresses_of_a_check_are_asked_in_turn_under_the_name_of_its_url(
     async with site(context) as served:
         shared = {"addresses": ["127.0.0.1", "127.0.0.9"], "ca_file": str(authority)}
         url = f"https://shop.test:{served.port}/"
-        runner = Checks((), HOST, Network(Component("h", "z", "canary"), {}, Map(CanaryConfig())), Resolver(None))
+        runner = CheckRunner(
+            (), HOST, Network(Component("h", "z", "canary"), {}, PathMap(CanaryConfig())), Resolver(None)
+        )
         for pooled in (False, True):
             wanted = check(kind="http", url=url, pooled=pooled, **shared)
             (good, well), (refused, bad) = [await runner.run(wanted, n, monotonic() + 10) for n in (0, 1)]
@@ -336,7 +342,7 @@ def test_a_certificate_may_have_as_few_days_left_as_its_life_allows(life: float,
     values = {"kind": "tls", "host": "shop.test"}
     for wanted, expected in ((check(**values), least), (check(**values, min_days=30), 30.0)):
         assert isinstance(wanted, TlsCheck)
-        assert least_days(wanted, life) == expected
+        assert min_days_left(wanted, life) == expected
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 from canary.client.classify import (
     OUTCOMES,
     SUCCESS,
-    answered,
+    classify_response,
     errno_reason,
     failed,
     rcode_reason,
@@ -41,22 +41,22 @@ def error(name: str, message: str = "m") -> bytes:
 )
 def test_statuses(status: int, body: bytes, outcome: Outcome, reason: str) -> None:
     """A canary's request is known good: every unexpected answer is the server's fault, a throttle nobody's."""
-    verdict = answered(status, {}, body)
+    verdict = classify_response(status, {}, body)
     assert (verdict.outcome, verdict.reason, verdict.phase) == (outcome, reason, Phase.HTTP)
 
 
 def test_the_error_type_is_kept_in_the_detail() -> None:
     """Which 4xx it was can be read from the observation."""
-    assert "ValidationException: m" in (answered(400, {}, error("ValidationException")).detail or "")
-    assert len(answered(400, {}, error("ValidationException", "x" * 9999)).detail or "") <= 200
+    assert "ValidationException: m" in (classify_response(400, {}, error("ValidationException")).detail or "")
+    assert len(classify_response(400, {}, error("ValidationException", "x" * 9999)).detail or "") <= 200
 
 
 def test_a_checksum_is_verified_when_there_is_one() -> None:
     """200 with a wrong x-amz-crc32 is a wrong answer; without the header the answer is taken."""
     body = b'{"Item":{}}'
-    assert answered(200, {"x-amz-crc32": str(zlib.crc32(body))}, body) is SUCCESS
-    assert answered(200, {}, body) is SUCCESS
-    verdict = answered(200, {"x-amz-crc32": "1"}, body)
+    assert classify_response(200, {"x-amz-crc32": str(zlib.crc32(body))}, body) is SUCCESS
+    assert classify_response(200, {}, body) is SUCCESS
+    verdict = classify_response(200, {"x-amz-crc32": "1"}, body)
     assert (verdict.outcome, verdict.reason, verdict.phase) == (Outcome.WRONG_ANSWER, "crc_mismatch", Phase.CHECKSUM)
 
 

@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 
 from canary.config.transport import JetStreamConfig
-from canary.schedule.extra_probes import TWICE_SECONDS, Confirmer
-from canary.schedule.plan import Cell, Key
+from canary.schedule.extra_probes import DUPLICATE_SECONDS, Confirmer
+from canary.schedule.plan import Cell, PartitionKey
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
-from fivenines_core.wire.confirmation import Ask
+from fivenines_core.wire.confirmation import ConfirmationRequest
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 from tests.canary.test_process import call, config, dns_server, free_ports, store_server
 from tests.canary.test_process import running as canary
@@ -23,10 +23,10 @@ from tests.transports.ways import Nats
 CELL = Cell(3, "standard", OperationClass.WRITE, Connection.FRESH)
 ALONE = {"extra_probes_per_second": 0.0, "close_probes_per_second": 0.0}
 """Nothing else asks again."""
-KEYS = (Key("canary-1", "p-1"), Key("canary-2", "p-2"))
+KEYS = (PartitionKey("canary-1", "p-1"), PartitionKey("canary-2", "p-2"))
 
 
-def ask(**changes: Any) -> Ask:
+def ask(**changes: Any) -> ConfirmationRequest:
     known: dict[str, Any] = {
         "number": 1,
         "at": 0.0,
@@ -38,16 +38,16 @@ def ask(**changes: Any) -> Ask:
         "partition": "p-2",
         "address": "127.0.1.1:8443",
     }
-    return Ask(**{**known, **changes})
+    return ConfirmationRequest(**{**known, **changes})
 
 
 def test_another_zones_failure_is_looked_at_where_it_failed() -> None:
     """The same cell, the same partition's key, the same address; a partition without a key goes by the turn."""
     confirmer = Confirmer("az2", [CELL], 10)
-    found = confirmer.take(ask(), KEYS, 100.0)
+    found = confirmer.accept(ask(), KEYS, 100.0)
     assert found is not None
     assert (found.cell, found.key, found.address) == (CELL, KEYS[1], "127.0.1.1:8443")
-    found = confirmer.take(ask(partition="p-9"), KEYS, 100.0 + TWICE_SECONDS)
+    found = confirmer.accept(ask(partition="p-9"), KEYS, 100.0 + DUPLICATE_SECONDS)
     assert found is not None
     assert found.key is None
 
@@ -55,10 +55,10 @@ def test_another_zones_failure_is_looked_at_where_it_failed() -> None:
 def test_ones_own_zone_unknown_cells_and_what_two_collectors_tell_are_not_asked() -> None:
     """Each with its count."""
     confirmer = Confirmer("az2", [CELL], 10)
-    assert confirmer.take(ask(zone="az2"), KEYS, 0.0) is None
-    assert confirmer.take(ask(endpoint="other"), KEYS, 0.0) is None
-    assert confirmer.take(ask(), KEYS, 0.0) is not None
-    assert confirmer.take(ask(number=77), KEYS, 0.1) is None
+    assert confirmer.accept(ask(zone="az2"), KEYS, 0.0) is None
+    assert confirmer.accept(ask(endpoint="other"), KEYS, 0.0) is None
+    assert confirmer.accept(ask(), KEYS, 0.0) is not None
+    assert confirmer.accept(ask(number=77), KEYS, 0.1) is None
     assert confirmer.counts == {"looked": 1, "own_zone": 1, "unknown_cell": 1, "twice": 1, "budget": 0}
 
 
@@ -66,9 +66,9 @@ def test_a_minutes_budget_is_not_exceeded() -> None:
     """Whatever is asked; afterwards there is a new one."""
     cells = [Cell(i, f"e{i}", OperationClass.WRITE, Connection.FRESH) for i in range(5)]
     confirmer = Confirmer("az2", cells, 3)
-    taken = [confirmer.take(ask(endpoint=cell.endpoint), KEYS, 10.0 + i) for i, cell in enumerate(cells)]
+    taken = [confirmer.accept(ask(endpoint=cell.endpoint), KEYS, 10.0 + i) for i, cell in enumerate(cells)]
     assert [found is not None for found in taken] == [True, True, True, False, False]
-    assert confirmer.take(ask(endpoint="e4"), KEYS, 71.0) is not None
+    assert confirmer.accept(ask(endpoint="e4"), KEYS, 71.0) is not None
 
 
 async def confirmations(client: Client) -> list[dict[str, Any]]:

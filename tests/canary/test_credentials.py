@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from canary.client.credentials import Key, NoCredentials, SdkCredentials
+from canary.client.credentials import AccessKey, NoCredentials, SdkCredentials
 from canary.config import CanaryConfig
 from canary.config.tables import tables
 from canary.kinds.dynamodb.store import signer_of
@@ -88,7 +88,7 @@ def test_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     """With the token of a temporary key."""
     for name, value in {"ACCESS_KEY_ID": "AKID", "SECRET_ACCESS_KEY": "secret", "SESSION_TOKEN": "token"}.items():
         monkeypatch.setenv(f"AWS_{name}", value)
-    assert SdkCredentials(None).find() == Key("AKID", "secret", "token")
+    assert SdkCredentials(None).find() == AccessKey("AKID", "secret", "token")
 
 
 def test_from_a_profile_that_somebody_else_renews(tmp_path: Path) -> None:
@@ -102,7 +102,7 @@ def test_from_a_profile_that_somebody_else_renews(tmp_path: Path) -> None:
             f"aws_session_token = {token}",
         )
         (tmp_path / "credentials").write_text("\n".join(lines))
-        assert found.find() == Key("AKID", "secret", token)
+        assert found.find() == AccessKey("AKID", "secret", token)
 
 
 def _container(env: Callable[[str, str], None], url: str, folder: Path) -> None:
@@ -138,7 +138,7 @@ def test_a_roles_key_is_renewed_before_it_ends(
 def test_an_instance_is_asked_with_a_session_token(monkeypatch: pytest.MonkeyPatch, issuer: Issuer) -> None:
     """IMDSv2: first a token by PUT, then everything with it."""
     _instance(monkeypatch.setenv, issuer.url, Path())
-    assert SdkCredentials(None).find() == Key("AKID", "secret", "token-1")
+    assert SdkCredentials(None).find() == AccessKey("AKID", "secret", "token-1")
     assert issuer.asked[0][:2] == ("PUT", "/latest/api/token")
     assert all(
         headers["x-aws-ec2-metadata-token"] == "session" for method, _, headers in issuer.asked if method == "GET"

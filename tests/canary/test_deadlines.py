@@ -55,7 +55,7 @@ async def test_a_cancellation_from_outside_is_not_ours() -> None:
     both = asyncio.create_task(attempt(deadlines, 0.0, 5.0))
     await asyncio.sleep(0)
     both.cancel()
-    deadlines._look()
+    deadlines._fire_due()
     with pytest.raises(asyncio.CancelledError):
         await both
 

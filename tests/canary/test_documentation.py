@@ -10,7 +10,7 @@ from canary.client.classify import OUTCOMES
 from canary.config import CanaryConfig
 from canary.config.checks import HttpCheck
 from canary.reporting.metrics import Metrics
-from canary.self_check.host_health import Echo, SelfCheck, complaints
+from canary.self_check.host_health import EchoResult, SelfCheckResult, failed_checks
 from fivenines.config import parse
 
 TEXT = (Path(__file__).resolve().parents[2] / "docs" / "reference" / "canary.md").read_text(encoding="utf-8")
@@ -32,17 +32,17 @@ def test_every_kind_of_check_has_an_example() -> None:
 
 def test_every_reason_it_names_exists() -> None:
     """Words of the outcome table, or of the host's health."""
-    sick = SelfCheck(
-        loopback=Echo.SILENT,
-        own_zone=Echo.SILENT,
-        other_zones={"b": Echo.SILENT, "c": Echo.SILENT},
+    sick = SelfCheckResult(
+        loopback=EchoResult.SILENT,
+        own_zone=EchoResult.SILENT,
+        other_zones={"b": EchoResult.SILENT, "c": EchoResult.SILENT},
         lag_ms=1e9,
         clock_offset_ms=1e9,
         fd_share=1.0,
     )
     named = set(re.findall(r"`([a-z]+_[a-z_]+)`", TEXT))
     fields = set(re.findall(r"^ +-? ?([a-z_]+):", TEXT, re.MULTILINE)) | set(CanaryConfig.model_fields)
-    known = set(OUTCOMES) | set(complaints(sick)) | fields | set(HttpCheck.model_fields)
+    known = set(OUTCOMES) | set(failed_checks(sick)) | fields | set(HttpCheck.model_fields)
     others = {"strong_read", "eventual_read", "ca_file", "server_name"}
     assert {word for word in named if not word.startswith(("canary_", "fivenines_"))} - known <= others
 

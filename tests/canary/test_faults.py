@@ -3,7 +3,7 @@
 import pytest
 from pydantic import ValidationError
 
-from canary.client.faults import FREE, Component, Fault, Toll, is_sick, skew_seconds, toll
+from canary.client.faults import NO_EFFECT, Component, Fault, NetworkEffect, is_sick, network_effect, skew_seconds
 from cluster.faults.fault import Fault as StoreFault
 
 CANARY, ROUTER = Component("az1-canary-1", "az1", "canary"), Component("az2-router-1", "az2", "router")
@@ -53,13 +53,15 @@ def network(kind: str, one_way: bool = False, **more: float) -> Fault:
 def test_tolls_add_up_and_have_a_direction() -> None:
     """Delays add; a one-way fault spares the other direction; a drop asks its draw."""
     faults = [network("delay", ms=10), network("delay", ms=5, one_way=True)]
-    assert toll(faults, CANARY, ROUTER, float) == Toll(0.015, lost=False)
-    assert toll(faults, ROUTER, CANARY, float) == Toll(0.010, lost=False)
-    assert toll([network("partition")], ROUTER, CANARY, float).lost
+    assert network_effect(faults, CANARY, ROUTER, float) == NetworkEffect(0.015, lost=False)
+    assert network_effect(faults, ROUTER, CANARY, float) == NetworkEffect(0.010, lost=False)
+    assert network_effect([network("partition")], ROUTER, CANARY, float).lost
     drop = [network("drop", probability=0.5)]
-    assert toll(drop, CANARY, ROUTER, lambda: 0.49).lost
-    assert toll(drop, CANARY, ROUTER, lambda: 0.51) == FREE
-    assert toll([network("partition")], CANARY, Component("az3-router-1", "az3", "router"), float) == FREE
+    assert network_effect(drop, CANARY, ROUTER, lambda: 0.49).lost
+    assert network_effect(drop, CANARY, ROUTER, lambda: 0.51) == NO_EFFECT
+    assert (
+        network_effect([network("partition")], CANARY, Component("az3-router-1", "az3", "router"), float) == NO_EFFECT
+    )
 
 
 def test_host_faults_name_one_host() -> None:

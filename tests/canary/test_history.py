@@ -5,32 +5,34 @@ from dataclasses import dataclass, field
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canary.kinds.dynamodb.history import SETTLE_SECONDS, Before, History
-from canary.kinds.dynamodb.items import Stored
+from canary.kinds.dynamodb.history import SETTLE_SECONDS, ReadBaseline, WriteHistory
+from canary.kinds.dynamodb.items import ItemValue
 
 KEY = ("k", "s")
 LATE = SETTLE_SECONDS + 1
 BOUND = 60.0
 
 
-def history(boot: str = "boot", first: int = 100) -> History:
-    return History(boot, first_version=first, began=0.0, eventual_age_seconds=BOUND)
+def history(boot: str = "boot", first: int = 100) -> WriteHistory:
+    return WriteHistory(boot, first_version=first, began=0.0, eventual_age_seconds=BOUND)
 
 
 def read(
-    h: History,
-    got: Stored | None,
+    h: WriteHistory,
+    got: ItemValue | None,
     *,
     at: float,
     strong: bool = True,
-    before: Before | None = None,
+    before: ReadBaseline | None = None,
     own: bool = True,
 ) -> str | None:
     wrong = h.end_read(KEY, before or h.begin_read(KEY, at), got, strong=strong, at=at, own=own)
     return wrong.reason if wrong else None
 
 
-def write(h: History, at: float, *, acknowledged: bool = True, brief: bool = False, deletes: bool = False) -> Stored:
+def write(
+    h: WriteHistory, at: float, *, acknowledged: bool = True, brief: bool = False, deletes: bool = False
+) -> ItemValue:
     what = h.begin_write(KEY, at=at, brief=brief, deletes=deletes)
     h.end_write(KEY, version=what.version, acknowledged=acknowledged, at=at)
     return what
@@ -65,7 +67,7 @@ def test_an_eventual_read_may_be_old_within_the_bound_but_not_invented() -> None
     assert read(h, first, strong=False, at=BOUND + 1.1) == "stale_read"
     assert read(h, None, strong=False, at=BOUND + 1.1) == "stale_read"
     assert read(h, second, strong=False, at=BOUND + 1.1) is None
-    assert read(h, Stored(second.version + 1, "boot"), strong=False, at=2.0) == "wrong_value"
+    assert read(h, ItemValue(second.version + 1, "boot"), strong=False, at=2.0) == "wrong_value"
 
 
 def test_a_read_that_started_before_the_acknowledgement_may_miss_it() -> None:
@@ -94,7 +96,7 @@ def test_an_unanswered_write_may_turn_up_late_until_a_write_that_began_after_its
 def test_an_earlier_boot_does_not_confuse() -> None:
     """Another boot's value is fine until a write of ours that began after all of that boot's writes were dead."""
     h = history()
-    old = Stored(7, "earlier")
+    old = ItemValue(7, "earlier")
     assert read(h, old, at=0.0) is None
     write(h, 1.0)
     assert read(h, old, at=2.0) is None
@@ -153,10 +155,10 @@ def test_a_floor_travels_in_the_item() -> None:
 class Register:
     """A linearizable item: writes are applied when the test says so, if ever."""
 
-    value: Stored | None = None
-    waiting: list[tuple[Stored, bool, float]] = field(default_factory=list)
+    value: ItemValue | None = None
+    waiting: list[tuple[ItemValue, bool, float]] = field(default_factory=list)
 
-    def apply(self, what: Stored, *, deletes: bool) -> None:
+    def apply(self, what: ItemValue, *, deletes: bool) -> None:
         """The write takes effect."""
         self.value = None if deletes else what
 
@@ -200,7 +202,7 @@ def test_a_linearizable_store_is_never_accused(actions: list[tuple[str, float, i
 def test_replicas_within_the_bound_are_never_accused(writes: list[tuple[float, bool]], lag: float) -> None:
     """An eventual read that is at most the bound behind is right, in the own zone and in another."""
     writer, reader = history("w"), history("r")
-    applied: list[tuple[float, Stored]] = []
+    applied: list[tuple[float, ItemValue]] = []
     now = 0.0
     for wait, answered in writes:
         now += wait

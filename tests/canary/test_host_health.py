@@ -3,26 +3,26 @@
 import pytest
 
 from canary.self_check import selfcheck
-from canary.self_check.host_health import Echo, HostHealth, LagLog, SelfCheck, complaints
+from canary.self_check.host_health import EchoResult, HostHealth, LagLog, SelfCheckResult, failed_checks
 
-GOOD = SelfCheck(loopback=Echo.ANSWERED, own_zone=Echo.ANSWERED)
+GOOD = SelfCheckResult(loopback=EchoResult.ANSWERED, own_zone=EchoResult.ANSWERED)
 
 
-def check(**changes: object) -> SelfCheck:
-    return SelfCheck(**({"loopback": Echo.ANSWERED, "own_zone": Echo.ANSWERED} | changes))  # type: ignore[arg-type]
+def check(**changes: object) -> SelfCheckResult:
+    return SelfCheckResult(**({"loopback": EchoResult.ANSWERED, "own_zone": EchoResult.ANSWERED} | changes))  # type: ignore[arg-type]
 
 
 @pytest.mark.parametrize(
     ("bad", "reason"),
     [
-        (check(loopback=Echo.SILENT), "loopback_failed"),
-        (check(own_zone=Echo.REFUSED), "control_echo_failed"),
-        (check(other_zones={"az2": Echo.SILENT, "az3": Echo.SILENT}), "zones_unreachable"),
+        (check(loopback=EchoResult.SILENT), "loopback_failed"),
+        (check(own_zone=EchoResult.REFUSED), "control_echo_failed"),
+        (check(other_zones={"az2": EchoResult.SILENT, "az3": EchoResult.SILENT}), "zones_unreachable"),
         (check(clock_offset_ms=-3000.0), "clock_offset"),
         (check(fd_share=0.95), "fd_exhausted"),
     ],
 )
-def test_two_failures_in_a_row_recuse(bad: SelfCheck, reason: str) -> None:
+def test_two_failures_in_a_row_recuse(bad: SelfCheckResult, reason: str) -> None:
     """One bad look is a doubt, the second a verdict with its reason; five good seconds later it is over."""
     host_health = HostHealth()
     assert not host_health.step(bad, 0.0).recused
@@ -38,7 +38,7 @@ def test_a_bad_look_between_good_ones_does_not_recuse() -> None:
     """Failures must follow each other."""
     host_health = HostHealth()
     for at in range(0, 10, 2):
-        assert not host_health.step(check(loopback=Echo.SILENT), at).recused
+        assert not host_health.step(check(loopback=EchoResult.SILENT), at).recused
         assert not host_health.step(GOOD, at + 1).recused
 
 
@@ -51,15 +51,15 @@ def test_a_stalled_loop_recuses_at_once() -> None:
 @pytest.mark.parametrize(
     "others",
     [
-        {"az2": Echo.REFUSED, "az3": Echo.REFUSED},
-        {"az2": Echo.SILENT, "az3": Echo.ANSWERED},
-        {"az2": Echo.SILENT, "az3": Echo.REFUSED},
+        {"az2": EchoResult.REFUSED, "az3": EchoResult.REFUSED},
+        {"az2": EchoResult.SILENT, "az3": EchoResult.ANSWERED},
+        {"az2": EchoResult.SILENT, "az3": EchoResult.REFUSED},
         {},
     ],
 )
-def test_zones_that_are_gone_are_no_reason_to_doubt_oneself(others: dict[str, Echo]) -> None:
+def test_zones_that_are_gone_are_no_reason_to_doubt_oneself(others: dict[str, EchoResult]) -> None:
     """A refusal proves that the network works, and one silent zone may be that zone's fault."""
-    assert complaints(check(other_zones=others)) == ()
+    assert failed_checks(check(other_zones=others)) == ()
 
 
 def test_stalls_are_remembered_for_the_attempts_they_spoil() -> None:
@@ -81,8 +81,8 @@ def test_a_suspended_machine_has_stood_still_though_its_clock_says_nothing(monke
     ticker = selfcheck.LagTicker()
     ticker.worst_ms("host")
     ticker._expected = now = 100.0
-    assert not ticker.spoiled(now - 1.0, now - 0.05)
+    assert not ticker.stalled_during(now - 1.0, now - 0.05)
     slept = 600.0
-    assert ticker.spoiled(now - 1.0, now - 0.04, 5.0)
-    assert not ticker.spoiled(now + 0.1, now + 0.2)
+    assert ticker.stalled_during(now - 1.0, now - 0.04, 5.0)
+    assert not ticker.stalled_during(now + 0.1, now + 0.2)
     assert ticker.worst_ms("host") == pytest.approx(600_000.0, rel=0.01)

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canary.config.json_path import MISSING, equal, find, steps
+from canary.config.json_path import MISSING, equal, find, parse_path
 
 DOCUMENT = {"a": {"b": [1, {"c-d": None}]}, "with.dot": {'quo"te': True}}
 
@@ -31,14 +31,14 @@ def test_a_path_points_at_one_value_or_at_nothing(path: str, value: object) -> N
 def test_anything_else_is_no_path(path: str) -> None:
     """No wildcards, no filters, no guesses."""
     with pytest.raises(ValueError, match="path"):
-        steps(path)
+        parse_path(path)
 
 
 @given(st.text(max_size=30))
 def test_any_text_is_a_path_or_refused(text: str) -> None:
     """Never another error."""
     try:
-        steps(text)
+        parse_path(text)
     except ValueError:
         return
     find(DOCUMENT, text)

@@ -3,8 +3,8 @@
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.parser import text_string_to_metric_families
 
+from canary.reporting.counts import bucket_of
 from canary.reporting.metrics import Metrics
-from canary.reporting.tally import bucket_of
 from canary.schedule.plan import Cell
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome
 
@@ -14,11 +14,11 @@ CELL = Cell(0, "standard", OperationClass.WRITE, Connection.POOLED)
 def test_attempts_calls_and_times_have_their_names_labels_and_cumulative_buckets() -> None:
     """Counts by outcome, a histogram of good attempts only, calls apart, lateness of all."""
     metrics = Metrics(CollectorRegistry())
-    figures = metrics.figures(CELL)
+    figures = metrics.stats_for(CELL)
     for milliseconds in (0.5, 3.0, 9999.0):
         figures.success(bucket_of(milliseconds), milliseconds / 1000)
     figures.failure(Outcome.TIMEOUT)
-    metrics.figures(CELL, Level.CALL).failure(Outcome.TIMEOUT)
+    metrics.stats_for(CELL, Level.CALL).failure(Outcome.TIMEOUT)
     metrics.started(0.0015)
     page = generate_latest(metrics.registry).decode()
     found = {

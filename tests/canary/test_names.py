@@ -6,8 +6,8 @@ import pytest
 from pydantic import TypeAdapter, ValidationError
 
 from canary.config import CanaryConfig, EndpointConfig
-from canary.config.checks import AnyCheck, target
-from canary.config.names import NameServer, a_labels
+from canary.config.checks import AnyCheck, parse_target
+from canary.config.names import NameServer, to_ascii_name
 
 
 @pytest.mark.parametrize(
@@ -23,7 +23,7 @@ from canary.config.names import NameServer, a_labels
 )
 def test_a_name_goes_out_in_ascii_wherever_it_is_written(written: str, sent: str) -> None:
     """As browsers send it; what is ASCII stays as it is."""
-    assert a_labels(written) == sent
+    assert to_ascii_name(written) == sent
     checks: TypeAdapter[Any] = TypeAdapter(AnyCheck)
     tls = checks.validate_python({"kind": "tls", "name": "it", "host": written, "server_name": written})
     dns = checks.validate_python({"kind": "dns", "name": "it", "query": written})
@@ -31,7 +31,7 @@ def test_a_name_goes_out_in_ascii_wherever_it_is_written(written: str, sent: str
     endpoint = EndpointConfig(name="it", host=written)
     assert {tls.host, tls.server_name, dns.query, endpoint.host, *canary.domain_resolvers} == {sent}
     if ":" not in written:
-        assert target(f"https://{written}:444/").host == sent.lower()
+        assert parse_target(f"https://{written}:444/").host == sent.lower()
 
 
 def test_a_name_that_cannot_be_one_is_refused_by_the_configuration() -> None:

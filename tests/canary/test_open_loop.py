@@ -15,7 +15,7 @@ CELLS = tuple(Cell(index, "e", OperationClass.WRITE, Connection.POOLED) for inde
 
 def schedule(cadence: float) -> Schedule:
     phases = [index / len(CELLS) for index in range(len(CELLS))]
-    return Schedule(CELLS, phases, cadence_seconds=cadence, patience_seconds=5.0, origin=0.0, start=monotonic())
+    return Schedule(CELLS, phases, cadence_seconds=cadence, max_lateness_seconds=5.0, origin=0.0, start=monotonic())
 
 
 async def test_each_probe_starts_once_in_order_and_never_early() -> None:

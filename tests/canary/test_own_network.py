@@ -10,7 +10,7 @@ import pytest
 from canary.client import attempt, pooled_attempt, resolver
 from canary.client.classify import TIMEOUT_REASONS
 from canary.client.own_network import has_ipv6, has_network
-from canary.client.pooled_attempt import explain
+from canary.client.pooled_attempt import record_failure
 from canary.client.resolver import Resolver
 from canary.client.trace import AttemptFailed, Trace
 from canary.config import EndpointConfig
@@ -61,7 +61,7 @@ def test_no_way_to_an_address_is_the_machines_own_fault_only_without_a_network(
 ) -> None:
     monkeypatch.setattr(pooled_attempt, "has_network", lambda: there)
     trace = Trace(phase=Phase.TCP)
-    explain(trace, OSError(errno.ENETUNREACH, "no way"))
+    record_failure(trace, OSError(errno.ENETUNREACH, "no way"))
     assert trace.verdict is not None
     assert trace.verdict.reason == reason
 
@@ -76,7 +76,7 @@ async def test_names_that_a_machine_without_a_network_cannot_look_up_say_nothing
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
     monkeypatch.setattr(resolver, "has_network", lambda: there)
     with pytest.raises(AttemptFailed, match=reason):
-        await Resolver(None).places(EndpointConfig(name="it", host="shop.test", port=80))
+        await Resolver(None).resolve(EndpointConfig(name="it", host="shop.test", port=80))
 
 
 async def test_a_host_that_loses_its_network_fails_nothing_and_says_why(monkeypatch: pytest.MonkeyPatch) -> None:

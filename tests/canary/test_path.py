@@ -2,7 +2,7 @@
 
 import pytest
 
-from canary.client.path import ADDRESSES_MAX, DAY_SECONDS, Map
+from canary.client.path import ADDRESSES_MAX, DAY_SECONDS, PathMap
 from canary.config import CanaryConfig, PathHop
 from canary.config.checks import TcpCheck
 from fivenines_core.wire.versions import VERSION_TEXT_MAX
@@ -19,13 +19,13 @@ from fivenines_core.wire.versions import VERSION_TEXT_MAX
 )
 def test_the_router_that_answers_says_what_it_runs(headers: dict[str, str], version: str | None) -> None:
     """The version is the header's, cut to a bounded length; without one it is not known."""
-    path = Map(CanaryConfig()).path(None, {"x-router": "az1-router-1", **headers}, None)
+    path = PathMap(CanaryConfig()).path(None, {"x-router": "az1-router-1", **headers}, None)
     assert (path.router, path.software_version) == ("az1-router-1", version)
 
 
 def test_a_node_lies_in_the_zone_with_the_longest_name_that_fits() -> None:
     """Zones may be called as they like: one name may begin with another."""
-    known = Map(CanaryConfig(zones=("eu", "eu-west")))
+    known = PathMap(CanaryConfig(zones=("eu", "eu-west")))
     zones = [
         known.path(None, {"x-replica": node}, None).node_zone for node in ("eu-node-1", "eu-west-node-1", "us-node-1")
     ]
@@ -40,7 +40,7 @@ def test_an_address_of_a_check_is_the_router_that_the_configuration_calls_so_or_
         PathHop(address="fd00::5", router="shop-6", zone="az3"),
     )
     check = TcpCheck(kind="tcp", name="shop", host="shop.test", port=443, addresses=("fd00::6", "fd00::7"))
-    known = Map(CanaryConfig(path_hops=hops, checks=(check,)))
+    known = PathMap(CanaryConfig(path_hops=hops, checks=(check,)))
     asked = ("10.0.1.5:443", "10.0.1.5:8443", "[fd00::5]:443", "[fd00::6]:443", None)
     paths = [known.path_of_check("shop", address, {}, 0.0) for address in asked]
     assert [(path.router, path.router_zone) for path in paths] == [
@@ -54,7 +54,7 @@ def test_an_address_of_a_check_is_the_router_that_the_configuration_calls_so_or_
 
 def test_a_name_with_ever_new_addresses_names_only_a_few_a_day() -> None:
     """The ledger counts each apart; what was named today keeps its name, and other checks have their own."""
-    known = Map(CanaryConfig())
+    known = PathMap(CanaryConfig())
 
     def router(check: str, number: int, at: float) -> str | None:
         return known.path_of_check(check, f"10.0.0.{number}:443", {}, at).router
@@ -69,5 +69,5 @@ def test_a_name_with_ever_new_addresses_names_only_a_few_a_day() -> None:
 
 def test_the_only_address_of_a_check_is_no_router() -> None:
     """A page would name it in place of the service."""
-    known = Map(CanaryConfig())
+    known = PathMap(CanaryConfig())
     assert [known.path_of_check("shop", "10.0.0.1:443", {}, at).router for at in (0.0, 9.0)] == [None, None]

@@ -9,10 +9,10 @@ from pydantic import ValidationError
 from canary.client.clock import Clock
 from canary.client.faults import Component
 from canary.client.network import Network
-from canary.client.path import Map
+from canary.client.path import PathMap
 from canary.client.trace import AttemptFailed
 from canary.config import CanaryConfig
-from canary.self_check.host_health import Echo, complaints
+from canary.self_check.host_health import EchoResult, failed_checks
 from canary.self_check.selfcheck import LagTicker, SelfCheckRunner, serve_loopback
 
 SAME_PORT = {"az1": 8091, "az2": 8091, "az3": 8091}
@@ -63,34 +63,34 @@ async def test_a_peer_is_still_known_when_dns_is_down(monkeypatch: pytest.Monkey
     server = await asyncio.start_server(echo, "127.0.0.1", 0)
     port = server.sockets[0].getsockname()[1]
     loopback, loopback_port = await serve_loopback()
-    network = Network(Component("h", "az1", "canary"), {}, Map(CanaryConfig()))
+    network = Network(Component("h", "az1", "canary"), {}, PathMap(CanaryConfig()))
     runner = SelfCheckRunner(
         "h", "az1", network=network, clock=Clock(), ticker=LagTicker(), loopback_port=loopback_port,
         echoes={"az2": ("canary-az2", port), "az3": ("canary-az3", port)}, on_change=lambda: None,
     )  # fmt: skip
-    look = await runner._look()
-    assert look.other_zones == {"az2": Echo.ANSWERED, "az3": Echo.UNKNOWN}
+    look = await runner._run_check()
+    assert look.other_zones == {"az2": EchoResult.ANSWERED, "az3": EchoResult.UNKNOWN}
     assert 50_000 < (look.clock_offset_ms or 0) < 70_000
     is_up = False
     server.close()
     for _ in range(2):
-        assert (await runner._look()).other_zones == {"az2": Echo.REFUSED, "az3": Echo.UNKNOWN}
+        assert (await runner._run_check()).other_zones == {"az2": EchoResult.REFUSED, "az3": EchoResult.UNKNOWN}
     loopback.close()
 
 
 async def test_machines_that_are_dark_are_no_reason_to_doubt_oneself() -> None:
     """With two of three zones gone the third canary is the only one to say so."""
     loopback, loopback_port = await serve_loopback()
-    network = Network(Component("h", "az1", "canary"), {}, Map(CanaryConfig()))
+    network = Network(Component("h", "az1", "canary"), {}, PathMap(CanaryConfig()))
     runner = SelfCheckRunner(
         "h", "az1", network=network, clock=Clock(), ticker=LagTicker(), loopback_port=loopback_port,
         echoes={"az2": ("192.0.2.2", 8091), "az3": ("192.0.2.3", 8091)}, on_change=lambda: None, peers=("az2", "az3"),
     )  # fmt: skip
     runner._echo = dark  # type: ignore[method-assign]
-    assert complaints(await runner._look()) == ()
+    assert failed_checks(await runner._run_check()) == ()
     loopback.close()
 
 
-async def dark(_host: str, _port: int) -> tuple[Echo, None]:
+async def dark(_host: str, _port: int) -> tuple[EchoResult, None]:
     """What an echo comes to where nobody answers."""
-    return Echo.SILENT, None
+    return EchoResult.SILENT, None

@@ -9,21 +9,21 @@ from hypothesis import strategies as st
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.checks import HttpCheck
 from canary.schedule.plan import (
-    SINGLE,
+    SINGLE_ITEM_OPERATIONS,
     Cell,
-    Subject,
+    ItemKind,
     address_index,
     cells,
-    goes_on,
     groups,
     hosts,
     is_second_turn,
+    item_kind,
     item_prefix,
     key_index,
     peer,
     quick_cells,
+    should_keep_searching,
     slots,
-    subject,
 )
 from canary.schedule.schedule import Schedule, Tick
 from fivenines_core.wire.observation import OperationClass
@@ -89,7 +89,7 @@ def test_cells_are_grouped_by_their_cadence_and_none_is_lost() -> None:
     plan = groups(config)
     assert [group.cadence_seconds for group in plan] == [2.0, 7.0, 20.0, 30.0]
     assert sorted(cell.index for group in plan for cell in group.cells) == list(range(len(cells(config))))
-    assert {cell.operation for cell in plan[0].cells} == SINGLE
+    assert {cell.operation for cell in plan[0].cells} == SINGLE_ITEM_OPERATIONS
     assert quick_cells(config) == 4 * 3 * 2
 
 
@@ -105,15 +105,15 @@ def test_reads_meet_own_brief_and_every_other_zones_items_with_every_key(rank: i
     """Over some rounds each key is asked in every role, and each host of another zone is read."""
     everyone = hosts(settings())
     me = everyone[rank]
-    seen: dict[tuple[int, Subject], set[str]] = {}
+    seen: dict[tuple[int, ItemKind], set[str]] = {}
     for tick in range(keys * 4 * 8):
-        about = subject(OperationClass.STRONG_READ, tick, keys)
+        about = item_kind(OperationClass.STRONG_READ, tick, keys)
         other = peer(everyone, me, tick, keys)
         assert other is not None
         assert other.zone != me.zone
         seen.setdefault((key_index(tick, 0, rank, keys), about), set()).add(other.name)
-    assert set(seen) == {(key, about) for key in range(keys) for about in Subject}
-    assert all(len(names) == 4 for (_, about), names in seen.items() if about is Subject.PEER)
+    assert set(seen) == {(key, about) for key in range(keys) for about in ItemKind}
+    assert all(len(names) == 4 for (_, about), names in seen.items() if about is ItemKind.PEER)
 
 
 @given(keys=st.integers(1, 12))
@@ -122,27 +122,27 @@ def test_writers_put_and_delete_the_brief_item_in_turns(keys: int) -> None:
     turns = [
         (key_index(tick, 0, 0, keys), is_second_turn(tick, keys))
         for tick in range(keys * 16)
-        if subject(OperationClass.WRITE, tick, keys) is Subject.BRIEF
+        if item_kind(OperationClass.WRITE, tick, keys) is ItemKind.BRIEF
     ]
-    assert {subject(OperationClass.WRITE, tick, keys) for tick in range(keys * 16)} == {Subject.MAIN, Subject.BRIEF}
+    assert {item_kind(OperationClass.WRITE, tick, keys) for tick in range(keys * 16)} == {ItemKind.MAIN, ItemKind.BRIEF}
     for key in range(keys):
         assert [second for k, second in turns if k == key] == [False, True, False, True]
 
 
 def test_looking_for_keys_ends() -> None:
     """All partitions found, or sixty tries in vain; after a split, six tries in vain for each partition found."""
-    assert goes_on(3, fruitless=59, wanted=9)
-    assert not goes_on(3, fruitless=60, wanted=9)
-    assert not goes_on(9, fruitless=0, wanted=9)
-    assert goes_on(9, fruitless=59, wanted=None)
-    assert not goes_on(9, fruitless=60, wanted=None)
-    assert goes_on(100, fruitless=599, wanted=None)
+    assert should_keep_searching(3, fruitless=59, wanted=9)
+    assert not should_keep_searching(3, fruitless=60, wanted=9)
+    assert not should_keep_searching(9, fruitless=0, wanted=9)
+    assert should_keep_searching(9, fruitless=59, wanted=None)
+    assert not should_keep_searching(9, fruitless=60, wanted=None)
+    assert should_keep_searching(100, fruitless=599, wanted=None)
 
 
 def schedule(cadence: float, start: float, patience: float = 2.0) -> Schedule:
     mine = quick()
     phases = [slot / 144 for slot in slots(24, 6, 1)]
-    return Schedule(mine, phases, cadence_seconds=cadence, patience_seconds=patience, origin=-1000.0, start=start)
+    return Schedule(mine, phases, cadence_seconds=cadence, max_lateness_seconds=patience, origin=-1000.0, start=start)
 
 
 @given(

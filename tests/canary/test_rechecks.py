@@ -6,9 +6,9 @@ import pytest
 
 from canary.config.checks import HttpCheck
 from canary.schedule.plan import Cell
-from canary.schedule.rechecks import CALM_SECONDS, Rechecks
+from canary.schedule.rechecks import RECOVERY_SECONDS, Rechecks
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 from tests.canary.test_checks import site
@@ -29,7 +29,7 @@ def asked_again(watch: Rechecks, start: float, seconds: float, *, is_bad: bool) 
     count = 0
     for at in (start + STEP * n for n in range(1, round(seconds / STEP) + 1)):
         for look in watch.due(at):
-            watch.answered(look.cell, look.address, is_bad=is_bad, at=at)
+            watch.record_result(look.cell, look.address, is_bad=is_bad, at=at)
             count += 1
     return count
 
@@ -38,19 +38,19 @@ def test_what_is_down_is_asked_again_at_once_and_then_ever_more_seldom() -> None
     """Twenty times in five seconds, less than 200 times in an hour; the end is looked at as closely; then the plan is enough."""
     watch = rechecks()
     assert asked_again(watch, 0.0, 60.0, is_bad=False) == 0
-    watch.answered(CELL, "10.0.0.1:443", is_bad=True, at=60.0)
+    watch.record_result(CELL, "10.0.0.1:443", is_bad=True, at=60.0)
     assert 16 <= asked_again(watch, 60.0, 5.0, is_bad=True) <= 20
     assert asked_again(watch, 65.0, 3600.0, is_bad=True) < 200
-    watch.answered(CELL, "10.0.0.1:443", is_bad=False, at=3665.0)
+    watch.record_result(CELL, "10.0.0.1:443", is_bad=False, at=3665.0)
     assert 16 <= asked_again(watch, 3665.0, 5.0, is_bad=False) <= 20
-    asked_again(watch, 3670.0, CALM_SECONDS + STEP, is_bad=False)
+    asked_again(watch, 3670.0, RECOVERY_SECONDS + STEP, is_bad=False)
     assert len(watch) == 0
 
 
 def test_what_comes_and_goes_all_the_time_gets_no_storm() -> None:
     """Every third attempt fails, for an hour."""
     watch, failing = rechecks(), itertools.cycle((True, False, False))
-    watch.answered(CELL, None, is_bad=True, at=0.0)
+    watch.record_result(CELL, None, is_bad=True, at=0.0)
     count = sum(asked_again(watch, STEP * n, STEP, is_bad=next(failing)) for n in range(round(3600 / STEP)))
     assert count < 1000
 
@@ -58,29 +58,29 @@ def test_what_comes_and_goes_all_the_time_gets_no_storm() -> None:
 def test_other_addresses_that_are_well_are_no_news_of_the_one_that_fails() -> None:
     """It is asked again where it failed, until it is well there."""
     watch = rechecks()
-    watch.answered(CELL, "10.0.0.1:443", is_bad=True, at=0.0)
-    watch.answered(CELL, "10.0.0.2:443", is_bad=False, at=1.0)
+    watch.record_result(CELL, "10.0.0.1:443", is_bad=True, at=0.0)
+    watch.record_result(CELL, "10.0.0.2:443", is_bad=False, at=1.0)
     assert [look.address for look in watch.due(2.0)] == ["10.0.0.1:443"]
-    assert asked_again(watch, 2.0, CALM_SECONDS * 2, is_bad=True) > 20
+    assert asked_again(watch, 2.0, RECOVERY_SECONDS * 2, is_bad=True) > 20
 
 
 def test_without_a_budget_nothing_is_asked_again() -> None:
     """`close_probes_per_second: 0`."""
     watch = Rechecks({"shop": 2.0}, 0.0)
-    watch.answered(CELL, None, is_bad=True, at=0.0)
+    watch.record_result(CELL, None, is_bad=True, at=0.0)
     assert asked_again(watch, 0.0, 60.0, is_bad=True) == 0
 
 
 @pytest.mark.parametrize("cadence", [10.0, 60.0, 300.0])
 def test_a_service_that_one_canary_asks_seldom_is_paged_within_seconds(cadence: float) -> None:
     """Virtual time, the whole judgement: well for an hour, then all attempts fail; the page is there five seconds after the first."""
-    judgement, watch, cursor = Judgement(CfaConfig()), rechecks(), itertools.count(1)
+    judgement, watch, cursor = Evaluator(CfaConfig()), rechecks(), itertools.count(1)
     first_failure = 0.0
     for at in (STEP * n for n in range(round((3600 + cadence + 10) / STEP))):
         is_bad = at >= 3600
         levels = [Level.ATTEMPT] * (at % cadence == 0) + [Level.CONFIRM] * len(watch.due(at))
         for _ in levels:
-            watch.answered(CELL, None, is_bad=is_bad, at=at)
+            watch.record_result(CELL, None, is_bad=is_bad, at=at)
         if not levels and at % 1.0:
             continue
         first_failure = first_failure or (at if is_bad and levels else 0.0)

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from canary.client.classify import TIMEOUT_REASONS, answered
-from canary.kinds.dynamodb.refusals import LIST_TABLES, WAIT_SECONDS, Refusals
+from canary.client.classify import TIMEOUT_REASONS, classify_response
+from canary.kinds.dynamodb.rejections import LIST_TABLES, WAIT_SECONDS, RejectionTracker
 from fivenines_core.wire.own_faults import OWN_FAULTS
 from fivenines_core.wire.series import Unobserved
 from tests.canary.test_process import FakeCollector, collector_server, config, dns_server, free_ports, store_server
@@ -35,12 +35,12 @@ GET, PUT = "DynamoDB_20120810.GetItem", "DynamoDB_20120810.PutItem"
 def test_each_refusal_has_its_own_reason(status: int, error: str, message: str, reason: str) -> None:
     """By the documented error codes, and the message where a code has several meanings."""
     body = f'{{"__type": "com.amazon.coral.service#{error}", "message": "{message}"}}'.encode()
-    assert answered(status, {}, body).reason == reason
+    assert classify_response(status, {}, body).reason == reason
 
 
-def taking(*targets: str) -> Refusals[str]:
+def taking(*targets: str) -> RejectionTracker[str]:
     """A store that has taken these questions."""
-    refusals = Refusals[str]()
+    refusals = RejectionTracker[str]()
     for target in targets:
         refusals.accepted(0.0, target)
     return refusals
@@ -49,7 +49,7 @@ def taking(*targets: str) -> Refusals[str]:
 def test_what_nobody_accepts_is_our_own_fault() -> None:
     """After a moment in which the store could have shown that it takes the key elsewhere."""
     refusals = taking(GET)
-    assert refusals.refused("a", 10.0, "key_expired", GET)
+    assert refusals.hold("a", 10.0, "key_expired", GET)
     assert refusals.overdue(10.0 + WAIT_SECONDS / 2) == []
     assert refusals.overdue(10.0 + WAIT_SECONDS) == [("key_expired", "a")]
     assert refusals.overdue(99.0) == []
@@ -58,7 +58,7 @@ def test_what_nobody_accepts_is_our_own_fault() -> None:
 def test_what_is_accepted_elsewhere_is_the_stores_fault() -> None:
     """By an attempt that began after the refusal; one that was under way proves nothing."""
     refusals = taking(GET)
-    refusals.refused("a", 10.0, "clock_refused", GET)
+    refusals.hold("a", 10.0, "clock_refused", GET)
     assert refusals.accepted(9.9, PUT) == []
     assert refusals.accepted(10.1, PUT) == ["a"]
     assert refusals.overdue(99.0) == []
@@ -69,9 +69,9 @@ def test_what_was_refused_until_the_key_was_mended_is_ours(before: tuple[str, ..
     """The last refusals before the first good answer are no failures: neither of a new canary nor after a spell."""
     refusals = taking(*before)
     if before:
-        refusals.refused("a", 10.0, "key_refused", GET)
+        refusals.hold("a", 10.0, "key_refused", GET)
         assert refusals.overdue(15.0) == [("key_refused", "a")]
-    refusals.refused("b", 15.0, "key_refused", GET)
+    refusals.hold("b", 15.0, "key_refused", GET)
     assert refusals.accepted(16.0, GET) == []
     assert refusals.overdue(16.0) == [("key_refused", "b")]
 
@@ -79,7 +79,7 @@ def test_what_was_refused_until_the_key_was_mended_is_ours(before: tuple[str, ..
 def test_a_permission_for_one_question_is_none_for_another() -> None:
     """GetItem that is allowed does not make ListTables allowed."""
     refusals = taking(GET, LIST_TABLES)
-    refusals.refused("a", 10.0, "permission_missing", LIST_TABLES)
+    refusals.hold("a", 10.0, "permission_missing", LIST_TABLES)
     assert refusals.accepted(11.0, GET) == []
     assert refusals.accepted(11.0, LIST_TABLES) == ["a"]
 
@@ -87,12 +87,12 @@ def test_a_permission_for_one_question_is_none_for_another() -> None:
 def test_a_table_that_was_never_there_is_ours_to_make_and_one_that_has_vanished_is_an_outage() -> None:
     """A list of tables says nothing about this one."""
     refusals = taking(LIST_TABLES)
-    refusals.refused("a", 10.0, "table_missing", GET)
+    refusals.hold("a", 10.0, "table_missing", GET)
     assert refusals.accepted(11.0, LIST_TABLES) == []
     assert refusals.overdue(20.0) == [("table_missing", "a")]
     refusals.accepted(30.0, GET)
-    assert not refusals.refused("b", 31.0, "table_missing", GET)
-    assert not refusals.refused("c", 31.0, "http_500", GET)
+    assert not refusals.hold("b", 31.0, "table_missing", GET)
+    assert not refusals.hold("c", 31.0, "http_500", GET)
 
 
 def unobserved(told: FakeCollector) -> list[Unobserved]:

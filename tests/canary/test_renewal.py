@@ -13,9 +13,9 @@ from canary.client.signature import Signer
 from canary.config import CanaryConfig
 from canary.config.transport import CollectorTlsConfig
 from canary.kinds.dynamodb.store import renewed_secret
-from canary.reporting.backlog import Bound
-from canary.reporting.choice import transports
-from canary.reporting.port import Answer
+from canary.reporting.backlog import BoundBatch
+from canary.reporting.transport import SendResult
+from canary.reporting.transport_setup import build_transports
 from collector.config import CollectorConfig
 from fivenines_core.wire.codec import encode
 from tests.canary.test_checks import check, run, site
@@ -50,15 +50,15 @@ async def test_the_token_and_the_certificate_that_a_collector_is_shown_are_those
     show(Authority(tmp_path, "theirs"))
     tls = CollectorTlsConfig(ca_file=ours.file, certificate_file=mine, key_file=secret)
     settings = CanaryConfig(collectors=(f"https://127.0.0.1:{config.port}",), collector_tls=tls)
-    (transport,) = transports(settings, renewed_secret(token, "collector_token_file"), 0)
+    (transport,) = build_transports(settings, renewed_secret(token, "collector_token_file"), 0)
     async with running(config):
         batch = make_batch(1)
-        assert await transport.offer(Bound("", batch, encode(batch))) is not Answer.TAKEN
+        assert await transport.offer(BoundBatch("", batch, encode(batch))) is not SendResult.TAKEN
         show(ours)
         for number, word in enumerate(("first", "the second"), start=1):
             token.write_text(word)
             batch = make_batch(number)
-            assert await transport.offer(Bound("", batch, encode(batch))) is Answer.TAKEN
+            assert await transport.offer(BoundBatch("", batch, encode(batch))) is SendResult.TAKEN
         await transport.close()
 
 
@@ -68,7 +68,7 @@ async def test_requests_are_signed_with_the_secret_that_is_in_the_file_now(
     monkeypatch.setattr(credentials, "AGAIN_SECONDS", 0.01)
     (file := tmp_path / "secret").write_text("old")
     signer = Signer("key", "old", "local")
-    keeping = asyncio.create_task(credentials.FileKey("key", renewed_secret(file, "secret_access_key_file")).keep(signer))  # fmt: skip
+    keeping = asyncio.create_task(credentials.FileCredentials("key", renewed_secret(file, "secret_access_key_file")).keep_updated(signer))  # fmt: skip
     asked = {"host": "shop.test", "target": "GetItem", "body_sha256": "", "at": 1e9}
     expected = Signer("key", "new one", "local").sign(**asked)
     assert signer.sign(**asked) != expected

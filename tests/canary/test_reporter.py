@@ -8,14 +8,14 @@ from pathlib import Path
 from canary.client.clock import Clock
 from canary.config import CanaryConfig
 from canary.config.transport import CollectorTlsConfig
-from canary.reporting.backlog import Bound, Store
-from canary.reporting.choice import transports
+from canary.reporting.backlog import BoundBatch, SpoolStorage
+from canary.reporting.counts import ResultCounts
 from canary.reporting.http import HttpTransport
-from canary.reporting.port import Answer
 from canary.reporting.reporter import Reporter
 from canary.reporting.spool import Spool
 from canary.reporting.spool_files import DiskStore
-from canary.reporting.tally import Tally
+from canary.reporting.transport import SendResult
+from canary.reporting.transport_setup import build_transports
 from collector.config import CollectorConfig
 from fivenines_core.wire.codec import encode
 from fivenines_core.wire.series import Health
@@ -28,9 +28,9 @@ from tests.ports import free_port
 
 @contextlib.asynccontextmanager
 async def reporting(
-    *urls: str, token: str | None = None, store: Store | None = None
-) -> AsyncIterator[tuple[Tally, Reporter]]:
-    tally = Tally()
+    *urls: str, token: str | None = None, store: SpoolStorage | None = None
+) -> AsyncIterator[tuple[ResultCounts, Reporter]]:
+    tally = ResultCounts()
     collectors = [HttpTransport(url, lambda: token) for url in urls]
     health = lambda: Health(host="h", zone="z", at=0.0, recused=False)  # noqa: E731
     reporter = Reporter(tally, Spool("h", "z", "b", urls, store=store), collectors, Clock(), health)
@@ -49,7 +49,7 @@ async def test_failures_of_one_moment_share_a_batch_and_do_not_wait() -> None:
         await collector.until(lambda: bool(collector.batches))
         for at in range(3):
             tally.failure(series(), observation(float(at)))
-            reporter.hurry()
+            reporter.flush_now()
         await collector.until(lambda: bool(collector.readings()), seconds=0.5)
         assert len(collector.batches[-1].readings) == 3
 
@@ -60,7 +60,7 @@ async def test_a_lost_answer_is_sent_again_with_the_same_identity() -> None:
         collector.lose_answers = 2
         async with reporting(collector.url) as (tally, reporter):
             tally.failure(series(), observation(1.0))
-            reporter.hurry()
+            reporter.flush_now()
             await collector.until(lambda: len(collector.batches) >= 2)
         assert [b.sequence for b in collector.arrivals][:2] == [1, 1]
         assert [b.sequence for b in collector.batches] == list(range(1, len(collector.batches) + 1))
@@ -83,7 +83,7 @@ async def test_a_refused_batch_does_not_block_those_after_it() -> None:
             await collector.until(lambda: bool(collector.batches))
             collector.statuses = [422]
             tally.failure(series(), observation(1.0))
-            reporter.hurry()
+            reporter.flush_now()
             await collector.until(lambda: any(b.unobserved for b in collector.batches))
         assert [u.reason for b in collector.batches for u in b.unobserved] == ["refused"]
         assert [b.sequence for b in collector.batches] == list(range(1, len(collector.batches) + 1))
@@ -96,10 +96,10 @@ async def test_a_lost_answer_holds_nothing_else_back() -> None:
             await first.until(lambda: bool(first.batches))
             first.lose_answers = 3
             tally.failure(series(), observation(1.0))
-            reporter.hurry()
+            reporter.flush_now()
             await first.until(lambda: bool(first.readings()), seconds=2.0)
             tally.failure(series(), observation(2.0))
-            reporter.hurry()
+            reporter.flush_now()
             await second.until(lambda: bool(second.readings()), seconds=0.5)
             await first.until(lambda: not first.lose_answers)
             await first.until(lambda: len(first.arrivals) > len(first.batches) + 2)
@@ -145,12 +145,12 @@ async def test_certificates_are_shown_and_asked_for(tmp_path: Path) -> None:
         client_ca_file=ours.file,
     )
     batch = make_batch(1)
-    bound = Bound("", batch, encode(batch))
+    bound = BoundBatch("", batch, encode(batch))
     url = f"https://127.0.0.1:{config.port}"
     async with running(config):
-        for authority, answer in ((theirs, {Answer.NOT_TAKEN, Answer.IN_DOUBT}), (ours, {Answer.TAKEN})):
+        for authority, answer in ((theirs, {SendResult.NOT_TAKEN, SendResult.IN_DOUBT}), (ours, {SendResult.TAKEN})):
             mine, secret = authority.issue("canary")
             tls = CollectorTlsConfig(ca_file=ours.file, certificate_file=mine, key_file=secret)
-            (transport,) = transports(CanaryConfig(collectors=(url,), collector_tls=tls), lambda: None, 0)
+            (transport,) = build_transports(CanaryConfig(collectors=(url,), collector_tls=tls), lambda: None, 0)
             assert await transport.offer(bound) in answer
             await transport.close()

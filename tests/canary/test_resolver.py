@@ -9,14 +9,14 @@ import pytest
 
 from canary.client import resolver as resolver_module
 from canary.client.attempt import _host_header
-from canary.client.resolver import Places, Resolver
+from canary.client.resolver import Addresses, Resolver
 from canary.client.trace import AttemptFailed
 from canary.config import EndpointConfig
 from tests.canary.world import dns_server
 
 
-async def places(resolver: Resolver, host: str) -> Places:
-    return await resolver.places(EndpointConfig(name="it", host=host, port=80))
+async def places(resolver: Resolver, host: str) -> Addresses:
+    return await resolver.resolve(EndpointConfig(name="it", host=host, port=80))
 
 
 async def test_names_in_a_domain_are_asked_of_its_server_and_all_others_of_the_common_one() -> None:

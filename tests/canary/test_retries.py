@@ -10,12 +10,12 @@ from botocore.retries import quota, standard
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canary.kinds.dynamodb.retries import ATTEMPTS, QUOTA, RetryPolicy, Tried, is_retryable
+from canary.kinds.dynamodb.retries import ATTEMPTS, QUOTA, FailedAttempt, RetryPolicy, is_retryable
 from fivenines_core.wire.observation import Outcome
 
-BROKEN = Tried(Outcome.SERVER_FAULT, "http_500", 500)
-LOST = Tried(Outcome.UNREACHABLE, "connection_reset", None)
-THROTTLED = Tried(Outcome.THROTTLED, "throttled", 400)
+BROKEN = FailedAttempt(Outcome.SERVER_FAULT, "http_500", 500)
+LOST = FailedAttempt(Outcome.UNREACHABLE, "connection_reset", None)
+THROTTLED = FailedAttempt(Outcome.THROTTLED, "throttled", 400)
 
 
 @given(chance=st.floats(0.0, 1.0, exclude_max=True), attempts=st.integers(1, 3), throttled=st.booleans())
@@ -61,12 +61,14 @@ def test_legacy_doubles_from_fifty_milliseconds() -> None:
 def test_what_is_no_bodys_passing_fault_is_not_retried() -> None:
     """Another 4xx, a certificate, a wrong value; a wrong checksum only in legacy mode."""
     for mode in ("standard", "legacy"):
-        for tried in (BROKEN, LOST, THROTTLED, Tried(Outcome.TIMEOUT, "deadline", None)):
+        for tried in (BROKEN, LOST, THROTTLED, FailedAttempt(Outcome.TIMEOUT, "deadline", None)):
             assert is_retryable(mode, tried)
-        assert not is_retryable(mode, Tried(Outcome.SERVER_FAULT, "unexpected_4xx", 400))
-        assert not is_retryable(mode, Tried(Outcome.UNREACHABLE, "certificate_expired", None))
-        assert not is_retryable(mode, Tried(Outcome.WRONG_ANSWER, "stale_read", 200))
-    assert [is_retryable(m, Tried(Outcome.WRONG_ANSWER, "crc_mismatch", 200)) for m in ("standard", "legacy")] == [
+        assert not is_retryable(mode, FailedAttempt(Outcome.SERVER_FAULT, "unexpected_4xx", 400))
+        assert not is_retryable(mode, FailedAttempt(Outcome.UNREACHABLE, "certificate_expired", None))
+        assert not is_retryable(mode, FailedAttempt(Outcome.WRONG_ANSWER, "stale_read", 200))
+    assert [
+        is_retryable(m, FailedAttempt(Outcome.WRONG_ANSWER, "crc_mismatch", 200)) for m in ("standard", "legacy")
+    ] == [
         False,
         True,
     ]

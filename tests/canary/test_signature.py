@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from canary.client.signature import Signer, amz_date
 from canary.kinds.dynamodb import requests
-from canary.kinds.dynamodb.items import Stored
+from canary.kinds.dynamodb.items import ItemValue
 
 
 def botocore_authorization(body: bytes, target: str, at: float, region: str, token: str | None = None) -> str:
@@ -67,7 +67,7 @@ def test_a_temporary_keys_token_is_signed_and_sent() -> None:
 def test_a_request_is_whole_http() -> None:
     """Content-Length is right and the body is the question's."""
     signer = Signer("a", "b", "local")
-    asked = requests.put("canary", ("pk", "sk"), Stored(3, "b"))
+    asked = requests.put("canary", ("pk", "sk"), ItemValue(3, "b"))
     head, _, body = requests.request(asked, "h:1", signer, 1_763_856_000.0, call_id="mine").partition(b"\r\n\r\n")
     assert body == asked.body
     assert f"Content-Length: {len(body)}".encode() in head

@@ -6,8 +6,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canary.reporting.backlog import MAX_BATCH_COST, MemoryStore, cost
+from canary.reporting.counts import FLUSH_THRESHOLD, BatchContent, ResultCounts
 from canary.reporting.spool import Spool
-from canary.reporting.tally import FULL, Content, Tally
 from canary.schedule.plan import Cell
 from fivenines_core.wire.codec import MAX_BODY_BYTES, MAX_READINGS_PER_BATCH, Batch, encode
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
@@ -43,8 +43,8 @@ def observation(at: float, outcome: Outcome = Outcome.TIMEOUT) -> Observation:
     )
 
 
-def second(at: int, failures: int = 0) -> Content:
-    tally = Tally()
+def second(at: int, failures: int = 0) -> BatchContent:
+    tally = ResultCounts()
     tally.success(series(), at, 3.0)
     for _ in range(failures):
         tally.failure(series(), observation(at))
@@ -64,15 +64,15 @@ def taken(queue: Spool, now: float = 0.0, stream: int = 0) -> Batch:
 
 def test_what_is_counted_in_an_account_is_told_once() -> None:
     """An account outlives flushes: each tells what came since the one before, and many open seconds are told early."""
-    tally = Tally()
-    account = tally.account(series())
+    tally = ResultCounts()
+    account = tally.new_counter(series())
     account.success(7.2, 0)
     account.success(7.9, 1)
     assert [(r.at, r.counts) for r in tally.flush().readings] == [(7, {Outcome.SUCCESS: 2})]
     account.success(7.95, 1)
     assert [(r.at, r.counts, r.latency[1]) for r in tally.flush().readings] == [(7, {Outcome.SUCCESS: 1}, 1)]
-    assert tally.flush() == Content()
-    for at in range(FULL):
+    assert tally.flush() == BatchContent()
+    for at in range(FLUSH_THRESHOLD):
         assert not tally.is_full
         account.success(at, 0)
     assert tally.is_full
@@ -80,7 +80,7 @@ def test_what_is_counted_in_an_account_is_told_once() -> None:
 
 def test_readings_add_up_and_keep_failures_whole() -> None:
     """A second's successes are counts and a histogram, its failures whole observations."""
-    tally = Tally()
+    tally = ResultCounts()
     for milliseconds in (0.5, 1.0, 3.0, 9999.0):
         tally.success(series(), 7.9, milliseconds)
     tally.failure(series(), observation(7.1))
@@ -92,7 +92,7 @@ def test_readings_add_up_and_keep_failures_whole() -> None:
     assert (first.latency[0], first.latency[2], first.latency[-1]) == (2, 1, 1)
     assert (other.at, other.counts, other.latency) == (8, {Outcome.THROTTLED: 1}, ())
     assert [(u.at, u.count, u.reason) for u in content.unobserved] == [(7, 2, "late")]
-    assert tally.flush() == Content()
+    assert tally.flush() == BatchContent()
 
 
 def test_a_batch_stays_the_same_until_it_is_acknowledged() -> None:
@@ -113,7 +113,7 @@ def test_health_alone_makes_a_batch() -> None:
     """A host with nothing to tell still says how it is, with the newest verdict."""
     queue = spool()
     for at in (1.0, 2.0):
-        queue.add(Content(), Health(host="h", zone="z", at=at, recused=False))
+        queue.add(BatchContent(), Health(host="h", zone="z", at=at, recused=False))
     batch = taken(queue, 3.0)
     assert batch.health is not None
     assert batch.health.at == 2.0

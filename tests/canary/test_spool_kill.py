@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from canary.reporting.absence import absent
+from canary.reporting.absence import missed_probes
 from canary.schedule.plan import hosts
 from tests.canary.spool_child import config_of
 from tests.canary.world import FakeCollector, collector_server
@@ -76,16 +76,16 @@ def test_what_was_missed_is_counted_by_the_schedule(tmp_path: Path) -> None:
     """An hour away: every cell's probes, by five minutes, as many as its cadence asks; a moment away: none or one."""
     config = config_of(tmp_path, "http://a")
     (host,) = hosts(config)
-    rows = absent(config, host, 1, since=1_000_200.0, until=1_003_800.0)
+    rows = missed_probes(config, host, 1, since=1_000_200.0, until=1_003_800.0)
     by_cell: Counter[tuple[str, str]] = Counter()
     for row in rows:
         assert (row.at % 300, row.reason) == (0, "canary_down")
         by_cell[row.operation, row.connection] += row.count
     assert by_cell["write", "fresh"] == by_cell["strong_read", "pooled"] == 1800
     assert by_cell["query", "fresh"] == 180
-    whole = absent(config, host, 1, since=1_000_000.3, until=1_000_777.7)
-    parts = [*absent(config, host, 1, since=1_000_000.3, until=1_000_400.1)]
-    parts += absent(config, host, 1, since=1_000_400.1, until=1_000_777.7)
+    whole = missed_probes(config, host, 1, since=1_000_000.3, until=1_000_777.7)
+    parts = [*missed_probes(config, host, 1, since=1_000_000.3, until=1_000_400.1)]
+    parts += missed_probes(config, host, 1, since=1_000_400.1, until=1_000_777.7)
     assert sum(row.count for row in whole) == sum(row.count for row in parts)
 
 
@@ -93,5 +93,5 @@ def test_longer_than_the_ledger_takes_is_not_told(tmp_path: Path) -> None:
     """A host that was off for a month tells of six days."""
     config = config_of(tmp_path, "http://a")
     (host,) = hosts(config)
-    rows = absent(config, host, 1, since=0.0, until=30 * 86400.0)
+    rows = missed_probes(config, host, 1, since=0.0, until=30 * 86400.0)
     assert min(row.at for row in rows) == 24 * 86400

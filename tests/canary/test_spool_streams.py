@@ -9,10 +9,10 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from canary.reporting.backlog import Bound, MemoryStore, Store, folded
-from canary.reporting.spool import HESITATION_SECONDS, Spool
+from canary.reporting.backlog import BoundBatch, MemoryStore, SpoolStorage, compact_unobserved
+from canary.reporting.counts import BatchContent
+from canary.reporting.spool import FAILOVER_SECONDS, Spool
 from canary.reporting.spool_files import DiskStore
-from canary.reporting.tally import Content
 from fivenines_core.wire.observation import Connection, OperationClass
 from fivenines_core.wire.series import Unobserved
 from tests.canary.test_spool import second
@@ -20,7 +20,7 @@ from tests.canary.test_spool import second
 STREAMS = ("a", "b")
 
 
-def asked(content: Content) -> int:
+def asked(content: BatchContent) -> int:
     """How many probes it tells of."""
     return sum(sum(r.counts.values()) for r in content.readings) + sum(u.count for u in content.unobserved)
 
@@ -32,12 +32,12 @@ class Ledger:
         self.batches: dict[tuple[str, str, int], int] = {}
         self.seconds: Counter[int] = Counter()
 
-    def take(self, bound: Bound) -> None:
+    def take(self, bound: BoundBatch) -> None:
         """Count what was not counted before."""
         batch = bound.batch
         identity = (batch.host, batch.boot, batch.sequence)
         if identity not in self.batches:
-            self.batches[identity] = asked(Content(batch.readings, batch.unobserved))
+            self.batches[identity] = asked(BatchContent(batch.readings, batch.unobserved))
             self.seconds.update({r.at: sum(r.counts.values()) for r in batch.readings})
 
     def has_no_holes(self) -> bool:
@@ -136,8 +136,8 @@ def test_a_stream_that_takes_too_long_is_passed_over() -> None:
     spool.add(second(1), None)
     assert spool.next(0.0, 0) is not None
     spool.add(second(2), None)
-    assert spool.next(HESITATION_SECONDS / 2, 1) is None
-    assert spool.next(HESITATION_SECONDS * 2, 1) is not None
+    assert spool.next(FAILOVER_SECONDS / 2, 1) is None
+    assert spool.next(FAILOVER_SECONDS * 2, 1) is not None
 
 
 def test_a_batch_long_in_doubt_is_told_as_unobserved_by_the_other_stream_and_leaves_no_hole() -> None:
@@ -273,7 +273,7 @@ def test_rows_are_folded_until_they_fit() -> None:
         for i in range(9000)
     ]
     for most in (10_000, 1000, 100, 1):
-        found = folded(rows, most)
+        found = compact_unobserved(rows, most)
         assert len(found) <= most
         assert sum(row.count for row in found) == 18_000
 
@@ -296,7 +296,7 @@ def test_the_union_of_the_ledgers_is_what_was_seen(
     """Any order of offers, lost answers, refusals and deaths: each probe is in one ledger, once; a killed life says until when."""
     ledgers = {name: Ledger() for name in STREAMS}
     lives = 1
-    store: Store = disk(fresh=True) if on_disk else MemoryStore()
+    store: SpoolStorage = disk(fresh=True) if on_disk else MemoryStore()
     spool = Spool("h", "z", "life1", STREAMS, store=store)
     now, added, refused = 0.0, Counter[int](), 0
     for action, stream in actions:
@@ -329,7 +329,7 @@ def ledgers_seconds(ledgers: dict[str, Ledger]) -> Counter[int]:
     return sum((ledger.seconds for ledger in ledgers.values()), Counter[int]())
 
 
-def act(spool: Spool, ledgers: dict[str, Ledger], bound: Bound, *, stream: int, action: str, now: float) -> int:
+def act(spool: Spool, ledgers: dict[str, Ledger], bound: BoundBatch, *, stream: int, action: str, now: float) -> int:
     """One offer and what comes of it; 1 when it was refused."""
     identity = (bound.batch.host, bound.batch.boot, bound.batch.sequence)
     if action in ("taken", "answer_lost"):

@@ -10,24 +10,24 @@ import boto3
 import pytest
 from moto.server import ThreadedMotoServer
 
-from canary.client.attempt import Asker, Request, tls_context
+from canary.client.attempt import AttemptRequest, HttpClient, tls_context
 from canary.client.faults import Component
 from canary.client.network import Network
-from canary.client.path import Map
-from canary.client.pool import Pool
+from canary.client.path import PathMap
+from canary.client.pool import ConnectionPool
 from canary.client.resolver import Resolver
 from canary.client.signature import Signer
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.tables import tables
 from canary.kinds.dynamodb import requests
-from canary.kinds.dynamodb.history import History
-from canary.kinds.dynamodb.probes import Questions, Turn
+from canary.kinds.dynamodb.history import WriteHistory
+from canary.kinds.dynamodb.probes import OperationBuilder, ProbeTurn
 from canary.kinds.dynamodb.table_probes import verdict_of
-from canary.schedule.plan import Cell, Key, hosts
+from canary.schedule.plan import Cell, PartitionKey, hosts
 from fivenines_core.wire.observation import Connection, OperationClass
 from tests.cluster.front_world import ACCESS_KEY_ID, SECRET, create, serving
 
-KEYS = tuple(Key(f"canary-{n}", None) for n in range(5))
+KEYS = tuple(PartitionKey(f"canary-{n}", None) for n in range(5))
 
 
 @dataclass(frozen=True)
@@ -82,18 +82,18 @@ class Canary:
         config = CanaryConfig(endpoints=(EndpointConfig(name="standard", host=store.host, port=store.port, tls=False),))
         self.everyone = hosts(config)
         me = next(host for host in self.everyone if host.name == name)
-        history = History(boot, first_version=1000, began=monotonic() - 100)
-        self.questions = Questions(tables(config)[0], me, self.everyone, history)
-        network = Network(Component(me.name, me.zone, "canary"), {}, Map(config))
-        self.asker = Asker(Resolver(None), network, Pool(), tls_context(None))
+        history = WriteHistory(boot, first_version=1000, began=monotonic() - 100)
+        self.questions = OperationBuilder(tables(config)[0], me, self.everyone, history)
+        network = Network(Component(me.name, me.zone, "canary"), {}, PathMap(config))
+        self.asker = HttpClient(Resolver(None), network, ConnectionPool(), tls_context(None))
         self.endpoint = config.endpoints[0]
         self.signer = store.signer
 
     async def ask(self, operation: OperationClass, number: int) -> tuple[str, str]:
         """The request's name, and the reason of a failure (empty: success)."""
         cell = Cell(0, "standard", operation, Connection.POOLED)
-        asked = self.questions.ask(cell, Turn(number, KEYS, monotonic(), int(time() * 1000)))
-        request = Request(
+        asked = self.questions.build(cell, ProbeTurn(number, KEYS, monotonic(), int(time() * 1000)))
+        request = AttemptRequest(
             self.endpoint,
             Connection.POOLED,
             0,

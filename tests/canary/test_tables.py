@@ -8,7 +8,7 @@ import pytest
 from canary.config import CanaryConfig, EndpointConfig
 from canary.config.tables import tables
 from canary.kinds.dynamodb import old_items
-from canary.kinds.dynamodb.items import Stored, as_item
+from canary.kinds.dynamodb.items import ItemValue, as_item
 from fivenines_core.wire.observation import OperationClass, Outcome
 from tests.canary.test_process import FakeStore, collector_server, config, dns_server, free_ports, store_server
 from tests.canary.test_process import running as canary
@@ -67,11 +67,11 @@ async def test_what_earlier_versions_have_left_is_removed_once_nobody_writes_it(
     left, kept = ("canary-0", "az1-canary-1/standard/fresh/main"), ("canary-0", "az1-canary-1/standard/pooled/main")
     async with dns_server() as dns, store_server() as store, collector_server() as told:
         for key, days in ((left, 8), (kept, 1)):
-            store.items[key] = as_item(key, Stored(1, "boot", written_ms=int((time.time() - days * 86400) * 1000)))
+            store.items[key] = as_item(key, ItemValue(1, "boot", written_ms=int((time.time() - days * 86400) * 1000)))
         async with canary(config(dns, store, (told.url,), free_ports())):
             await told.until(lambda: left not in store.items)
             assert kept in store.items
-            store.items[kept] = as_item(kept, Stored(1, "boot"))
+            store.items[kept] = as_item(kept, ItemValue(1, "boot"))
             await told.until(lambda: kept not in store.items)
 
 

@@ -12,7 +12,7 @@ from tests.cfa.shell_world import ScriptedJudgement
 if __name__ == "__main__":
     data_dir, port, collector, webhook = sys.argv[1:]
     engine.SNAPSHOT_SECONDS = 0.2
-    engine.SNAPSHOT_SHARE = 1.0
+    engine.SNAPSHOT_TIME_FRACTION = 1.0
     config = CfaConfig(
         host="127.77.7.1",
         port=int(port),

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from cfa.config.slow import SlowObjective
-from cfa.incidents.incident import Evidence, Incident, Recovery, TimelineEntry
-from cfa.reports.build import Terms, build
-from cfa.reports.figures import Interruption, Report
+from cfa.incidents.incident import Incident, IncidentEvidence, RecoveryEvidence, TimelineEntry
+from cfa.reports.build import ReportTerms, build_report
+from cfa.reports.model import Report, ReportedIncident
 from cfa.reports.page import render
 from cfa.reports.period import Period
 from fivenines_core.wire.codec import IntervalRow
@@ -71,8 +71,8 @@ def outage(began: int, seconds: int, failures: int, summary: str, note: str, **s
         closed_at=began + seconds + 40,
         reason="failing",
         summary=f"{summary}, {100 * failures // seconds} % since 12:00:00; {failures} of {seconds} attempts",
-        evidence=Evidence(failures=failures, attempts=seconds),
-        recovery=Recovery(last_failure_at=began + seconds, quiet_seconds=40, successes=40),
+        evidence=IncidentEvidence(failures=failures, attempts=seconds),
+        recovery=RecoveryEvidence(last_failure_at=began + seconds, quiet_seconds=40, successes=40),
         timeline=(noted,),
     )
 
@@ -86,9 +86,9 @@ INCIDENTS = (
 
 def sample(*services: str) -> Report:
     """The report of these services."""
-    terms = Terms(region="local", objective=0.9999, tables=OBJECTIVES, slow={"shop": SlowObjective(limit_ms=500)})
-    incidents = [Interruption.of(one) for one in INCIDENTS if one.scope["service"] in services]
-    return build(terms, WEEK, [row for name in services for row in rows(name)], (), incidents, now=at(7, 8))
+    terms = ReportTerms(region="local", objective=0.9999, tables=OBJECTIVES, slow={"shop": SlowObjective(limit_ms=500)})
+    incidents = [ReportedIncident.of(one) for one in INCIDENTS if one.scope["service"] in services]
+    return build_report(terms, WEEK, [row for name in services for row in rows(name)], (), incidents, now=at(7, 8))
 
 
 def draw(path: Path) -> None:

@@ -10,12 +10,12 @@ import msgspec
 from aiohttp import web
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
-from cfa.incidents.incident import Evidence, Incident, IncidentEvent, Notify, TimelineEntry, Witnesses
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.incident import Incident, IncidentEvent, IncidentEvidence, IncidentObservers, Notify, TimelineEntry
 from fivenines_core.wire.codec import encode
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
-from fivenines_core.wire.totals import of_rows
+from fivenines_core.wire.totals import sum_rows
 
 EPOCH = 1_764_000_000.0
 
@@ -33,8 +33,8 @@ def incident(name: str = "one", at: float = EPOCH, **changes: Any) -> Incident:
         "paged_at": at,
         "reason": "evidence_and_sustained_failure",
         "summary": "az1 fails reads and writes: 96 of 96 attempts",
-        "evidence": Evidence(failures=96, attempts=96, share=1.0, share_low=0.96, share_high=1.0),
-        "witnesses": Witnesses(bad=("az2-canary-1",), good=("az3-canary-1",)),
+        "evidence": IncidentEvidence(failures=96, attempts=96, share=1.0, share_low=0.96, share_high=1.0),
+        "witnesses": IncidentObservers(bad=("az2-canary-1",), good=("az3-canary-1",)),
         "reasons": {"connect_refused": 80, "http_500": 16},
         "timeline": (TimelineEntry(at=at, event="opened", severity="page", reason="evidence"),),
     }
@@ -63,7 +63,7 @@ def entry(cursor: int, word: str = "calm", name: str = "", *, canary: bool = Tru
     )
 
 
-class ScriptedJudgement(Judgement):
+class ScriptedJudgement(Evaluator):
     """Does what the entries say; as deterministic as the real one."""
 
     def __init__(self, config: CfaConfig) -> None:
@@ -102,7 +102,7 @@ class ScriptedJudgement(Judgement):
         """All that it knows."""
         return list(self.known.values())
 
-    def status(self, at: float, most: int | None = None) -> dict[str, object]:
+    def status(self, at: float, limit: int | None = None) -> dict[str, object]:
         """A status of one cell."""
         cell = {"zone": "az1", "endpoint": "standard", "operation": "write", "connection": "fresh", "verdict": "ok"}
         counts = {"good": 30, "bad": 0, "excluded": 0, "unobserved": 0, "availability": 1.0, "latency_ms_p50": 4.0}
@@ -119,7 +119,7 @@ class ScriptedJudgement(Judgement):
         """No server is known."""
         return {"data_age_seconds": 0.0, "state": "OK", "targets": []}
 
-    def availability(self, at: float, most: int | None = None) -> list[dict[str, object]]:
+    def availability(self, at: float, limit: int | None = None) -> list[dict[str, object]]:
         """The region and one zone × endpoint."""
         window = {
             "good": 9,
@@ -195,7 +195,7 @@ class FakeCollector:
         """``GET /v1/totals``."""
         start, end = float(request.query["start"]), float(request.query["end"])
         rows = [row for row in self.intervals if start <= row.start < end]
-        return web.Response(body=of_rows(request.query["kind"], rows).encode())
+        return web.Response(body=sum_rows(request.query["kind"], rows).encode())
 
     async def holes(self, request: web.Request) -> web.Response:
         """``GET /v1/unobserved``."""

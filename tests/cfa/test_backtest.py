@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from cfa.backtest import Finding, Trial
+from cfa.backtest import Backtest, BacktestResult
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
-from cfa.feeds.rebuilding import Numbered, rebuilt
+from cfa.engine.evaluator import Evaluator
+from cfa.feeds.rebuilding import EntrySequencer, rebuild_interval
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.codec import FailureRow, IntervalRow
 from fivenines_core.wire.counts import collect, counts_of
@@ -35,34 +35,34 @@ def feed() -> list[FeedEntry]:
 @pytest.fixture(scope="module")
 def recorded(feed: list[FeedEntry]) -> list[Incident]:
     """What the judgement made of it at that time."""
-    judge = Judgement(CfaConfig())
+    judge = Evaluator(CfaConfig())
     for entry in feed:
         judge.step(entry)
     return judge.incidents()
 
 
-def tried(feed: Iterable[FeedEntry], recorded: list[Incident], **changes: object) -> Finding:
+def tried(feed: Iterable[FeedEntry], recorded: list[Incident], **changes: object) -> BacktestResult:
     config = CfaConfig(**changes)  # type: ignore[arg-type]
-    trial = Trial("new", config, since=START, until=START + SECONDS)
+    trial = Backtest("new", config, since=START, until=START + SECONDS)
     for entry in feed:
-        trial.take(entry)
-    return trial.finding(recorded)
+        trial.ingest(entry)
+    return trial.result(recorded)
 
 
 @pytest.fixture(scope="module")
-def today(feed: list[FeedEntry]) -> Trial:
+def today(feed: list[FeedEntry]) -> Backtest:
     """The same policy once more."""
-    trial = Trial("current", CfaConfig(), since=START, until=START + SECONDS)
+    trial = Backtest("current", CfaConfig(), since=START, until=START + SECONDS)
     for entry in feed:
-        trial.take(entry)
+        trial.ingest(entry)
     return trial
 
 
 def test_the_policy_of_that_time_sends_the_pages_of_that_time(
-    feed: list[FeedEntry], recorded: list[Incident], today: Trial
+    feed: list[FeedEntry], recorded: list[Incident], today: Backtest
 ) -> None:
     """The same entries and the same configuration give the recorded page with its recorded delay; nothing missed, nothing false."""
-    found = today.finding(recorded)
+    found = today.result(recorded)
     paged = [one for one in recorded if one.paged_at is not None]
     assert paged
     assert [page.incident for page in found.pages] == [one.id for one in paged]
@@ -79,37 +79,37 @@ def test_a_laxer_policy_misses_what_was_recorded(feed: list[FeedEntry], recorded
     assert [one.verdict for one in found.incidents if one.recorded_delay_seconds is not None] == ["missed"]
 
 
-def test_a_page_without_a_record_is_false(recorded: list[Incident], today: Trial) -> None:
+def test_a_page_without_a_record_is_false(recorded: list[Incident], today: Backtest) -> None:
     """Where nothing was recorded, every page is a false one; an incident that was no page and gets none is not missed."""
-    found = today.finding([])
+    found = today.result([])
     assert len(found.false_pages) == len(found.pages) > 0
     ticket = replace(recorded[0], paged_at=None, severity="ticket", first_failure_at=START - 9, closed_at=START + 1)
-    assert [one.verdict for one in today.finding([ticket]).incidents] == ["no_page_needed"]
+    assert [one.verdict for one in today.result([ticket]).incidents] == ["no_page_needed"]
 
 
 def test_what_comes_before_the_span_only_warms_up(feed: list[FeedEntry], recorded: list[Incident]) -> None:
     """Pages before --from and incidents outside of the span are not counted."""
-    trial = Trial("new", CfaConfig(), since=START + 110, until=START + SECONDS)
+    trial = Backtest("new", CfaConfig(), since=START + 110, until=START + SECONDS)
     for entry in feed:
-        trial.take(entry)
-    assert trial.finding(recorded).pages == ()
+        trial.ingest(entry)
+    assert trial.result(recorded).pages == ()
     outside = [replace(one, first_failure_at=START - 900, closed_at=START - 800) for one in recorded]
-    assert trial.finding(outside).incidents == ()
+    assert trial.result(outside).incidents == ()
 
 
 def test_silence_is_ticked_as_in_the_engine(monkeypatch: pytest.MonkeyPatch, feed: list[FeedEntry]) -> None:
     """Two minutes without an entry are told to the judgement second by second until it must know, and not for ever."""
     ticks: list[float] = []
 
-    class Judge(Judgement):
+    class Judge(Evaluator):
         def tick(self, at: float) -> list:  # type: ignore[type-arg]
             ticks.append(at)
             return super().tick(at)
 
-    monkeypatch.setattr("cfa.backtest.Judgement", Judge)
-    trial = Trial("new", CfaConfig(), since=START, until=START + SECONDS)
-    trial.take(feed[0])
-    trial.take(replace(feed[1], received_at=feed[0].received_at + 120))
+    monkeypatch.setattr("cfa.backtest.Evaluator", Judge)
+    trial = Backtest("new", CfaConfig(), since=START, until=START + SECONDS)
+    trial.ingest(feed[0])
+    trial.ingest(replace(feed[1], received_at=feed[0].received_at + 120))
     assert 15 <= len(ticks) <= 20
 
 
@@ -142,11 +142,11 @@ def test_what_is_rebuilt_adds_up_and_pages_with_the_recorded_delay(
     """Out of five-minute intervals and whole failures come the same sums, in order of time, and the same page within seconds."""
     rows, failures = in_intervals(feed)
     starts = sorted({row.start for row in rows})
-    numbered = Numbered()
+    numbered = EntrySequencer()
     again = [
         numbered.next(entry)
         for start in starts
-        for entry in rebuilt(
+        for entry in rebuild_interval(
             start,
             [row for row in rows if row.start == start],
             [one for one in failures if start <= one.observation.at < start + 300],

@@ -7,18 +7,18 @@ import pytest
 
 from cfa.config import BUILTIN_BURN_RATES, CfaConfig
 from cfa.config.burn_rates import parse
-from cfa.engine.evaluator import Judgement
-from cfa.statistics.burn_rate import severities
-from cfa.statistics.windows import Windows
+from cfa.engine.evaluator import Evaluator
+from cfa.statistics.burn_rate import burn_rate_severities
+from cfa.statistics.windows import RollingWindows
 from tests.cfa.world import FAULTS, START, World
 
 RULES = parse(BUILTIN_BURN_RATES.read_text())
 ALLOWED = np.array([1e-4])
 
 
-def windows(*added: tuple[float, int, int]) -> Windows:
+def windows(*added: tuple[float, int, int]) -> RollingWindows:
     """Counts of (seconds ago, good, bad) of one node's reads."""
-    found, now = Windows(), float(START)
+    found, now = RollingWindows(), float(START)
     found.advance(now)
     for ago, good, bad in added:
         counts = np.zeros((1, 2, 3), np.int64)
@@ -51,15 +51,15 @@ def test_the_builtin_rows_are_those_of_the_workbook() -> None:
 )
 def test_both_windows_must_burn(added: list[tuple[float, int, int]], expected: int) -> None:
     """What has ended, or is within the budget, or was never observed meets no rule."""
-    assert severities(windows(*added), ALLOWED, RULES)[0].tolist() == [expected, 0]
+    assert burn_rate_severities(windows(*added), ALLOWED, RULES)[0].tolist() == [expected, 0]
 
 
 def test_a_window_that_is_not_kept_is_added_up() -> None:
     """Two hours and three days are sums of buckets; a month is the hours since its first, as far as they are kept."""
     found = windows((60, 1, 0), (6_800, 2, 0), (7_800, 4, 0), (200_000, 8, 0), (300_000, 16, 0))
-    assert found.over(7_200)[0, 0, 0] == 3
-    assert found.over(3 * 86_400)[0, 0, 0] == 15
-    month, whole = found.month(START)  # 24 November 2025, 16:00 UTC
+    assert found.counts_over(7_200)[0, 0, 0] == 3
+    assert found.counts_over(3 * 86_400)[0, 0, 0] == 15
+    month, whole = found.month_to_date(START)  # 24 November 2025, 16:00 UTC
     assert (month[0, 0, 0], whole) == (31, True)
 
 
@@ -68,15 +68,15 @@ def test_the_month_ends_and_the_thirty_first_is_not_whole() -> None:
     found = windows((60, 5, 0))
     december = 1_764_547_200.0
     found.advance(december + 60)
-    assert found.month(december + 60)[0][0, 0, 0] == 0
-    assert not found.month(december + 31 * 86_400 - 60)[1]
+    assert found.month_to_date(december + 60)[0][0, 0, 0] == 0
+    assert not found.month_to_date(december + 31 * 86_400 - 60)[1]
 
 
 def events(rules: str) -> list[tuple[str, str]]:
     """What is told of a slow burn over ten minutes."""
     world = World(seed=3, background=0.0014)
     FAULTS["endpoint_errors"](world, 20.0, 1.0, endpoint="fips")
-    judgement = Judgement(CfaConfig(burn_rate_rules=rules))
+    judgement = Evaluator(CfaConfig(burn_rate_rules=rules))
     return [(e.event, e.reason) for entry in world.run(120) for e in judgement.step(entry)]
 
 

@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
-from cfa.statistics.windows import Windows
+from cfa.engine.evaluator import Evaluator
+from cfa.statistics.windows import RollingWindows
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.world import HTTP_500, START, World
 
@@ -44,7 +44,7 @@ def moved(entry: FeedEntry, seconds: float) -> FeedEntry:
 
 def test_an_outage_after_the_clock_was_set_back_pages_as_soon_as_any_other() -> None:
     """The time that was wrong is not waited for."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     entries = corrected(region(fails_from=12).run(20), after=8)
     pages = [event.at - START for entry in entries for event in judgement.step(entry) if event.notify == "trigger"]
     assert pages == [pytest.approx(15, abs=2)]
@@ -52,7 +52,7 @@ def test_an_outage_after_the_clock_was_set_back_pages_as_soon_as_any_other() -> 
 
 def test_an_outage_in_which_the_clock_is_set_back_is_one_incident() -> None:
     """It is paged once, and over when it is over."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     entries = corrected(region(fails_from=8).run(50), after=18)
     told = [event.notify for entry in entries for event in judgement.step(entry)]
     assert [notify for notify in told if notify in ("trigger", "resolve")] == ["trigger", "resolve"]
@@ -63,7 +63,7 @@ def test_an_outage_in_which_the_clock_is_set_back_is_one_incident() -> None:
 @pytest.mark.parametrize("seconds", [7, 600, 3600, 100_000])
 def test_windows_keep_their_counts_when_the_clock_is_set_back(seconds: int) -> None:
     """What was counted leaves them as late as it would have: a bucket earlier at most."""
-    windows, one = Windows(), np.ones((1, 2, 3), np.int64)
+    windows, one = RollingWindows(), np.ones((1, 2, 3), np.int64)
     windows.advance(START)
     windows.add(START, one)
     windows.set_back(seconds)
@@ -76,5 +76,5 @@ def test_windows_keep_their_counts_when_the_clock_is_set_back(seconds: int) -> N
 def test_a_clock_that_is_set_forward_silences_no_canary() -> None:
     """An hour is gone in which nobody was heard, because it never was: nobody is told of anything."""
     entries = (moved(one, AHEAD) if one.received_at >= START + 20 else one for one in World().run(60))
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     assert [event for entry in entries for event in judgement.step(entry)] == []

@@ -3,7 +3,7 @@
 from typing import Any
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from fivenines_core.wire.observation import Connection, Level, Observation, OperationClass, Outcome, Phase, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
@@ -32,14 +32,14 @@ def feed(*what: tuple[float, Reading]) -> list[FeedEntry]:
     ]  # fmt: skip
 
 
-def judged(entries: list[FeedEntry]) -> Judgement:
-    judgement = Judgement(CfaConfig())
+def judged(entries: list[FeedEntry]) -> Evaluator:
+    judgement = Evaluator(CfaConfig())
     for entry in entries:
         judgement.step(entry)
     return judgement
 
 
-def counted(judgement: Judgement) -> Any:
+def counted(judgement: Evaluator) -> Any:
     judgement.intake.windows.advance(judgement.at)
     return judgement.intake.windows.sums.sum(axis=(0, 1, 2)).tolist()
 
@@ -81,6 +81,6 @@ def test_taking_a_hosts_word_back_takes_nothing_from_windows_that_was_never_in_t
 def test_a_snapshot_remembers_which_attempts_were_asked_for() -> None:
     """And goes on from there."""
     judgement = judged(feed(*BURST))
-    again = Judgement.restore(CfaConfig(), judgement.snapshot())
+    again = Evaluator.restore(CfaConfig(), judgement.snapshot())
     assert again.intake.attempts.rows()["confirm"].tolist() == judgement.intake.attempts.rows()["confirm"].tolist()
     assert any(again.intake.attempts.rows()["confirm"])

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
@@ -40,9 +40,9 @@ def servers(
             )
 
 
-def judged(*feeds: Iterator[FeedEntry], judgement: Judgement | None = None) -> list[IncidentEvent]:
+def judged(*feeds: Iterator[FeedEntry], judgement: Evaluator | None = None) -> list[IncidentEvent]:
     """What is said of the feeds together."""
-    judgement = judgement or Judgement(CfaConfig())
+    judgement = judgement or Evaluator(CfaConfig())
     entries = sorted((entry for feed in feeds for entry in feed), key=lambda entry: entry.received_at)
     return [event for entry in entries for event in judgement.step(entry) if event.reason != "figures"]
 
@@ -92,11 +92,11 @@ def test_many_parts_of_a_service_are_the_service() -> None:
 
 def test_a_fault_goes_on_through_a_snapshot_and_a_clock_that_was_set_back() -> None:
     """The page is told once, and its end when it is over, by the clock of then."""
-    first = Judgement(CfaConfig())
+    first = Evaluator(CfaConfig())
     feed = list(servers(400, a_third("orders"), tables=("orders", "sessions")))
     before = judged(iter(one for one in feed if one.received_at < START + 150), judgement=first)
     assert [event.event for event in before] == ["opened", "paged"]
-    second, events = Judgement.restore(CfaConfig(), first.snapshot()), []
+    second, events = Evaluator.restore(CfaConfig(), first.snapshot()), []
     for entry in (one for one in feed if one.received_at >= START + 150):
         readings = tuple(Reading(series=one.series, at=one.at - 3600, counts=one.counts) for one in entry.readings)
         events += second.step(

@@ -18,7 +18,7 @@ import pytest
 from cfa.config import CfaConfig
 from cfa.delivery import dispatch as dispatch_module
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.dispatch import Dispatch
+from cfa.delivery.dispatch import DeliveryMonitor
 from cfa.delivery.outbox import Outbox
 from cfa.delivery.routes import Routes
 from cfa.engine.engine import Engine
@@ -133,22 +133,26 @@ class World:
             engine = None
             try:
                 engine = await Engine.open(
-                    CONFIG, store, EndlessFeed(), ScriptedJudgement, Routes.of(CONFIG.destinations, CONFIG.routes)
+                    CONFIG,
+                    store,
+                    EndlessFeed(),
+                    ScriptedJudgement,
+                    Routes.from_config(CONFIG.destinations, CONFIG.routes),
                 )
                 engine._save_period = 0.0
                 places = [MortalPlace(n, t, mortality, shut=n == "shut") for n, t in self.taken.items()]
                 began = time.time()
                 clock = lambda: began + (time.time() - began) * SPEED  # noqa: E731
-                outbox = Outbox(store, places, clock=clock, chance=lambda: 0.0)
-                engine.on_told(outbox.wake)
-                work = (engine.run(), outbox.run(), Dispatch(CONFIG, store, outbox, clock=clock).run())
+                outbox = Outbox(store, places, clock=clock, jitter=lambda: 0.0)
+                engine.on_notifications(outbox.wake)
+                work = (engine.run(), outbox.run(), DeliveryMonitor(CONFIG, store, outbox, clock=clock).run())
                 await self._until_told(store, engine, outbox, [asyncio.ensure_future(one) for one in work])
             except (Killed, BaseExceptionGroup):
                 if not mortality.dead:
                     raise
                 return None
-            assert isinstance(engine.judge, ScriptedJudgement)
-            return engine.judge
+            assert isinstance(engine.evaluator, ScriptedJudgement)
+            return engine.evaluator
 
     async def _until_told(
         self, store: StateStore, engine: Engine, outbox: Outbox, tasks: list[asyncio.Future[None]]
@@ -220,7 +224,7 @@ def check(mortality: Mortality, world: World, judge: ScriptedJudgement, calm: Sc
 
 @pytest.fixture(autouse=True)
 def _fast(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(dispatch_module, "LOOK_SECONDS", 0.005)
+    monkeypatch.setattr(dispatch_module, "POLL_SECONDS", 0.005)
 
 
 async def test_killed_at_some_points_nothing_is_lost_or_told_twice() -> None:

@@ -3,9 +3,9 @@
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.detectors.counters.roster import VANTAGES
-from cfa.engine.evaluator import Judgement
-from cfa.reports.build import build
+from cfa.detectors.counters.table_index import VANTAGES
+from cfa.engine.evaluator import Evaluator
+from cfa.reports.build import build_report
 from cfa.reports.files import render
 from fivenines_core.wire.codec import UnobservedRow
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Vantage
@@ -36,7 +36,7 @@ def test_the_report_has_a_figure_of_attempts_and_one_of_calls() -> None:
         row(0, {SUCCESS: 90, FAULT: 8, TIMEOUT: 2}, Vantage.CUSTOMER, table="orders"),
         row(0, {SUCCESS: 90}, Vantage.CUSTOMER, table="orders", level=Level.CALL),
     ]
-    report = build(TERMS, WEEK, rows, now=NOW)
+    report = build_report(TERMS, WEEK, rows, now=NOW)
     for kind, scope in (("region", ""), ("table", "orders")):
         (attempts,) = report.pick(vantage="customer", view="customer", scope_kind=kind)
         (calls,) = report.pick(vantage="customer", view="customer", scope_kind=kind, level="call")
@@ -51,10 +51,10 @@ def test_the_report_has_a_figure_of_attempts_and_one_of_calls() -> None:
 @pytest.mark.parametrize("vantage", [Vantage.CUSTOMER, Vantage.CANARY])
 def test_calls_and_customers_are_not_taken_for_servers_or_attempts(vantage: Vantage) -> None:
     """A customer's counts are no server's word, and a canary's calls are no attempts of it."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     judgement.step(entry(1000.0, Level.CALL, good=3, bad=7, vantage=vantage))
-    assert not judgement.servers.counted
-    assert "server" not in {str(VANTAGES[one]) for one in judgement.counters.fleet.roster.vantage}
+    assert not judgement.servers.recent_counts
+    assert "server" not in {str(VANTAGES[one]) for one in judgement.counters.counter_set.table_index.vantage}
     assert len(judgement.intake.attempts.rows()) == 0
 
 
@@ -64,5 +64,5 @@ def test_what_was_not_heard_of_customers_is_told_and_is_no_unwatched_minute() ->
         host="csm", zone="", endpoint="csm", connection=Connection.POOLED, operation=OperationClass.CHECK,
         start=WEEK.start, reason="csm_dropped", count=7,
     )  # fmt: skip
-    (line,) = build(TERMS, WEEK, [], [lost], now=NOW).coverage
+    (line,) = build_report(TERMS, WEEK, [], [lost], now=NOW).coverage
     assert (line.unobserved, line.reasons, line.unobserved_minutes) == (7, {"csm_dropped": 7}, 0)

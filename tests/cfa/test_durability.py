@@ -4,8 +4,8 @@ import pytest
 
 from cfa.config import CfaConfig, DurabilityConfig
 from cfa.delivery.planning import alert_labels
-from cfa.detectors.rules.archive import AGE, BUDGET, KEY, StalledArchive
-from cfa.engine.evaluator import Judgement
+from cfa.detectors.rules.archive import AGE, BUDGET, KEY, StalledArchiveDetector
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.open_incidents import OpenIncidents
 from collector.scrape.exposition import read
 from fivenines_core.wire.observation import Vantage
@@ -34,7 +34,7 @@ class Story:
     """A detector that is told something every ten seconds, and its incidents."""
 
     def __init__(self):
-        self.detector, self.incidents = StalledArchive("local", DurabilityConfig()), OpenIncidents()
+        self.detector, self.incidents = StalledArchiveDetector("local", DurabilityConfig()), OpenIncidents()
         self.at, self.events = NOW, []
 
     @property
@@ -44,11 +44,11 @@ class Story:
 
     def hear(self, seconds=10, **nodes):
         """The nodes say this, and ``seconds`` pass."""
-        self.detector.take(told(self.at, **nodes))
+        self.detector.ingest(told(self.at, **nodes))
         for _ in range(seconds):
             self.at += 1
             found = self.detector.evaluate(self.at, self.incidents.open.get(self.detector.key))
-            self.events += self.incidents.take(found) if found else []
+            self.events += self.incidents.apply(found) if found else []
         return [(e.event, e.notify, e.incident.severity, e.incident.scope) for e in self.events]
 
 
@@ -126,12 +126,12 @@ def test_a_node_that_is_gone_is_forgotten():
 
 def test_the_judgement_carries_it_through_a_restart():
     """The ticket is in the judgement's incidents, survives a snapshot, and a replay opens no second one."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     for second in range(30):
         judgement.step(told(NOW + second, az1_1=70, az1_2=70))
     assert [i.scope for i in judgement.incidents()] == [{"zone": "az1"}]
     assert judgement.status(NOW + 30)["incidents_open"] == 1
-    again = Judgement.restore(CfaConfig(), judgement.snapshot())
+    again = Evaluator.restore(CfaConfig(), judgement.snapshot())
     assert again.incidents() == judgement.incidents()
     assert again.step(told(NOW + 31, az1_1=70, az1_2=70)) == []
 

@@ -20,9 +20,9 @@ from hypothesis import strategies as st
 from cfa.config import CfaConfig
 from cfa.engine import engine as engine_module
 from cfa.engine.engine import Engine
-from cfa.engine.recovery import STATE_LOST, answered_cells
+from cfa.engine.recovery import STATE_LOST, responding_cells
 from cfa.engine.state.database import Commit, StateStore
-from cfa.feeds.feed import CollectorClient
+from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedGap, FeedUnavailable
 from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import FeedEntry
@@ -180,7 +180,7 @@ async def test_a_farewell_snapshot_makes_the_next_start_immediate(tmp_path: Path
         await live_once(store, ListFeed(TIMELINE))
         second = await live_once(store, ListFeed(TIMELINE))
         assert second.entries == 0
-        assert second.answered == {("az1", "standard", "write", "fresh")}
+        assert second.responding_cells == {("az1", "standard", "write", "fresh")}
 
 
 async def test_a_damaged_snapshot_falls_back_to_the_one_before(tmp_path: Path) -> None:
@@ -243,14 +243,14 @@ async def test_silence_is_told_every_second_and_the_clock_goes_on(
 ) -> None:
     """While the collector is down the judgement is ticked on the collector's clock, and feeding resumes by itself."""
     monkeypatch.setattr(engine_module, "TICK_SECONDS", 0.02)
-    monkeypatch.setattr(engine_module, "BACKOFF_MOST_SECONDS", 0.1)
+    monkeypatch.setattr(engine_module, "MAX_BACKOFF_SECONDS", 0.1)
     collector = FakeCollector()
     with StateStore(tmp_path / "s") as store:
         async with serving(collector.application()) as url:
             port = int(url.rsplit(":", 1)[1])
             client = CollectorClient(url)
             engine = await Engine.open(CONFIG, store, client, ScriptedJudgement, ("log",))
-            judge = engine.judge
+            judge = engine.evaluator
             assert isinstance(judge, ScriptedJudgement)
             task = asyncio.create_task(engine.run())
             collector.append(entry(1))
@@ -299,10 +299,10 @@ def test_only_an_answer_counts_as_answered() -> None:
 
     def cells(outcome: Outcome) -> int:
         reading = dataclasses.replace(one.readings[0], series=series, counts={outcome: 3})
-        return len(answered_cells(dataclasses.replace(one, readings=(reading,))))
+        return len(responding_cells(dataclasses.replace(one, readings=(reading,))))
 
     assert (cells(Outcome.UNREACHABLE), cells(Outcome.THROTTLED), cells(Outcome.SUCCESS)) == (0, 1, 1)
-    assert answered_cells(entry(1, canary=False)) == set()
+    assert responding_cells(entry(1, canary=False)) == set()
 
 
 def test_a_stack_is_ready_when_the_cells_asked_every_second_have_answered_not_others() -> None:
@@ -310,9 +310,9 @@ def test_a_stack_is_ready_when_the_cells_asked_every_second_have_answered_not_ot
     one = entry(1)
     series = one.readings[0].series
     confirming = dataclasses.replace(one.readings[0], series=dataclasses.replace(series, level=Level.CONFIRM))
-    assert len(answered_cells(one)) == 1
-    assert answered_cells(one, seldom={series.operation.value}) == set()
-    assert answered_cells(dataclasses.replace(one, readings=(confirming,))) == set()
+    assert len(responding_cells(one)) == 1
+    assert responding_cells(one, rare_operations={series.operation.value}) == set()
+    assert responding_cells(dataclasses.replace(one, readings=(confirming,))) == set()
 
 
 async def test_kill_minus_nine_at_any_moment_neither_repeats_nor_loses_a_page(tmp_path: Path) -> None:

@@ -7,27 +7,27 @@ import numpy as np
 import pytest
 
 from cfa.config.policy import SECONDS_PER_YEAR
-from cfa.statistics.evidence import Evidence
+from cfa.statistics.evidence import SequentialTest
 
 NODE = np.array([0], np.int32)
 LN_A = log(10_000 * SECONDS_PER_YEAR)
 """10,000 series of one probe a second, one false alarm a year."""
 
 
-def detector(allowed: float, clustering: float = 0.35) -> Evidence:
+def detector(allowed: float, clustering: float = 0.35) -> SequentialTest:
     """One node."""
-    evidence = Evidence(clustering)
+    evidence = SequentialTest(clustering)
     evidence.reserve([allowed])
     return evidence
 
 
-def probe(evidence: Evidence, *, failed: bool, host: str = "a", at: float = 0.0) -> float:
+def probe(evidence: SequentialTest, *, failed: bool, host: str = "a", at: float = 0.0) -> float:
     """One probe of one host; ln M after it."""
-    who = evidence.host(host)
+    who = evidence.host_index(host)
     if failed:
-        evidence.failures(NODE, 0, who, 1, at)
+        evidence.add_failures(NODE, 0, who, 1, at)
     else:
-        evidence.successes(np.array([[1, 0]]), who, at)
+        evidence.add_successes(np.array([[1, 0]]), who, at)
     return float(evidence.log_evidence()[0, 0])
 
 
@@ -64,7 +64,7 @@ def test_runs_of_successes_in_closed_form_equal_one_by_one() -> None:
         probe(evidence, failed=True)
     for _ in range(500):
         probe(one, failed=False)
-    all_at_once.successes(np.array([[500, 0]]), 0, 0.0)
+    all_at_once.add_successes(np.array([[500, 0]]), 0, 0.0)
     assert one.log_evidence()[0, 0] == pytest.approx(all_at_once.log_evidence()[0, 0])
 
 
@@ -75,7 +75,7 @@ def test_average_run_length_at_the_objective() -> None:
         evidence, n = detector(allowed), 0
         while n < 200_000:
             good = int(rng.geometric(allowed)) - 1
-            evidence.successes(np.array([[good, 0]]), evidence.host("a"), 0.0) if good else None
+            evidence.add_successes(np.array([[good, 0]]), evidence.host_index("a"), 0.0) if good else None
             n += good + 1
             if probe(evidence, failed=True) >= threshold:
                 break
@@ -89,7 +89,7 @@ def test_bursts_of_one_host_do_not_alarm() -> None:
     evidence = detector(allowed)
     highest = -np.inf
     for _ in range(1_000):
-        evidence.successes(np.array([[int(rng.geometric(allowed)), 0]]), evidence.host("a"), 0.0)
+        evidence.add_successes(np.array([[int(rng.geometric(allowed)), 0]]), evidence.host_index("a"), 0.0)
         highest = max(highest, probe(evidence, failed=True))
         while rng.random() < 0.3:
             highest = max(highest, probe(evidence, failed=True))
@@ -113,7 +113,7 @@ def test_change_point() -> None:
         probe(evidence, failed=False, at=float(n))
     for n in range(1_000, 1_010):
         probe(evidence, failed=True, host=str(n), at=float(n))
-    assert evidence.change(0, 0) == (1_000.0, 10, 0)
+    assert evidence.change_point(0, 0) == (1_000.0, 10, 0)
 
 
 def test_threshold_follows_the_promise() -> None:

@@ -5,8 +5,8 @@ from dataclasses import replace
 import numpy as np
 
 from cfa.config import CfaConfig
-from cfa.detectors.rules.expiring_certificates import RENEWED_SUCCESSES, ExpiringCertificates
-from cfa.engine.evaluator import Judgement
+from cfa.detectors.rules.expiring_certificates import RENEWED_SUCCESSES, CertificateExpiryDetector
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading
@@ -35,7 +35,7 @@ def answered(second: int, *, ends: str | None, check: str = "shop-tls", service:
     )
 
 
-def renewed(judgement: Judgement, second: int, **which: str) -> list[IncidentEvent]:
+def renewed(judgement: Evaluator, second: int, **which: str) -> list[IncidentEvent]:
     """What is told while a check finds nothing to warn of any more."""
     return [
         event for n in range(RENEWED_SUCCESSES) for event in judgement.step(answered(second + n, ends=None, **which))
@@ -44,13 +44,13 @@ def renewed(judgement: Judgement, second: int, **which: str) -> list[IncidentEve
 
 def test_it_is_one_ticket_from_the_first_warning_to_the_renewal_and_the_service_is_at_100_percent() -> None:
     """Also over a restart, and while only some of the name's addresses have the new certificate."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     (opened,) = judgement.step(answered(0, ends=ENDS))
     assert (opened.event, opened.notify, opened.incident.severity) == ("opened", None, "ticket")
     assert opened.incident.scope == {"service": "shop"}
     assert "shop-tls" in opened.incident.summary
     assert ENDS in opened.incident.summary
-    judgement = Judgement.restore(CfaConfig(), judgement.snapshot())
+    judgement = Evaluator.restore(CfaConfig(), judgement.snapshot())
     for second in range(1, 60):
         assert judgement.step(answered(second, ends=None if second % 3 else ENDS)) == []
     good, bad, excluded = np.moveaxis(judgement.intake.windows.sums, -1, 0)[:3]
@@ -62,7 +62,7 @@ def test_it_is_one_ticket_from_the_first_warning_to_the_renewal_and_the_service_
 
 
 def test_a_second_certificate_is_news_of_the_same_ticket_and_a_closed_one_stays_closed() -> None:
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     (opened,) = judgement.step(answered(0, ends=ENDS))
     (more,) = judgement.step(answered(1, ends=ENDS, check="mail-tls", service="mail"))
     assert (more.event, more.incident.id, more.incident.blast_radius.tables) == (
@@ -77,8 +77,8 @@ def test_a_second_certificate_is_news_of_the_same_ticket_and_a_closed_one_stays_
 
 
 def test_a_check_that_is_asked_no_more_keeps_no_ticket_open() -> None:
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     judgement.step(answered(0, ends=ENDS))
-    later = answered(int(ExpiringCertificates.forget_seconds) + 1, ends=None, check="another")
+    later = answered(int(CertificateExpiryDetector.forget_seconds) + 1, ends=None, check="another")
     closed = [event.incident for event in judgement.step(later) if event.event == "closed"]
     assert {"service": "shop"} in [one.scope for one in closed]

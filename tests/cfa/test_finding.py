@@ -3,11 +3,11 @@
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.detectors.store.finding import Failed, fates_text, finding_of
-from cfa.detectors.store.joins import Joins
-from cfa.engine.evaluator import Judgement
-from cfa.incidents.incident import IncidentEvent, Servers
-from cfa.statistics.attempts import Failure
+from cfa.detectors.store.finding import FailureBreakdown, classify_failure, describe_outcomes
+from cfa.detectors.store.request_outcomes import RequestOutcomes
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.incident import IncidentEvent, ServerAssessment
+from cfa.statistics.attempts import FailedAttempt
 from fivenines_core.wire.observation import Connection, Level, OperationClass, Outcome, Phase, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, RequestFate, Series
 from tests.cfa.world import FAULTS, START, Answer, World
@@ -15,10 +15,10 @@ from tests.cfa.world import FAULTS, START, Answer, World
 T = 1_764_000_000.0
 
 
-def failed(kind: str = "zone", **given: object) -> Failed:
+def failed(kind: str = "zone", **given: object) -> FailureBreakdown:
     """Ten failures that ended while waiting, unless told otherwise."""
     known: dict = {"failures": 10, "wrong": 0, "phases": {"wait": 10}, "reasons": {"deadline": 10}, "fates": {}}
-    return Failed(kind=kind, **{**known, **given})
+    return FailureBreakdown(kind=kind, **{**known, **given})
 
 
 @pytest.mark.parametrize(
@@ -41,38 +41,39 @@ def failed(kind: str = "zone", **given: object) -> Failed:
         ("bad", failed(kind="observer_zone"), "canaries_in_trouble"),
     ],
 )
-def test_findings(verdict: str, what: Failed, finding: str) -> None:
+def test_findings(verdict: str, what: FailureBreakdown, finding: str) -> None:
     """Each row of the table; wrong answers come before the servers' word, the witnesses' own trouble before all."""
-    assert finding_of(what, Servers(verdict=verdict)) == finding  # type: ignore[arg-type]
+    assert classify_failure(what, ServerAssessment(verdict=verdict)) == finding  # type: ignore[arg-type]
 
 
 def test_the_routers_words_are_told_to_people() -> None:
     """How many were asked about and what became of them; words that say nothing are left out."""
-    assert fates_text({"unknown": 4}) == ""
-    assert "of 3 failed requests that routers were asked about, 2 never arrived, 1 arrived and failed" in fates_text(
-        {"not_seen": 2, "seen_and_failed": 1, "unknown": 9}
+    assert describe_outcomes({"unknown": 4}) == ""
+    assert (
+        "of 3 failed requests that routers were asked about, 2 never arrived, 1 arrived and failed"
+        in describe_outcomes({"not_seen": 2, "seen_and_failed": 1, "unknown": 9})
     )
 
 
 def test_a_routers_word_belongs_to_one_failure_and_is_forgotten_with_it() -> None:
     """Host and intended start name the failure; a snapshot keeps the words."""
-    joins = Joins()
+    joins = RequestOutcomes()
     said = (RequestFate(host="az1-canary-1", at=T + 1, fate="not_seen"),)
-    joins.take(FeedEntry(cursor=1, received_at=T + 3, host="collector", zone="", vantage=Vantage.SERVER, fates=said))
-    mine = Failure(
+    joins.ingest(FeedEntry(cursor=1, received_at=T + 3, host="collector", zone="", vantage=Vantage.SERVER, fates=said))
+    mine = FailedAttempt(
         sequence=1, at=T + 1, received=T + 1, place=0, host="az1-canary-1", reason="deadline", phase="wait",
         endpoint="standard", operation="write",
     )  # fmt: skip
-    again = Joins()
+    again = RequestOutcomes()
     again.load(joins.state())
-    assert dict(joins.of([mine])) == dict(again.of([mine])) == {"not_seen": 1}
-    joins.take(FeedEntry(cursor=2, received_at=T + 500, host="collector", zone="", vantage=Vantage.SERVER))
-    assert not joins.any
+    assert dict(joins.count_for([mine])) == dict(again.count_for([mine])) == {"not_seen": 1}
+    joins.ingest(FeedEntry(cursor=2, received_at=T + 500, host="collector", zone="", vantage=Vantage.SERVER))
+    assert not joins.has_outcomes
 
 
 def judged(world: World, seconds: float, *, ticks: bool = False) -> list[IncidentEvent]:
     """All events; with ``ticks`` somebody looks at the clock each second in between."""
-    judgement, events, last = Judgement(CfaConfig()), [], START
+    judgement, events, last = Evaluator(CfaConfig()), [], START
     for entry in world.run(seconds):
         while ticks and last + 1 < entry.received_at:
             last += 1
@@ -89,7 +90,7 @@ def test_what_routers_say_of_single_requests_decides_what_it_is(word: str | None
     world = World()
     lost = Answer(Outcome.TIMEOUT, "deadline", Phase.WAIT, 2.0, router=False)
     world.during(20.0, 30.0, lambda _, a: lost if a.endpoint == "fips" else None)
-    judgement, found = Judgement(CfaConfig()), list[IncidentEvent]()
+    judgement, found = Evaluator(CfaConfig()), list[IncidentEvent]()
     for entry in world.run(40.0):
         found += judgement.step(entry)
         fates = tuple(
@@ -134,7 +135,7 @@ def test_a_collector_that_is_away_is_the_same_ticket_whoever_notices(ticks: bool
 
 def test_nobody_is_missed_who_was_never_heard() -> None:
     """Before the first canary there is no silence."""
-    assert Judgement(CfaConfig()).tick(T) == []
+    assert Evaluator(CfaConfig()).tick(T) == []
 
 
 def calls(at: float, host: str, *, good: int, bad: int, level: Level = Level.CALL, table: str = "orders") -> FeedEntry:
@@ -149,7 +150,7 @@ def calls(at: float, host: str, *, good: int, bad: int, level: Level = Level.CAL
 
 def with_customers(hosts: tuple[str, ...], *, good: int, bad: int, retried: bool = False) -> list[IncidentEvent]:
     """A healthy canary for three minutes; customers whose attempts fail for eighty seconds of them, and their calls too unless ``retried``."""
-    judgement, events = Judgement(CfaConfig()), []
+    judgement, events = Evaluator(CfaConfig()), []
     theirs = [
         calls(START + second, host, good=good, bad=bad if 20 <= second < 100 and fails else 0, level=level)
         for second in range(5, 190)
@@ -210,12 +211,12 @@ def test_few_failures_are_a_ticket() -> None:
 
 def test_a_snapshot_keeps_what_customers_and_silence_have_told() -> None:
     """A judgement restored in the middle goes on as the one that was not."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     for entry in World(scraping=False).run(10.0):
         judgement.step(entry)
     for second in range(10, 14):
         judgement.step(calls(START + second, "shop", good=1, bad=9))
-    restored = Judgement.restore(CfaConfig(), judgement.snapshot())
+    restored = Evaluator.restore(CfaConfig(), judgement.snapshot())
     later = [calls(START + second, host, good=1, bad=9) for second in range(14, 60) for host in ("shop", "till")]
     one = [(e.event, e.incident.id) for entry in later for e in judgement.step(entry)]
     two = [(e.event, e.incident.id) for entry in later for e in restored.step(entry)]

@@ -13,17 +13,25 @@ from cfa import process as server
 from cfa.config import CfaConfig
 from cfa.config.destinations import Route
 from cfa.config.fire_drill import FireDrill
-from cfa.delivery.commit import Committer, machinery_plan
+from cfa.delivery.commit import Committer, internal_plan
 from cfa.delivery.destinations.page_text import page_text
-from cfa.delivery.fire_drill import in_time, is_due, moments, next_scope, over, page_of_test, tickets
-from cfa.delivery.fire_drill_runner import FireDrills
-from cfa.delivery.pacing import Pace
+from cfa.delivery.fire_drill import (
+    end_drill_if_due,
+    in_time,
+    is_due,
+    next_scope,
+    scheduled_times,
+    start_drill,
+    update_late_tickets,
+)
+from cfa.delivery.fire_drill_runner import FireDrillRunner
+from cfa.delivery.pacing import Pacer
 from cfa.delivery.planning import alert_labels
 from cfa.delivery.routes import Routes
 from cfa.engine.state.database import Commit, StateStore
-from cfa.incidents.actions import Action, Recorded, on_record
+from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_stored_incident
 from cfa.incidents.incident import Incident
-from cfa.incidents.notification import Notification, Pending, Told
+from cfa.incidents.notification import DrillDelivery, Notification, PendingNotification
 from tests.cfa.shell_world import (
     EPOCH,
     FakeCollector,
@@ -42,7 +50,7 @@ TUESDAY_TEN = 1_764_064_800.0 + 6 * 86_400  # 2025-12-01 was a Monday
 
 def drill(at: float = EPOCH, **scope: str) -> Incident:
     """One that has just begun."""
-    return page_of_test(scope or {"region": "local"}, "schedule", at)[-1].incident
+    return start_drill(scope or {"region": "local"}, "schedule", at)[-1].incident
 
 
 class Place:
@@ -66,18 +74,18 @@ class World:
     """The runner over a real store, with a clock of our own and a destination that may be dead."""
 
     def __init__(self, store: StateStore, config: FireDrill | None = None) -> None:
-        self.now, self.store = moments(FireDrill(), EPOCH)[1] - 30.0, store
+        self.now, self.store = scheduled_times(FireDrill(), EPOCH)[1] - 30.0, store
         self.routes = Routes.everywhere(("log", "oncall"))
-        self.own = Committer(store, machinery_plan(self.routes, "local"), clock=lambda: self.now)
-        self.drills = FireDrills(config or FireDrill(), "local", store, self.own, clock=lambda: self.now)
+        self.own = Committer(store, internal_plan(self.routes, "local"), clock=lambda: self.now)
+        self.drills = FireDrillRunner(config or FireDrill(), "local", store, self.own, clock=lambda: self.now)
 
     async def pass_time(self, seconds: float, *, taking: tuple[str, ...] = ("log", "oncall")) -> None:
         """Looks once a second; whoever is ``taking`` takes what waits for it half a second later."""
         for _ in range(int(seconds)):
-            await self.drills.look()
+            await self.drills.poll()
             for name in taking:
-                for one in self.store.heads(name):
-                    self.store.delivered(one.number, self.now + 0.5)
+                for one in self.store.oldest_pending_per_incident(name):
+                    self.store.mark_delivered(one.number, self.now + 0.5)
             self.now += 1
 
     def real(self, event: str = "trigger") -> None:
@@ -101,7 +109,7 @@ class World:
 def test_the_schedule_is_of_days_and_a_time() -> None:
     """Tuesdays at ten: due from then on for an hour, once."""
     config = FireDrill(at="10:00", days=("tue",))
-    before, following = moments(config, EPOCH)
+    before, following = scheduled_times(config, EPOCH)
     assert following - before == 7 * 86_400
     assert following % 86_400 == 10 * 3600
     assert not is_due(config, None, following - 1)
@@ -127,8 +135,10 @@ def test_it_takes_the_route_of_a_real_page() -> None:
         Destination(kind="webhook", name="oncall", url="http://127.0.0.1:1"),
         Destination(kind="webhook", name="chat", url="http://127.0.0.1:2"),
     )
-    routes = Routes.of(places, (Route(scope={"zone": ("az1",)}, categories=("availability",), to=("oncall",)),))
-    assert routes.to(drill(zone="az1"), "page") == ("log", "oncall")
+    routes = Routes.from_config(
+        places, (Route(scope={"zone": ("az1",)}, categories=("availability",), to=("oncall",)),)
+    )
+    assert routes.destinations_for(drill(zone="az1"), "page") == ("log", "oncall")
 
 
 def test_it_is_marked_everywhere() -> None:
@@ -179,7 +189,7 @@ async def test_a_page_that_does_not_arrive_in_time_is_a_ticket_until_a_drill_is_
         assert (ticket.severity, ticket.scope) == ("ticket", {"fire_drill": "oncall"})
         await world.pass_time(120, taking=("log",))
         assert world.last["passed"] is False
-        assert "trigger" not in [one.notification.notify for one in store.heads("oncall")]
+        assert "trigger" not in [one.notification.notify for one in store.oldest_pending_per_incident("oncall")]
         world.now += 7 * 86_400 - 300
         await world.pass_time(300)
         assert (world.last["passed"], store.open_incidents()) == (True, [])
@@ -191,8 +201,10 @@ async def test_a_late_drill_that_somebody_resolved_stays_so_until_the_next(tmp_p
         world = World(store)
         await world.pass_time(62, taking=("log",))
         (ticket,) = store.open_incidents()
-        done = Recorded(number=1, after=0, at=world.now, action=Action(kind="resolve", by="ann", subject=ticket.id))
-        await world.own.commit([on_record(ticket, done)])
+        done = RecordedAction(
+            number=1, after=0, at=world.now, action=OperatorAction(kind="resolve", by="ann", subject=ticket.id)
+        )
+        await world.own.commit([apply_to_stored_incident(ticket, done)])
         await world.pass_time(200, taking=("log",))
         assert store.open_incidents() == []
         world.now += 7 * 86_400 - 262
@@ -218,8 +230,8 @@ async def test_a_real_page_goes_first(tmp_path: Path) -> None:
 def test_an_acknowledgement_ends_it() -> None:
     """Somebody was reached: that is all there was to know."""
     test = drill()
-    assert over(FireDrill(), test, (), EPOCH + 10) is None
-    answered = over(FireDrill(), replace(test, acknowledged_at=EPOCH + 9), (), EPOCH + 10)
+    assert end_drill_if_due(FireDrill(), test, (), EPOCH + 10) is None
+    answered = end_drill_if_due(FireDrill(), replace(test, acknowledged_at=EPOCH + 9), (), EPOCH + 10)
     assert answered is not None
     assert answered.incident.closed_reason == "acknowledged"
 
@@ -227,24 +239,24 @@ def test_an_acknowledgement_ends_it() -> None:
 def test_a_drill_that_was_cut_short_says_nothing_of_who_had_no_time() -> None:
     """Neither in time nor late: no ticket follows from it."""
     test = replace(drill(), state="closed", closed_at=EPOCH + 5)
-    waits = Told(destination="oncall", delivered_at=None)
+    waits = DrillDelivery(destination="oncall", delivered_at=None)
     assert in_time(FireDrill(), test, waits, EPOCH + 900) is None
-    assert tickets(FireDrill(), test, [waits], [], EPOCH + 900) == []
+    assert update_late_tickets(FireDrill(), test, [waits], [], EPOCH + 900) == []
 
 
-def pending(number: int, one: Incident, at: float = EPOCH) -> Pending:
+def pending(number: int, one: Incident, at: float = EPOCH) -> PendingNotification:
     """A trigger that waits."""
     notification = Notification(incident=one, notify="trigger", n=1, destination="chat", at=at, reason="", labels={})
-    return Pending(number=number, created_at=at, attempts=0, next_at=0.0, notification=notification)
+    return PendingNotification(number=number, created_at=at, attempts=0, next_at=0.0, notification=notification)
 
 
 def test_a_drill_holds_no_real_page_back() -> None:
     """Neither before it, nor under way, nor by grouping or the limit that it could have used up."""
-    pace = Pace(gathers=True, group_seconds=30.0, most_per_minute=1)
+    pace = Pacer(can_batch=True, group_seconds=30.0, most_per_minute=1)
     test, real = pending(1, drill()), pending(2, incident("real"))
     assert pace.choose([test, real], (), EPOCH)[0] == [(real,)]
     assert pace.choose([test], (), EPOCH)[0] == [(test,)]
-    pace.sent((test,), EPOCH)
+    pace.record_sent((test,), EPOCH)
     assert pace.choose([test, real], {test.notification.incident.id}, EPOCH + 0.1)[0] == [(real,)]
 
 

@@ -10,9 +10,9 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.config.slow import SlowObjective
-from cfa.deployments.gate.decision import Answer, Question, Situation, decide
+from cfa.deployments.gate.decision import GateInputs, GateQuery, GateResponse, decide
 from cfa.deployments.gate.history import FAILED, SAVED_SERVICES, VersionHistory
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Health, Reading, Series
 from tests.cfa.test_cfa_server import config_for, get
@@ -43,7 +43,7 @@ def pipeline(
     rate: int = 1,
     watched: tuple[int, int] = (-300, 601),
     slow: SlowObjective | None = None,
-) -> Answer:
+) -> GateResponse:
     """The first answer that is not hold, or that after ten minutes. ``new``, ``old``: failure shares; ``part``: new traffic."""
     draw, history = np.random.default_rng(seed), VersionHistory()
     for second in range(watched[0], 601, 2):
@@ -52,11 +52,11 @@ def pipeline(
         for name, total, share, took in ((names[0], rate - ours, old, FAST), (names[1], ours, new, bucket)):
             if total and second < watched[1]:
                 if bad := draw.binomial(total, max(share, common)):
-                    history.take(entry(at, "" if hangs else name, {Outcome.SERVER_FAULT: bad}), at)
-                history.take(entry(at, name, {Outcome.SUCCESS: total - bad}, took), at)
+                    history.ingest(entry(at, "" if hangs else name, {Outcome.SERVER_FAULT: bad}), at)
+                history.ingest(entry(at, name, {Outcome.SUCCESS: total - bad}, took), at)
         if second > 0 and second % 10 == 0:
-            situation = Situation(at=at, sources=history.counts("shop", at), allowed=0.001, slow=slow)
-            answer = decide(Question(version=names[1], since=DEPLOYED), situation)
+            situation = GateInputs(at=at, sources=history.counts("shop", at), allowed=0.001, slow=slow)
+            answer = decide(GateQuery(version=names[1], since=DEPLOYED), situation)
             if answer.decision != "hold":
                 break
     return answer
@@ -123,14 +123,14 @@ def test_wrong_answers_are_rare(world: dict[str, Any], wrong: str, most: int) ->
 def test_servers_that_count_no_failure_do_not_outvote_canaries_that_cannot_reach_them() -> None:
     history, server = VersionHistory(), replace(SHOP, vantage=Vantage.SERVER, host="s", table="shop/requests")
     for at in range(DEPLOYED - 200, DEPLOYED + 200, 2):
-        history.take(entry(at, "1" if at < DEPLOYED else "2", {Outcome.SUCCESS: 1000}, series=server), at)
-        history.take(entry(at, "", {Outcome.SUCCESS if at < DEPLOYED else Outcome.TIMEOUT: 1}), at)
-    answer = decide(Question(version="2"), Situation(at=at, sources=history.counts("shop", at), allowed=0.001))
+        history.ingest(entry(at, "1" if at < DEPLOYED else "2", {Outcome.SUCCESS: 1000}, series=server), at)
+        history.ingest(entry(at, "", {Outcome.SUCCESS if at < DEPLOYED else Outcome.TIMEOUT: 1}), at)
+    answer = decide(GateQuery(version="2"), GateInputs(at=at, sources=history.counts("shop", at), allowed=0.001))
     assert (answer.decision, answer.reason[:8]) == ("roll_back", "canaries")
 
 
 def test_a_recused_canary_takes_back_its_last_minute_and_counts_no_more() -> None:
-    judge = Judgement(CfaConfig())
+    judge = Evaluator(CfaConfig())
     failed = {Outcome.TIMEOUT: 1}
     judge.step(entry(DEPLOYED - 100, "2", {Outcome.SUCCESS: 3}))
     judge.step(entry(DEPLOYED, "2", failed))
@@ -144,14 +144,14 @@ def test_a_recused_canary_takes_back_its_last_minute_and_counts_no_more() -> Non
 @pytest.mark.parametrize("set_back", [0, 3600])
 def test_the_baseline_outlives_a_restart_and_a_step_of_the_clock(outcome: Outcome, bucket: int, set_back: int) -> None:
     """Without it, a slow version would be promoted and a failing one held."""
-    judge = Judgement(CfaConfig())
+    judge = Evaluator(CfaConfig())
     for at in range(DEPLOYED - 120, DEPLOYED, 2):
         judge.step(entry(at, "1", {Outcome.SUCCESS: 2}))
-    judge = Judgement.restore(CfaConfig(), judge.snapshot())
+    judge = Evaluator.restore(CfaConfig(), judge.snapshot())
     for at in range(DEPLOYED - set_back, DEPLOYED - set_back + 130, 2):
         judge.step(entry(at, "2", {outcome: 2}, bucket))
-    situation = Situation(at=judge.at, sources=judge.versions.counts("shop", judge.at), allowed=0.001)
-    answer = decide(Question(version="2"), situation)
+    situation = GateInputs(at=judge.at, sources=judge.versions.counts("shop", judge.at), allowed=0.001)
+    answer = decide(GateQuery(version="2"), situation)
     assert answer.decision == "roll_back"
     assert answer.reason.endswith("before: 0 of 116")  # the slot of the switch belongs to neither
 
@@ -159,8 +159,8 @@ def test_the_baseline_outlives_a_restart_and_a_step_of_the_clock(outcome: Outcom
 def test_of_very_many_services_those_with_versions_are_saved_first() -> None:
     history, loaded = VersionHistory(), VersionHistory()
     for number in range(SAVED_SERVICES):
-        history.take(entry(DEPLOYED, "", {Outcome.SUCCESS: 1}, series=replace(SHOP, table=f"s{number}")), DEPLOYED)
-    history.take(entry(DEPLOYED, "1", {Outcome.SUCCESS: 1}), DEPLOYED)
+        history.ingest(entry(DEPLOYED, "", {Outcome.SUCCESS: 1}, series=replace(SHOP, table=f"s{number}")), DEPLOYED)
+    history.ingest(entry(DEPLOYED, "1", {Outcome.SUCCESS: 1}), DEPLOYED)
     loaded.load(history.state())
     assert len(loaded.services) == SAVED_SERVICES
     assert loaded.services["shop"] == history.services["shop"]
@@ -178,16 +178,16 @@ def test_throttles_do_not_count() -> None:
         reason="unexpected_status",
         status=429,
     )
-    history.take(replace(told, readings=(replace(told.readings[0], failures=(too_many,)),)), DEPLOYED)
+    history.ingest(replace(told, readings=(replace(told.readings[0], failures=(too_many,)),)), DEPLOYED)
     assert history.counts("shop", DEPLOYED)["canaries"]["2"].sum() == 2
 
 
 def test_versions_are_bounded_and_old_ones_make_room() -> None:
     history = VersionHistory()
     for number in range(200):
-        history.take(entry(DEPLOYED, str(number), {Outcome.SUCCESS: 1}), DEPLOYED)
+        history.ingest(entry(DEPLOYED, str(number), {Outcome.SUCCESS: 1}), DEPLOYED)
     assert len(history.services["shop"]) == 65
-    history.take(entry(DEPLOYED + 1800, "next", {Outcome.SUCCESS: 1}), DEPLOYED + 1800)
+    history.ingest(entry(DEPLOYED + 1800, "next", {Outcome.SUCCESS: 1}), DEPLOYED + 1800)
     assert [one.version for one in history.services["shop"]] == ["next"]
 
 

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.observation import Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
@@ -17,9 +17,9 @@ from tests.cfa.world import ENDPOINTS, FAULTS, OPERATIONS, START, ZONES, World
 Told = tuple[float, str, str, str, str | None]
 
 
-def fed(entries: Iterable[FeedEntry], judgement: Judgement | None = None) -> tuple[Judgement, list[Told]]:
+def fed(entries: Iterable[FeedEntry], judgement: Evaluator | None = None) -> tuple[Evaluator, list[Told]]:
     """The judgement after ``entries``, and what it told."""
-    judgement = judgement or Judgement(CfaConfig())
+    judgement = judgement or Evaluator(CfaConfig())
     events = [event for entry in entries for event in judgement.step(entry)]
     return judgement, [(e.at, e.incident.id, e.event, e.reason, e.notify) for e in events]
 
@@ -51,7 +51,7 @@ def test_restart_at_any_moment(at: int, unbroken: tuple[list[FeedEntry], list[To
     entries, whole, last = unbroken
     before = [e for e in entries if e.received_at < START + at]
     first, told = fed(before)
-    second, rest = fed(entries[len(before) :], Judgement.restore(CfaConfig(), first.snapshot()))
+    second, rest = fed(entries[len(before) :], Evaluator.restore(CfaConfig(), first.snapshot()))
     assert told + rest == whole
     assert second.snapshot() == last
 
@@ -64,7 +64,7 @@ def test_restart_with_every_kind_of_state() -> None:
     entries = list(world.run(90))
     whole, told = fed(entries)
     first, before = fed(entries[: len(entries) // 2])
-    second, rest = fed(entries[len(entries) // 2 :], Judgement.restore(CfaConfig(), first.snapshot()))
+    second, rest = fed(entries[len(entries) // 2 :], Evaluator.restore(CfaConfig(), first.snapshot()))
     assert before + rest == told
     assert second.snapshot() == whole.snapshot()
 
@@ -73,7 +73,7 @@ def test_restart_with_every_kind_of_state() -> None:
 def test_damaged_snapshots_are_refused(data: bytes) -> None:
     """Whatever is not a snapshot of this version is a ValueError, never a half-filled judgement."""
     with pytest.raises(ValueError, match="snapshot"):
-        Judgement.restore(CfaConfig(), data)
+        Evaluator.restore(CfaConfig(), data)
 
 
 def test_incidents_survive_json() -> None:
@@ -189,7 +189,7 @@ def test_a_snapshot_with_less_than_nothing_has_a_status() -> None:
     """Earlier versions could take counts back twice: such a window is unobserved, and the rest is shown."""
     judgement, _ = fed(World().run(5))
     judgement.intake.windows.sums[0] = -3
-    rows = Judgement.restore(CfaConfig(), judgement.snapshot()).availability(judgement.at)
+    rows = Evaluator.restore(CfaConfig(), judgement.snapshot()).availability(judgement.at)
     assert {row["windows"]["5m"]["verdict"] for row in rows} == {"unobserved"}  # type: ignore[index]
 
 
@@ -229,17 +229,17 @@ def test_silence_is_not_good_health() -> None:
 
 def test_an_empty_judgement_answers() -> None:
     """Before the first entry everything is unknown, and nothing fails."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     status = judgement.status(START)
     assert (status["ready"], status["state"], status["matrix"]) == (False, "INSUFFICIENT_DATA", [])
     assert judgement.tick(START) == []
-    assert Judgement.restore(CfaConfig(), judgement.snapshot()).incidents() == []
+    assert Evaluator.restore(CfaConfig(), judgement.snapshot()).incidents() == []
 
 
 def test_a_step_is_quick() -> None:
     """A calm entry costs about a millisecond of processor time, the worst evaluation of an outage some 20."""
     entries = outage(seconds=60)
-    judgement, spent = Judgement(CfaConfig()), []
+    judgement, spent = Evaluator(CfaConfig()), []
     for entry in entries:
         start = time.thread_time()
         judgement.step(entry)

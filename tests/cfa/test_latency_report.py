@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from cfa.reports.figures import Report
 from cfa.reports.files import render, write_report
+from cfa.reports.model import Report
 from fivenines_core.wire.observation import Level, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading
 from tests.cfa.test_service_report import WEEK, headline, report_of

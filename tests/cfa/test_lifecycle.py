@@ -2,16 +2,16 @@
 
 import pytest
 
-from cfa.detectors.store.recovery import clear_reason, quiet_needed, share_at_most, successes_needed
-from cfa.incidents.lifecycle import TABLE, Signal, State, incident_id, transition
+from cfa.detectors.store.recovery import clear_reason, failure_ratio_upper_bound, quiet_seconds_needed, successes_needed
+from cfa.incidents.lifecycle import TRANSITIONS, AlarmSignal, AlarmState, incident_id, transition
 
 
 def test_every_pair_has_an_answer() -> None:
     """Every state takes every signal; what is not in the table changes nothing and tells nobody."""
-    for state in State:
-        for signal in Signal:
+    for state in AlarmState:
+        for signal in AlarmSignal:
             found = transition(state, signal, paged=True)
-            assert (state, signal) in TABLE or (found.state is state and not found.events)
+            assert (state, signal) in TRANSITIONS or (found.state is state and not found.events)
 
 
 def test_what_differs_has_another_id() -> None:
@@ -36,29 +36,29 @@ def test_what_differs_has_another_id() -> None:
 
 def test_a_page_goes_out_once() -> None:
     """Whoever was paged is not paged again for the same alarm."""
-    assert transition(State.OK, Signal.PAGE, paged=False).events == (("opened", None), ("paged", "trigger"))
-    assert transition(State.ALARM, Signal.PAGE, paged=True).events == ()
+    assert transition(AlarmState.OK, AlarmSignal.PAGE, paged=False).events == (("opened", None), ("paged", "trigger"))
+    assert transition(AlarmState.ALARM, AlarmSignal.PAGE, paged=True).events == ()
 
 
 def test_a_ticket_tells_nobody() -> None:
     """An alarm that never paged resolves in silence, and may still page."""
-    assert transition(State.OK, Signal.TICKET, paged=False).events == (("opened", None),)
-    assert transition(State.ALARM, Signal.CLEAR, paged=False).events == (("closed", None),)
-    assert transition(State.ALARM, Signal.PAGE, paged=False).events == (("paged", "trigger"),)
+    assert transition(AlarmState.OK, AlarmSignal.TICKET, paged=False).events == (("opened", None),)
+    assert transition(AlarmState.ALARM, AlarmSignal.CLEAR, paged=False).events == (("closed", None),)
+    assert transition(AlarmState.ALARM, AlarmSignal.PAGE, paged=False).events == (("paged", "trigger"),)
 
 
 def test_a_page_is_always_resolved() -> None:
     """Out of every state in which people wait, the end is told."""
-    for state in (State.ALARM, State.INSUFFICIENT_DATA):
-        found = transition(state, Signal.CLEAR, paged=True)
-        assert found.state is State.OK
+    for state in (AlarmState.ALARM, AlarmState.INSUFFICIENT_DATA):
+        found = transition(state, AlarmSignal.CLEAR, paged=True)
+        assert found.state is AlarmState.OK
         assert found.events == (("closed", "resolve"),)
 
 
 def test_blind_alarms_stay() -> None:
     """Without data an alarm neither closes nor pages."""
-    assert transition(State.ALARM, Signal.BLIND, paged=True).state is State.INSUFFICIENT_DATA
-    assert transition(State.INSUFFICIENT_DATA, Signal.PAGE, paged=False).events == ()
+    assert transition(AlarmState.ALARM, AlarmSignal.BLIND, paged=True).state is AlarmState.INSUFFICIENT_DATA
+    assert transition(AlarmState.INSUFFICIENT_DATA, AlarmSignal.PAGE, paged=False).events == ()
 
 
 @pytest.mark.parametrize(("share", "needed"), [(1.0, 46), (0.1, 138), (0.02, 230), (0.01, 460), (0.0014, 3_289)])
@@ -75,19 +75,19 @@ def test_an_end_called_too_early_asks_for_more_the_next_time() -> None:
 
 def test_successes_bound_the_share_that_may_still_fail() -> None:
     """The rule of three: three hundred successes and no failure leave at most one in a hundred; nothing asked leaves all."""
-    assert share_at_most(299) == pytest.approx(0.01, rel=0.01)
-    assert share_at_most(0) == 1.0
+    assert failure_ratio_upper_bound(299) == pytest.approx(0.01, rel=0.01)
+    assert failure_ratio_upper_bound(0) == 1.0
 
 
 def test_what_a_broader_incident_takes_over_is_folded() -> None:
     """The narrower one ends as folded: whoever was paged for it is released, with the reason."""
-    assert transition(State.ALARM, Signal.FOLD, paged=True).events == (("folded", "resolve"),)
-    assert transition(State.ALARM, Signal.FOLD, paged=False).events == (("folded", None),)
+    assert transition(AlarmState.ALARM, AlarmSignal.FOLD, paged=True).events == (("folded", "resolve"),)
+    assert transition(AlarmState.ALARM, AlarmSignal.FOLD, paged=False).events == (("folded", None),)
 
 
 def test_flapping_closes_less_and_less_easily() -> None:
     """Each return makes the alarm wait longer before it closes."""
-    waits = [quiet_needed(n) for n in range(9)]
+    waits = [quiet_seconds_needed(n) for n in range(9)]
     assert waits == sorted(waits)
     assert waits[0] == 8
     assert waits[-1] >= 120
@@ -109,6 +109,6 @@ def test_flapping_closes_less_and_less_easily() -> None:
 def test_clearing(quiet: float, successes: int, attempts: int, well: bool, reason: str | None) -> None:
     """An alarm closes on enough successes, or when nobody asks there any more and the region is well."""
     found = clear_reason(
-        quiet=quiet, successes=successes, share=1.0, returns=0, attempts_lately=attempts, region_well=well
+        quiet=quiet, successes=successes, failure_ratio=1.0, returns=0, recent_attempts=attempts, region_healthy=well
     )
     assert found == reason

@@ -3,23 +3,25 @@
 import numpy as np
 import pytest
 
-from cfa.statistics.impact import Run, Weight, budget_burned, decide, failing_run
+from cfa.statistics.impact import FailureRun, SeverityInputs, budget_burned, decide_severity, latest_failure_run
 
 T = 1_764_000_000.0
 
 
-def run(span: float, *, failures: int = 40, attempts: int = 40, ended: bool = False) -> Run:
+def run(span: float, *, failures: int = 40, attempts: int = 40, ended: bool = False) -> FailureRun:
     """A run of failures."""
-    return Run(first_at=T, last_at=T + span, failures=failures, attempts=attempts, ended=ended)
+    return FailureRun(first_at=T, last_at=T + span, failures=failures, attempts=attempts, ended=ended)
 
 
 def weigh(
-    kind: str, of: Run | None, *, evidence: float = 50.0, burned: float = 0.0, **more: int
+    kind: str, of: FailureRun | None, *, evidence: float = 50.0, burned: float = 0.0, **more: int
 ) -> tuple[str | None, str]:
     """The decision on an explanation."""
     span = of.span if of else 0.0
-    weight = Weight(kind=kind, log_evidence=evidence, log_threshold=24.0, run=of, span=span, burned=burned, **more)
-    decision = decide(weight)
+    weight = SeverityInputs(
+        kind=kind, log_evidence=evidence, log_threshold=24.0, run=of, span=span, burned=burned, **more
+    )
+    decision = decide_severity(weight)
     return decision.severity, decision.reason
 
 
@@ -89,21 +91,21 @@ def rows(seconds: list[tuple[int, int]]) -> tuple[np.ndarray, np.ndarray, np.nda
 
 def test_successes_between_failures_break_the_run() -> None:
     """Ten successes in seconds without a failure end a run; the next failure begins another."""
-    found = failing_run(*rows([(0, 9), (0, 9), (6, 0), (6, 0), (0, 9), (0, 9), (0, 9)]), T + 8)
+    found = latest_failure_run(*rows([(0, 9), (0, 9), (6, 0), (6, 0), (0, 9), (0, 9), (0, 9)]), T + 8)
     assert found is not None
     assert (found.first_at, found.last_at, found.ended) == (T + 4, T + 6, False)
 
 
 def test_few_successes_between_failures_do_not() -> None:
     """Fewer are what luck may bring while half still fails."""
-    found = failing_run(*rows([(0, 9), (4, 0), (4, 0), (0, 9)]), T + 5)
+    found = latest_failure_run(*rows([(0, 9), (4, 0), (4, 0), (0, 9)]), T + 5)
     assert found is not None
     assert found.first_at == T
 
 
 def test_success_before_the_failure_does_not_count() -> None:
     """The first second, half of it from before the failure, does not spoil the share."""
-    found = failing_run(*rows([(20, 2), (0, 9), (0, 9), (0, 9)]), T + 6)
+    found = latest_failure_run(*rows([(20, 2), (0, 9), (0, 9), (0, 9)]), T + 6)
     assert found is not None
     assert (found.failures, found.attempts) == (27, 27)
 
@@ -111,14 +113,14 @@ def test_success_before_the_failure_does_not_count() -> None:
 def test_a_recovery_ends_the_run() -> None:
     """Enough successes after the last failure, old enough to be all, mean that it is over."""
     seconds = [(0, 9), (0, 9), *[(9, 0)] * 8]
-    found = failing_run(*rows(seconds), T + 10)
+    found = latest_failure_run(*rows(seconds), T + 10)
     assert found is not None
     assert found.ended
 
 
 def test_no_failure_is_no_run() -> None:
     """Nothing failed."""
-    assert failing_run(*rows([(9, 0)] * 3), T + 3) is None
+    assert latest_failure_run(*rows([(9, 0)] * 3), T + 3) is None
 
 
 def test_budget_burned() -> None:
@@ -128,9 +130,9 @@ def test_budget_burned() -> None:
 
 def test_a_second_full_of_failures_is_not_waited_for() -> None:
     """What has as many failures as a settled second had attempts is settled, although its successes may still be to come."""
-    found = failing_run(*rows([(0, 3), (0, 3), (0, 3)]), T + 2.7)
+    found = latest_failure_run(*rows([(0, 3), (0, 3), (0, 3)]), T + 2.7)
     assert found is not None
     assert (found.failures, found.attempts) == (9, 9)
-    found = failing_run(*rows([(0, 3), (0, 3), (0, 2)]), T + 2.7)
+    found = latest_failure_run(*rows([(0, 3), (0, 3), (0, 2)]), T + 2.7)
     assert found is not None
     assert (found.failures, found.attempts) == (6, 6)

@@ -14,9 +14,9 @@ from hypothesis import strategies as st
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
 from cfa.engine.state.database import StateStore
-from cfa.feeds.merging import FOLLOW_SECONDS, HOLD_SECONDS, Merge, Run
+from cfa.feeds.merged_feed import MergedFeed
+from cfa.feeds.merging import HOLD_SECONDS, REPLAY_TIMEOUT_SECONDS, FeedMerger, FeedRun
 from cfa.feeds.port import FeedGap, FeedUnavailable
-from cfa.feeds.several import MergedFeed
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import EPOCH, ScriptedJudgement, entry
 from tests.cfa.test_engine import Killed
@@ -29,8 +29,8 @@ def at(cursor: int, received: float, host: str = "calm") -> FeedEntry:
     return replace(entry(cursor), received_at=EPOCH + received, host=host)
 
 
-def merge(known: list[Run] | None = None, index: int = 0, feeds: tuple[str, ...] = FEEDS) -> Merge:
-    return Merge(feeds, known or [], index=index, received_at=0.0, at=0.0)
+def merge(known: list[FeedRun] | None = None, index: int = 0, feeds: tuple[str, ...] = FEEDS) -> FeedMerger:
+    return FeedMerger(feeds, known or [], index=index, received_at=0.0, at=0.0)
 
 
 def times(entries: list[FeedEntry]) -> list[float]:
@@ -40,71 +40,71 @@ def times(entries: list[FeedEntry]) -> list[float]:
 def test_entries_are_taken_by_the_time_that_they_were_received() -> None:
     """With both feeds speaking the order is that of the collectors' clocks, and cursors number the merged order."""
     one = merge()
-    one.arrived("a", [at(7, 1.0), at(8, 4.0)], 0.0)
-    one.arrived("b", [at(3, 2.0), at(5, 3.0)], 0.0)
-    taken = one.take(10, 0.0)
+    one.add_entries("a", [at(7, 1.0), at(8, 4.0)], 0.0)
+    one.add_entries("b", [at(3, 2.0), at(5, 3.0)], 0.0)
+    taken = one.next_entries(10, 0.0)
     assert times(taken) == [1.0, 2.0, 3.0]
     assert [entry.cursor for entry in taken] == [1, 2, 3]
-    assert one.journal() == (None, (Run(1, "a", 7), Run(3, "b", 5)))
-    assert (one.asked("a"), one.asked("b")) == (8, 5)
+    assert one.drain_journal() == (None, (FeedRun(1, "a", 7), FeedRun(3, "b", 5)))
+    assert (one.read_cursor("a"), one.read_cursor("b")) == (8, 5)
 
 
 def test_a_silent_feed_is_waited_for_only_a_moment() -> None:
     """What one feed has waits for the other for a fifth of a second, not longer."""
     one = merge()
-    one.arrived("a", [at(1, 1.0)], 10.0)
-    assert one.take(10, 10.0) == []
+    one.add_entries("a", [at(1, 1.0)], 10.0)
+    assert one.next_entries(10, 10.0) == []
     assert one.ready_at() == pytest.approx(10.0 + HOLD_SECONDS)
-    assert len(one.take(10, 10.0 + HOLD_SECONDS)) == 1
+    assert len(one.next_entries(10, 10.0 + HOLD_SECONDS)) == 1
 
 
 def test_a_dead_feed_is_not_waited_for() -> None:
     """Judging goes on with what there is."""
     one = merge()
-    one.down("b")
-    one.arrived("a", [at(1, 1.0)], 10.0)
-    assert len(one.take(10, 10.0)) == 1
+    one.mark_down("b")
+    one.add_entries("a", [at(1, 1.0)], 10.0)
+    assert len(one.next_entries(10, 10.0)) == 1
 
 
 def test_time_never_goes_back() -> None:
     """What comes late from a collector that was away is told at the time of the entry before it."""
     one = merge()
-    one.down("b")
-    one.arrived("a", [at(1, 5.0)], 0.0)
-    assert times(one.take(10, 0.0)) == [5.0]
-    one.arrived("b", [at(1, 2.0)], 1.0)
-    assert times(one.take(10, 9.0)) == [5.0]
+    one.mark_down("b")
+    one.add_entries("a", [at(1, 5.0)], 0.0)
+    assert times(one.next_entries(10, 0.0)) == [5.0]
+    one.add_entries("b", [at(1, 2.0)], 1.0)
+    assert times(one.next_entries(10, 9.0)) == [5.0]
 
 
 def test_one_feed_until_now_and_a_second_one_from_now_on() -> None:
     """The state of a judgement with one collector goes on where it was; the new one is read from its beginning."""
     one = merge(index=40)
-    assert (one.asked("a"), one.asked("b")) == (40, 0)
+    assert (one.read_cursor("a"), one.read_cursor("b")) == (40, 0)
 
 
 def test_a_restart_follows_the_written_order_though_things_arrive_differently() -> None:
     """The order of the earlier life comes first, whatever arrives first; a feed that must be followed is waited for."""
-    one = merge([Run(1, "a", 1), Run(2, "a", 2), Run(3, "b", 9), Run(4, "a", 3)], index=1)
-    assert (one.asked("a"), one.asked("b")) == (1, 0)
-    one.arrived("a", [at(2, 5.0), at(3, 6.0), at(4, 7.0)], 0.0)
-    assert times(one.take(10, 0.0)) == [5.0]
-    one.down("b")
-    assert one.take(10, FOLLOW_SECONDS - 1) == []
-    one.arrived("b", [at(9, 1.0)], 5.0)
-    assert times(one.take(2, 5.0)) == [5.0, 6.0]
+    one = merge([FeedRun(1, "a", 1), FeedRun(2, "a", 2), FeedRun(3, "b", 9), FeedRun(4, "a", 3)], index=1)
+    assert (one.read_cursor("a"), one.read_cursor("b")) == (1, 0)
+    one.add_entries("a", [at(2, 5.0), at(3, 6.0), at(4, 7.0)], 0.0)
+    assert times(one.next_entries(10, 0.0)) == [5.0]
+    one.mark_down("b")
+    assert one.next_entries(10, REPLAY_TIMEOUT_SECONDS - 1) == []
+    one.add_entries("b", [at(9, 1.0)], 5.0)
+    assert times(one.next_entries(2, 5.0)) == [5.0, 6.0]
     assert one.index == 4
-    assert times(one.take(10, 5.0)) == [7.0]
+    assert times(one.next_entries(10, 5.0)) == [7.0]
 
 
 def test_an_order_that_cannot_be_followed_is_given_up_and_forgotten() -> None:
     """When the other collector does not come back within seconds, judging goes on, and what was written down is void."""
-    one = merge([Run(1, "a", 1), Run(2, "b", 1), Run(3, "a", 2)], index=1)
-    one.down("b")
-    one.arrived("a", [at(2, 6.0)], 0.0)
-    assert one.take(10, 1.0) == []
-    assert one.ready_at() == FOLLOW_SECONDS
-    assert [entry.cursor for entry in one.take(10, FOLLOW_SECONDS)] == [2]
-    assert one.journal() == (1, (Run(2, "a", 2),))
+    one = merge([FeedRun(1, "a", 1), FeedRun(2, "b", 1), FeedRun(3, "a", 2)], index=1)
+    one.mark_down("b")
+    one.add_entries("a", [at(2, 6.0)], 0.0)
+    assert one.next_entries(10, 1.0) == []
+    assert one.ready_at() == REPLAY_TIMEOUT_SECONDS
+    assert [entry.cursor for entry in one.next_entries(10, REPLAY_TIMEOUT_SECONDS)] == [2]
+    assert one.drain_journal() == (1, (FeedRun(2, "a", 2),))
 
 
 LIVES = st.lists(st.tuples(st.integers(0, 30), st.integers(0, 2**32), st.integers(0, 3)), min_size=1, max_size=5)
@@ -124,7 +124,7 @@ def test_whatever_dies_when_what_was_written_down_is_judged_in_the_same_order(
     for name, gap in gaps:
         now += gap
         entries[name].append(at(len(entries[name]) * 2 + 1, now, host=f"{name}{len(entries[name])}"))
-    known: dict[int, Run] = {}
+    known: dict[int, FeedRun] = {}
     committed: list[str] = []
     snapshots = [0]
     for length, seed, back in [*lives, (10_000, 0, 0)]:
@@ -143,20 +143,22 @@ def test_whatever_dies_when_what_was_written_down_is_judged_in_the_same_order(
     assert sorted(committed) == sorted(entry.host for found in entries.values() for entry in found)
 
 
-def life(one: Merge, entries: dict[str, list[FeedEntry]], dice: random.Random, steps: int) -> Any:
+def life(one: FeedMerger, entries: dict[str, list[FeedEntry]], dice: random.Random, steps: int) -> Any:
     """One life: things arrive in some order, what can be taken is taken and written down."""
     now = 0.0
     for _ in range(steps):
         now += dice.choice((0.0, 0.05, HOLD_SECONDS))
         name = dice.choice(FEEDS)
-        more = [e for e in entries[name] if e.cursor > one.asked(name)][: dice.randint(0, 3)]
-        if now < FOLLOW_SECONDS:
-            one.arrived(name, more, now)
-        taken = one.take(dice.randint(1, 4), min(now, FOLLOW_SECONDS - 1))
-        _, runs = one.journal()
+        more = [e for e in entries[name] if e.cursor > one.read_cursor(name)][: dice.randint(0, 3)]
+        if now < REPLAY_TIMEOUT_SECONDS:
+            one.add_entries(name, more, now)
+        taken = one.next_entries(dice.randint(1, 4), min(now, REPLAY_TIMEOUT_SECONDS - 1))
+        _, runs = one.drain_journal()
         yield taken, runs
-        left = any(e.cursor > one.asked(n) for n in FEEDS for e in entries[n]) or any(map(one.waiting, FEEDS))
-        if not left or now >= FOLLOW_SECONDS:
+        left = any(e.cursor > one.read_cursor(n) for n in FEEDS for e in entries[n]) or any(
+            map(one.buffered_count, FEEDS)
+        )
+        if not left or now >= REPLAY_TIMEOUT_SECONDS:
             if steps < 10_000 or not left:
                 return
             now = 0.0
@@ -194,7 +196,7 @@ def halves(seed: int) -> dict[str, Half]:
 
 async def live(store: StateStore, feeds: dict[str, Half], entries: int) -> Engine:
     """A life of an engine until it has judged so many entries, then kill -9."""
-    feed = MergedFeed(dict(feeds), await store.run(store.merged))
+    feed = MergedFeed(dict(feeds), await store.run(store.merge_order))
     engine = await Engine.open(CfaConfig(), store, feed, ScriptedJudgement, ("log",))
     engine._snapshot_due = lambda: engine.cursor % 5 == 0  # type: ignore[method-assign]
     commit = engine._save

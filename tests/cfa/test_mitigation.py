@@ -11,10 +11,17 @@ import pytest
 from aiohttp import web
 
 from cfa.config.mitigation import Hook, MitigationConfig
-from cfa.deployments.mitigation.decision import Reason, Situation, Taken, Undo, decide, undo
+from cfa.deployments.mitigation.decision import (
+    MitigationInputs,
+    MitigationReason,
+    MitigationRecord,
+    UndoReason,
+    decide,
+    decide_undo,
+)
 from cfa.deployments.mitigation.hooks import HookFailed, call
 from cfa.deployments.mitigation.mitigator import Journal, Mitigator
-from cfa.incidents.incident import Evidence, Incident, Witnesses
+from cfa.incidents.incident import Incident, IncidentEvidence, IncidentObservers
 
 HOOKS = (
     Hook(name="shift-zone", on="zone", url="http://127.0.0.1:1/"),
@@ -36,21 +43,23 @@ def incident(**changes: Any) -> Incident:
         paged_at=100.0,
         reason="r",
         summary="s",
-        evidence=Evidence(failures=40),
-        witnesses=Witnesses(bad=("az2-canary-1", "az3-canary-1")),
+        evidence=IncidentEvidence(failures=40),
+        witnesses=IncidentObservers(bad=("az2-canary-1", "az3-canary-1")),
     )
     return replace(made, **changes)
 
 
-def situation(*incidents: Incident, taken: tuple[Taken, ...] = (), at: float = 110.0, blind: bool = False) -> Situation:
+def situation(
+    *incidents: Incident, taken: tuple[MitigationRecord, ...] = (), at: float = 110.0, blind: bool = False
+) -> MitigationInputs:
     """What is known at ``at``."""
     routers = {"az1-router-1": "az1", "az2-router-1": "az2"}
-    return Situation(at=at, incidents=incidents, blind=blind, zone_of_router=routers, taken=taken)
+    return MitigationInputs(at=at, incidents=incidents, blind=blind, zone_of_router=routers, taken=taken)
 
 
-def done(**changes: Any) -> Taken:
+def done(**changes: Any) -> MitigationRecord:
     """An action that was done at 105."""
-    made = Taken(
+    made = MitigationRecord(
         key="i-1/shift-zone",
         hook="shift-zone",
         incident="i-1",
@@ -65,28 +74,28 @@ def done(**changes: Any) -> Taken:
 ELSEWHERE = incident(id="i-2", scope={"zone": "az2"})
 REGION = incident(id="i-2", scope={"region": "local"})
 SICK = incident(id="i-2", severity="ticket", scope={"observer_zone": "az3"})
-ALONE = Witnesses(bad=("az2-canary-1", "az3-canary-1"), recused=("az3-canary-1",))
+ALONE = IncidentObservers(bad=("az2-canary-1", "az3-canary-1"), recused=("az3-canary-1",))
 
 
 @pytest.mark.parametrize(
     ("changes", "others", "reason"),
     [
-        ({}, {}, Reason.ACT),
-        ({"severity": "ticket"}, {}, Reason.NOT_A_PAGE),
-        ({"state": "closed"}, {}, Reason.OVER),
-        ({"category": "durability"}, {}, Reason.NOT_AVAILABILITY),
-        ({"scope": {"endpoint": "fips"}}, {}, Reason.NO_HOOK),
-        ({"muted_by": ("m-1",)}, {}, Reason.MUTED),
-        ({"witnesses": ALONE}, {}, Reason.LONE_WITNESS),
-        ({}, {"blind": True}, Reason.BLIND),
-        ({}, {"at": 101.0}, Reason.YOUNG),
-        ({}, {"taken": (done(),)}, Reason.TAKEN),
-        ({}, {"taken": (done(key="k", incident="i-0", scope={"zone": "az3"}),)}, Reason.REDUNDANCY),
-        ({}, {"taken": tuple(done(key=f"k{n}", dry_run=True) for n in range(3))}, Reason.VELOCITY),
+        ({}, {}, MitigationReason.ACT),
+        ({"severity": "ticket"}, {}, MitigationReason.NOT_A_PAGE),
+        ({"state": "closed"}, {}, MitigationReason.OVER),
+        ({"category": "durability"}, {}, MitigationReason.NOT_AVAILABILITY),
+        ({"scope": {"endpoint": "fips"}}, {}, MitigationReason.NO_HOOK),
+        ({"muted_by": ("m-1",)}, {}, MitigationReason.MUTED),
+        ({"witnesses": ALONE}, {}, MitigationReason.LONE_WITNESS),
+        ({}, {"blind": True}, MitigationReason.BLIND),
+        ({}, {"at": 101.0}, MitigationReason.YOUNG),
+        ({}, {"taken": (done(),)}, MitigationReason.TAKEN),
+        ({}, {"taken": (done(key="k", incident="i-0", scope={"zone": "az3"}),)}, MitigationReason.REDUNDANCY),
+        ({}, {"taken": tuple(done(key=f"k{n}", dry_run=True) for n in range(3))}, MitigationReason.VELOCITY),
     ],
 )
 def test_every_doubt_has_a_name_and_nothing_is_done(
-    changes: dict[str, Any], others: dict[str, Any], reason: Reason
+    changes: dict[str, Any], others: dict[str, Any], reason: MitigationReason
 ) -> None:
     """Only a page about availability, seen by two believed witnesses, with a hook, now, and not too often, is acted upon."""
     one = incident(**changes)
@@ -96,9 +105,9 @@ def test_every_doubt_has_a_name_and_nothing_is_done(
 @pytest.mark.parametrize("other", [ELSEWHERE, REGION, SICK], ids=["two zones", "region", "observers of another zone"])
 def test_when_more_than_one_zone_looks_bad_the_observer_is_the_suspect(other: Incident) -> None:
     """Nothing that takes capacity away is done then; a version that is bad everywhere is still rolled back."""
-    assert decide(ACT, incident(), situation(incident(), other)).reason is Reason.MANY_ZONES
+    assert decide(ACT, incident(), situation(incident(), other)).reason is MitigationReason.MANY_ZONES
     version = incident(id="i-3", scope={"version": "2"})
-    assert decide(ACT, version, situation(version, other)).reason is Reason.ACT
+    assert decide(ACT, version, situation(version, other)).reason is MitigationReason.ACT
 
 
 def test_dry_run_is_the_default_and_off_is_off() -> None:
@@ -108,25 +117,25 @@ def test_dry_run_is_the_default_and_off_is_off() -> None:
         decide(MitigationConfig(mode=m, hooks=HOOKS), incident(), situation(incident())).reason
         for m in ("dry_run", "off")
     ]
-    assert reasons == [Reason.DRY_RUN, Reason.OFF]
+    assert reasons == [MitigationReason.DRY_RUN, MitigationReason.OFF]
 
 
 @pytest.mark.parametrize(
     ("now", "healthy", "answer"),
     [
-        ((incident(),), True, Undo.OPEN),
-        ((incident(state="closed", closed_at=100.0),), True, Undo.JUST_OVER),
-        ((incident(state="closed", closed_at=60.0),), False, Undo.UNHEALTHY),
-        ((incident(state="closed", closed_at=60.0), incident(id="i-9")), True, Undo.HURT_AGAIN),
-        ((incident(state="closed", closed_at=60.0),), True, Undo.UNDO),
-        ((), True, Undo.UNDO),
+        ((incident(),), True, UndoReason.OPEN),
+        ((incident(state="closed", closed_at=100.0),), True, UndoReason.JUST_OVER),
+        ((incident(state="closed", closed_at=60.0),), False, UndoReason.UNHEALTHY),
+        ((incident(state="closed", closed_at=60.0), incident(id="i-9")), True, UndoReason.HURT_AGAIN),
+        ((incident(state="closed", closed_at=60.0),), True, UndoReason.UNDO),
+        ((), True, UndoReason.UNDO),
     ],
 )
 def test_an_action_is_taken_back_when_the_incident_is_over_and_the_check_is_well(
-    now: tuple[Incident, ...], healthy: bool, answer: Undo
+    now: tuple[Incident, ...], healthy: bool, answer: UndoReason
 ) -> None:
     """Not while it is open, not at once, not where it hurts again, and not what is still sick."""
-    assert undo(ACT, done(), situation(*now), healthy=healthy) is answer
+    assert decide_undo(ACT, done(), situation(*now), healthy=healthy) is answer
 
 
 def test_a_hook_is_a_command_or_a_url_and_never_both() -> None:
@@ -200,16 +209,16 @@ async def test_an_action_is_done_once_followed_and_taken_back_and_all_of_it_is_i
         )
 
     first = life()
-    await first.look()
-    await first.look()
+    await first.poll()
+    await first.poll()
     second = life()
     now[0] = 120.0
-    await second.look()
+    await second.poll()
     assert asked == [("do", "i-1/shift-zone")]
     seen[0] = incident(state="closed", closed_at=125.0)
     for at in (130.0, 156.0, 162.0, 170.0):
         now[0] = at
-        await second.look()
+        await second.poll()
     await runner.cleanup()
     assert [verb for verb, _ in asked] == ["do", "check", "check", "undo"]
     assert [text.split(",")[0].split(" since")[0] for text in told] == [
@@ -231,5 +240,5 @@ async def test_a_judgement_that_does_not_lead_does_nothing(tmp_path: Path) -> No
         leads=lambda: False,
         clock=lambda: 110.0,
     )
-    await idle.look()
+    await idle.poll()
     assert idle.view()["actions"] == []

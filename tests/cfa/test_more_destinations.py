@@ -15,12 +15,12 @@ from cfa.config import CfaConfig
 from cfa.config.destinations import Destination, SmtpConfig, checked_url
 from cfa.delivery.destinations import by_apprise
 from cfa.delivery.destinations.by_apprise import AppriseDestination
-from cfa.delivery.destinations.http import seconds_of
-from cfa.delivery.destinations.mail import SmtpDestination, mail
+from cfa.delivery.destinations.http import parse_retry_after
+from cfa.delivery.destinations.mail import SmtpDestination, build_mail
 from cfa.delivery.destinations.pagerduty import PagerDutyDestination
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.slack import SlackDestination
-from cfa.delivery.destinations.slack_message import together
+from cfa.delivery.destinations.slack_message import build_digest
 from cfa.delivery.destinations.webhook import SIGNATURE, WebhookDestination
 from cfa.delivery.planning import alert_labels
 from cfa.incidents.incident import Incident
@@ -78,7 +78,7 @@ async def test_a_refusal_for_good_is_told_from_one_for_now(tmp_path: Path, statu
         with pytest.raises(DeliveryFailed, match=f"HTTP {status}") as caught:
             await place.send(notification(), EPOCH)
         await place.close()
-    assert caught.value.for_good is for_good
+    assert caught.value.permanent is for_good
     assert "R0UT1NG" not in str(caught.value)
 
 
@@ -105,9 +105,9 @@ async def test_a_destination_that_asks_to_be_left_alone_is_left_alone(tmp_path: 
         ):
             with pytest.raises(DeliveryFailed) as caught:
                 await place.send(notification(), EPOCH)
-            assert (caught.value.wait_seconds, caught.value.for_good) == (seconds, False)
+            assert (caught.value.wait_seconds, caught.value.permanent) == (seconds, False)
         await place.close()
-    assert seconds_of("Mon, 24 Nov 2025 16:01:00 GMT", EPOCH) == 60.0
+    assert parse_retry_after("Mon, 24 Nov 2025 16:01:00 GMT", EPOCH) == 60.0
 
 
 async def test_slack_gets_blocks_that_keep_its_bounds(tmp_path: Path) -> None:
@@ -131,7 +131,7 @@ async def test_slack_gets_blocks_that_keep_its_bounds(tmp_path: Path) -> None:
 def test_a_very_long_summary_of_many_incidents_still_fits() -> None:
     """A hundred incidents in one message: at most fifty blocks of at most 3,000 characters, each incident with its whole link."""
     many = [notification(one=incident(f"n{number}-{'x' * 170}", summary="&" * 500)) for number in range(100)]
-    blocks = together(many, CONSOLE)["blocks"]
+    blocks = build_digest(many, CONSOLE)["blocks"]
     assert len(blocks) <= 50
     assert all(len(block["text"]["text"]) <= 3000 for block in blocks if "text" in block)
     lines = [line for block in blocks[1:] for line in block["text"]["text"].splitlines()]
@@ -226,14 +226,14 @@ async def test_whom_a_mail_has_not_reached_is_known(tmp_path: Path) -> None:
         place = SmtpDestination("mail", smtp(address, "plain", tmp_path, recipients=recipients), CONSOLE)
         with pytest.raises(DeliveryFailed, match="450 4") as deferred:
             await place.send(notification(), EPOCH)
-        assert (deferred.value.only, deferred.value.for_good) == (("ben@x.test",), False)
+        assert (deferred.value.only, deferred.value.permanent) == (("ben@x.test",), False)
         del mailbox.refuses_for["ben@x.test"]
         assert await place.send(replace(notification(), only=deferred.value.only), EPOCH) is None
         assert "eve@x.test: 550" in (await place.send(notification("resolve", one=OVER), EPOCH) or "")
         mailbox.refuses_for = dict.fromkeys(recipients, "550 5.7.1 not you")
         with pytest.raises(DeliveryFailed, match="550") as refused:
             await place.send(notification(), EPOCH)
-        assert (refused.value.only, refused.value.for_good) == ((), True)
+        assert (refused.value.only, refused.value.permanent) == ((), True)
     assert mailbox.reached == [["ann@x.test"], ["ben@x.test"], ["ann@x.test", "ben@x.test"]]
     (name,) = mailbox.greeted
     assert "." in name.strip("."), "EHLO takes a whole host name or an address literal"
@@ -244,7 +244,7 @@ async def test_a_mail_server_that_refuses_is_a_failed_delivery(tmp_path: Path) -
     async with mail_server(Mailbox(refuses="552 too much"), tmp_path) as address:
         with pytest.raises(DeliveryFailed, match="552") as caught:
             await SmtpDestination("mail", smtp(address, "plain", tmp_path), CONSOLE).send(notification(), EPOCH)
-        assert caught.value.for_good
+        assert caught.value.permanent
     async with mail_server(Mailbox(), tmp_path, "starttls") as address:
         config = smtp(address, "starttls", tmp_path)
         written(tmp_path, "wr0ng", "password")
@@ -274,7 +274,7 @@ async def test_apprise_delivers_and_says_when_it_cannot(tmp_path: Path) -> None:
     assert receiver.got[0]["type"] == "failure"
     assert "Do next" in receiver.got[0]["message"]
     assert "SECRET" not in f"{refused.value}{unknown.value}"
-    assert unknown.value.for_good
+    assert unknown.value.permanent
 
 
 def test_without_apprise_the_remedy_is_told(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
@@ -311,10 +311,12 @@ def test_mail_in_the_clear_is_for_this_machine_only() -> None:
     with pytest.raises(ValidationError, match="not a mail address"):
         SmtpConfig(sender="a@b.c\nBcc: x@y.z", recipients=("d@e.f",))
     assert checked_url("https://x.test/a") == "https://x.test/a"
-    assert Destination(kind="log").wants == {"page", "ticket"}
+    assert Destination(kind="log").accepted_severities == {"page", "ticket"}
 
 
 def test_pages_of_two_regions_in_the_same_second_are_two_mails() -> None:
     """A mailbox keeps only one of two mails with the same id."""
     pages = [replace(notification(), labels={**notification().labels, "region": name}) for name in ("eu", "us")]
-    assert len({mail(page, CONSOLE, "a@example.org", ["b@example.org"], EPOCH)["Message-ID"] for page in pages}) == 2
+    assert (
+        len({build_mail(page, CONSOLE, "a@example.org", ["b@example.org"], EPOCH)["Message-ID"] for page in pages}) == 2
+    )

@@ -8,11 +8,11 @@ from cfa.statistics.objective import (
     Objective,
     Verdict,
     availability,
+    binomial_tail,
     budget_remaining,
     burn_rate,
     cell_verdict,
-    jeffreys,
-    tail,
+    jeffreys_interval,
     verdict,
 )
 
@@ -21,7 +21,7 @@ def test_no_data_is_neither_nothing_nor_all() -> None:
     """Without data there is no availability, no burn rate, no budget, and the verdict says so."""
     assert availability(0, 0) is burn_rate(0, 0, 1e-4) is budget_remaining(0, 0, 1e-4) is None
     assert verdict(0, 0, 1e-4) is cell_verdict(0, 0, 1e-4) is Verdict.UNOBSERVED
-    assert all(isnan(x) for x in jeffreys(0, 0))
+    assert all(isnan(x) for x in jeffreys_interval(0, 0))
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_verdict_of_a_cell(good: int, bad: int, expected: Verdict) -> None:
 )
 def test_jeffreys(failures: int, attempts: int, low: float, high: float) -> None:
     """The Jeffreys interval has the known figures."""
-    assert jeffreys(failures, attempts) == pytest.approx((low, high), rel=0.02)
+    assert jeffreys_interval(failures, attempts) == pytest.approx((low, high), rel=0.02)
 
 
 def test_tail_is_an_upper_bound() -> None:
@@ -82,7 +82,7 @@ def test_tail_is_an_upper_bound() -> None:
 
     for f, n, p in [(1, 60, 1e-4), (2, 60, 1e-4), (10, 10_000, 1e-4), (3, 300, 1e-5)]:
         exact = float(binom.sf(f - 1, n, p))
-        assert exact <= tail(f, n, p) * (1 + 1e-9) <= exact * 1.2
+        assert exact <= binomial_tail(f, n, p) * (1 + 1e-9) <= exact * 1.2
 
 
 def test_a_table_may_have_its_own_objective() -> None:

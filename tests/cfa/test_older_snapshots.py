@@ -11,7 +11,7 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.detectors.counters.policy import VANISHED_SECONDS
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from tests.cfa.services import feed
 from tests.cfa.test_durability import told
 from tests.cfa.test_finding import calls
@@ -128,11 +128,11 @@ def test_a_snapshot_without_the_gates_history_goes_on():
 def goes_on(story, version, at, known, rest):
     """A snapshot of this version has these incidents open, and this is what is said of the rest of the story."""
     data = zlib.decompress((SNAPSHOTS / f"{story.__name__}.{version}").read_bytes())
-    judgement = Judgement.restore(CfaConfig(), data)
+    judgement = Evaluator.restore(CfaConfig(), data)
     name = len("i-20251124-")
     found = {i.id[name:]: (i.severity, i.paged_at is not None) for i in judgement.incidents() if i.state == "open"}
     assert found == known
-    again = Judgement.restore(CfaConfig(), judgement.snapshot())
+    again = Evaluator.restore(CfaConfig(), judgement.snapshot())
     assert again.incidents() == judgement.incidents()
     entries = [entry for entry in story() if entry.received_at > START + at]
     for one in (judgement, again):

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from fivenines_core.wire.observation import Outcome, Phase, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading
 from tests.cfa.services import failure, series
@@ -76,7 +76,7 @@ def day() -> Iterator[FeedEntry]:
 @pytest.mark.proof
 def test_each_outage_of_a_day_is_one_page_and_nothing_else_is() -> None:
     """Whatever clocks, name servers and restarts do meanwhile; and people hear of each end."""
-    judgement, told = Judgement(CfaConfig()), []
+    judgement, told = Evaluator(CfaConfig()), []
     for entry in day():
         told += [
             (event.notify, event.incident.scope)

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.config.openslo import targets
+from cfa.config.openslo import parse_objectives
 from cfa.config.slow import SlowObjective
 from fivenines_core.io.encodings import FileError
 
@@ -41,7 +41,7 @@ SERVICE = "apiVersion: openslo/v1\nkind: Service\nmetadata: {name: shop}\nspec: 
 
 def test_tables_and_the_default() -> None:
     """A labelled SLO is a table's, another one the default; other kinds are passed over."""
-    found = targets([("a.yaml", f"{SERVICE}---\n{SLO}"), ("b.yaml", DEFAULT)])
+    found = parse_objectives([("a.yaml", f"{SERVICE}---\n{SLO}"), ("b.yaml", DEFAULT)])
     assert found.tables == {"orders": 0.99999}
     assert found.default == pytest.approx(0.9995)
 
@@ -71,7 +71,7 @@ def test_tables_and_the_default() -> None:
 def test_what_cannot_be_kept_is_refused(old: str, new: str, line: int, word: str) -> None:
     """The error names the file, the line and what to write instead."""
     with pytest.raises(FileError) as refused:
-        targets([("slo.yaml", SLO.replace(old, new))])
+        parse_objectives([("slo.yaml", SLO.replace(old, new))])
     assert refused.value.file == "slo.yaml"
     assert abs(refused.value.line - line) <= 1
     assert word in str(refused.value)
@@ -82,11 +82,13 @@ def test_an_indicator_in_another_document_must_be_one_of_availability() -> None:
     inline = SLO[SLO.index("  indicator:") : SLO.index("  timeWindow:")]
     slo = SLO.replace(inline, "  indicatorRef: answers\n")
     sli = "apiVersion: openslo/v1\nkind: SLI\nmetadata: {name: answers}\nspec: {KIND: {}}\n"
-    assert targets([("a.yaml", slo), ("b.yaml", sli.replace("KIND", "ratioMetric"))]).tables == {"orders": 0.99999}
+    assert parse_objectives([("a.yaml", slo), ("b.yaml", sli.replace("KIND", "ratioMetric"))]).tables == {
+        "orders": 0.99999
+    }
     with pytest.raises(FileError, match=r"a\.yaml:15: a thresholdMetric without an upper limit"):
-        targets([("a.yaml", slo), ("b.yaml", sli.replace("KIND", "thresholdMetric"))])
+        parse_objectives([("a.yaml", slo), ("b.yaml", sli.replace("KIND", "thresholdMetric"))])
     with pytest.raises(FileError, match=r"a\.yaml:9: no SLI answers in these files"):
-        targets([("a.yaml", slo)])
+        parse_objectives([("a.yaml", slo)])
 
 
 TIMES = "http_request_duration_seconds"
@@ -125,7 +127,7 @@ def of_bucket(query: str) -> str:
 )  # fmt: skip
 def test_a_limit_for_answers_is_an_objective_of_its_own(text: str, limit_ms: float, objective: float) -> None:
     """As a threshold or as a bucket, in the metric's unit; the table keeps its objective of availability."""
-    found = targets([("latency.yaml", text), ("availability.yaml", SLO)])
+    found = parse_objectives([("latency.yaml", text), ("availability.yaml", SLO)])
     assert found.slow == {"orders": SlowObjective(limit_ms=limit_ms, objective=objective)}
     assert (found.default, found.tables) == (None, {"orders": 0.99999})
 
@@ -150,7 +152,7 @@ def test_a_limit_for_answers_is_an_objective_of_its_own(text: str, limit_ms: flo
 def test_a_limit_that_cannot_be_kept_is_refused(text: str, line: int, words: str) -> None:
     """It becomes neither another limit nor an objective of availability."""
     with pytest.raises(FileError) as refused:
-        targets([("slo.yaml", text)])
+        parse_objectives([("slo.yaml", text)])
     assert refused.value.line == line
     assert words in str(refused.value)
 
@@ -165,8 +167,8 @@ def test_a_list_of_objects_and_the_older_version_are_read() -> None:
     timeWindows: [{count: 30, unit: Day}]
     objectives: [{target: 99.5 %, value: 1, ratioMetrics: {good: {query: 'a_duration_seconds_count'}}}]
 """
-    assert targets([("a.yaml", text)]).tables == {"00123": 0.995}
-    found = targets([("a.yaml", text.replace("_count", '_bucket{le="1"}'))])
+    assert parse_objectives([("a.yaml", text)]).tables == {"00123": 0.995}
+    found = parse_objectives([("a.yaml", text.replace("_count", '_bucket{le="1"}'))])
     assert (found.tables, found.slow) == ({}, {"00123": SlowObjective(limit_ms=1000, objective=0.995)})
 
 
@@ -176,14 +178,14 @@ def test_a_list_of_objects_and_the_older_version_are_read() -> None:
 )
 def test_a_ratio_that_may_count_fast_answers_needs_a_label(text: str) -> None:
     with pytest.raises(FileError, match="label it fivenines/measures: availability"):
-        targets([("a.yaml", text)])
+        parse_objectives([("a.yaml", text)])
     labelled = text.replace("labels:\n", "labels:\n    fivenines/measures: availability\n")
-    assert targets([("a.yaml", labelled)]).tables == {"orders": 0.99999}
+    assert parse_objectives([("a.yaml", labelled)]).tables == {"orders": 0.99999}
 
 
 def test_all_requests_of_a_histogram_are_no_limit() -> None:
     """Its last bucket counts every answer, however slow."""
-    found = targets([("slo.yaml", of_bucket(f'{TIMES}_bucket{{le="+Inf", code="200"}}'))])
+    found = parse_objectives([("slo.yaml", of_bucket(f'{TIMES}_bucket{{le="+Inf", code="200"}}'))])
     assert (found.tables, found.slow) == ({"orders": 0.99999}, {})
 
 
@@ -191,7 +193,7 @@ def test_all_requests_of_a_histogram_are_no_limit() -> None:
 def test_two_objectives_of_one_table_are_refused(text: str) -> None:
     """There can be only one of availability, and one of latency."""
     with pytest.raises(FileError, match="already"):
-        targets([("a.yaml", text), ("b.yaml", text)])
+        parse_objectives([("a.yaml", text), ("b.yaml", text)])
 
 
 def test_configuration_takes_them_and_wins_over_them(tmp_path: Path) -> None:

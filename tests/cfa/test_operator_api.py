@@ -10,7 +10,7 @@ import aiohttp
 import pytest
 
 from cfa import process as server
-from cfa.api.operators import ACTIONS_A_MINUTE_MOST
+from cfa.api.operators import MAX_ACTIONS_PER_MINUTE
 from fivenines_core.io.access import is_loopback
 from tests.cfa.shell_world import FakeCollector, running, serving
 from tests.cfa.test_cfa_server import config_for
@@ -116,7 +116,7 @@ async def test_a_web_page_cannot_act_through_the_operators_browser(tmp_path: Pat
 async def test_there_is_a_limit_on_actions(tmp_path: Path) -> None:
     """A loop that went wild is refused, with 429."""
     async with judging(tmp_path) as ask:
-        bad = [await ask("DELETE", "/v1/silences/s-none?by=x") for _ in range(ACTIONS_A_MINUTE_MOST + 1)]
+        bad = [await ask("DELETE", "/v1/silences/s-none?by=x") for _ in range(MAX_ACTIONS_PER_MINUTE + 1)]
         assert {status for status, _ in bad[:-1]} == {404}
         assert bad[-1][0] == 429
 

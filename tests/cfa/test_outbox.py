@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 
 from cfa.delivery import outbox as outbox_module
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.outbox import END_SECONDS, Outbox
-from cfa.delivery.pacing import Pace
-from cfa.delivery.planning import BACKOFF_MOST_SECONDS, Planner, retry_at
+from cfa.delivery.outbox import RESEND_RESOLVED_SECONDS, Outbox
+from cfa.delivery.pacing import Pacer
+from cfa.delivery.planning import MAX_BACKOFF_SECONDS, Planner, retry_at
 from cfa.delivery.routes import Routes
 from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import IncidentEvent
@@ -93,7 +93,7 @@ async def test_each_incident_is_told_in_order_although_attempts_fail(tmp_path: P
     place, clock = Place("hook", refuses=4), HandClock()
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("hook",), "local"), *STORY)
-        outbox = Outbox(store, [place], clock=clock, chance=lambda: 0.0)
+        outbox = Outbox(store, [place], clock=clock, jitter=lambda: 0.0)
         async with running(outbox.run()):
             for _ in range(5_000):
                 clock.at += 1.0
@@ -119,7 +119,7 @@ async def test_a_black_hole_delays_nobody_else(tmp_path: Path, monkeypatch: pyte
             await eventually(lambda: len(place.taken) == 5, 2)
             await eventually(lambda: any("no answer" in (page["last_error"] or "") for page in store.pages(0.0)), 5)
             assert store.pending_counts() == {"hole": 5}
-    assert hole.most_at_once <= outbox_module.IN_FLIGHT_MOST
+    assert hole.most_at_once <= outbox_module.MAX_IN_FLIGHT
 
 
 async def test_a_broken_destination_is_a_failed_delivery_and_not_a_crash(tmp_path: Path) -> None:
@@ -157,7 +157,7 @@ async def test_open_incidents_are_told_again_until_they_end(tmp_path: Path) -> N
             clock.at += 300.0
             outbox.wake()
             await eventually(lambda: place.taken[-2] == "i-a/resolve/1")
-            clock.at += END_SECONDS
+            clock.at += RESEND_RESOLVED_SECONDS
             await store.run(put, store, planner, ("b", "trigger"))
             outbox.wake()
             await eventually(lambda: place.taken[-1] == "i-b/trigger/1")
@@ -183,10 +183,10 @@ async def test_a_slow_receiver_gets_a_page_once_and_holds_up_no_other(tmp_path: 
     place, planner = Slow("chat"), Planner(("chat",), "local")
     with StateStore(tmp_path / "s") as store:
         put(store, planner, ("a", "trigger"), ("b", "trigger"))
-        paces = {"chat": Pace(gathers=True, most_per_minute=9)}
+        paces = {"chat": Pacer(can_batch=True, most_per_minute=9)}
         async with running(Outbox(store, [place], paces=paces, clock=HandClock()).run()):
             await eventually(lambda: place.taken == ["i-a/trigger/1", "i-b/trigger/1"])
-            assert store.standings()["chat"].error == "no answer yet"
+            assert store.failing_destinations()["chat"].error == "no answer yet"
             place.answers.set()
             await eventually(lambda: not store.pending_counts())
         assert [page["attempts"] for page in store.pages(0.0)] == [1, 1]
@@ -249,8 +249,8 @@ async def test_those_who_have_it_are_not_told_again(tmp_path: Path) -> None:
         outbox = Outbox(store, [place], clock=clock)
         async with running(outbox.run()):
             await eventually(lambda: outbox.remarks == {"mail": "450 for ben"})
-            await eventually(lambda: store.heads("mail")[0].attempts == 1)
-        assert store.standings() == {}
+            await eventually(lambda: store.oldest_pending_per_incident("mail")[0].attempts == 1)
+        assert store.failing_destinations() == {}
     clock.at += 60.0
     with StateStore(tmp_path / "s") as store:
         async with running(Outbox(store, [place], clock=clock).run()):
@@ -263,7 +263,7 @@ async def test_a_full_disk_repeats_no_page(tmp_path: Path, monkeypatch: pytest.M
     place, tries = Place("hook"), []
     with StateStore(tmp_path / "s") as store:
         put(store, Planner(("hook",), "local"), ("a", "trigger"))
-        mark = store.delivered
+        mark = store.mark_delivered
 
         def full_at_first(*given: Any) -> None:
             tries.append(given)
@@ -271,7 +271,7 @@ async def test_a_full_disk_repeats_no_page(tmp_path: Path, monkeypatch: pytest.M
                 raise sqlite3.OperationalError("database or disk is full")
             mark(*given)
 
-        monkeypatch.setattr(store, "delivered", full_at_first)
+        monkeypatch.setattr(store, "mark_delivered", full_at_first)
         async with running(Outbox(store, [place]).run()):
             await eventually(lambda: not store.pending_counts())
     assert (place.taken, len(tries)) == (["i-a/trigger/1"], 2)
@@ -422,6 +422,6 @@ def test_damaged_memory_is_refused() -> None:
 def test_retries_back_off_within_their_bounds(attempts: int, jitter: float) -> None:
     """Every wait is between a quarter of a second and a minute, and jitter never more than halves it."""
     wait = retry_at(attempts=attempts, now=0.0, jitter=jitter)
-    assert 0.25 <= wait <= BACKOFF_MOST_SECONDS
+    assert 0.25 <= wait <= MAX_BACKOFF_SECONDS
     calm: Callable[[int], float] = lambda n: retry_at(attempts=n, now=0.0, jitter=0.0)  # noqa: E731
     assert calm(attempts) / 2 <= wait <= calm(attempts) <= calm(attempts + 1)

@@ -7,24 +7,24 @@ from typing import Any, get_args
 import pytest
 
 from cfa.delivery.destinations.page_text import page_text, rarity
-from cfa.detectors.store.finding import WORDS, fates_text
-from cfa.incidents.incident import BlastRadius, Evidence, Finding, Incident, Servers, Witnesses
+from cfa.detectors.store.finding import FINDING_TEXTS, describe_outcomes
+from cfa.incidents.incident import BlastRadius, Finding, Incident, IncidentEvidence, IncidentObservers, ServerAssessment
 from cfa.incidents.notification import Notification
 
 GOLDEN = Path(__file__).parent.parent / "scripts" / "pages"
 AT = 1_764_000_000.0
-SEEN = Evidence(
+SEEN = IncidentEvidence(
     failures=96, attempts=96, share=1.0, share_low=0.9743, share_high=1.0, log_evidence=61.2, log_threshold=24.1,
     budget_burned=0.0049, would_happen_once_in_years=3_040.0,
 )  # fmt: skip
-SOME = Evidence(
+SOME = IncidentEvidence(
     failures=23, attempts=812, share=0.02833, share_low=0.0184, share_high=0.0414, log_evidence=30.4, log_threshold=24.1,
     budget_burned=0.031, would_happen_once_in_years=41.0,
 )  # fmt: skip
 REACH = BlastRadius(
     endpoints=("fips", "standard"), operations=("strong_read", "write"), tables=("canary",), partitions=9, share_of_region=0.33
 )  # fmt: skip
-TWO_ZONES = Witnesses(bad=("az2-canary-1", "az3-canary-1"), good=("az2-canary-2",))
+TWO_ZONES = IncidentObservers(bad=("az2-canary-1", "az3-canary-1"), good=("az2-canary-2",))
 
 CASES: dict[Finding, dict[str, Any]] = {
     "unknown": {
@@ -35,7 +35,9 @@ CASES: dict[Finding, dict[str, Any]] = {
     "outage": {
         "scope": {"version": "2.1.0"},
         "summary": "software version 2.1.0 fails reads and writes for canaries in az1, az2 and az3",
-        "servers": Servers(verdict="bad", detail="2 of 2 answer; by their own count 90 of 400 requests failed"),
+        "servers": ServerAssessment(
+            verdict="bad", detail="2 of 2 answer; by their own count 90 of 400 requests failed"
+        ),
         "reasons": {"http_500": 96},
     },
     "gray_failure": {
@@ -43,14 +45,14 @@ CASES: dict[Finding, dict[str, Any]] = {
         "side": "client",
         "evidence": SOME,
         "summary": "az1-router-2 fails reads and writes for canaries in az2 and az3; "
-        + fates_text({"seen_and_answered": 20, "seen_late": 3}),
-        "servers": Servers(verdict="ok", detail="1 of 1 answer; by their own count 0 of 812 requests failed"),
+        + describe_outcomes({"seen_and_answered": 20, "seen_late": 3}),
+        "servers": ServerAssessment(verdict="ok", detail="1 of 1 answer; by their own count 0 of 812 requests failed"),
         "reasons": {"deadline": 23},
     },
     "never_arrived": {
         "scope": {"zone": "az1", "endpoint": "standard"},
         "summary": "endpoint standard in az1 fails reads and writes for canaries in az2 and az3",
-        "servers": Servers(verdict="silent", detail="az1-router-1, az1-router-2 do not answer"),
+        "servers": ServerAssessment(verdict="silent", detail="az1-router-1, az1-router-2 do not answer"),
         "reasons": {"connect_timeout": 96},
     },
     "correctness": {
@@ -58,7 +60,7 @@ CASES: dict[Finding, dict[str, Any]] = {
         "operations": ("read",),
         "evidence": SOME,
         "summary": "partition p5 of table canary fails reads for canaries in az1, az2 and az3",
-        "servers": Servers(verdict="ok", detail="6 of 6 answer; by their own count 0 of 812 requests failed"),
+        "servers": ServerAssessment(verdict="ok", detail="6 of 6 answer; by their own count 0 of 812 requests failed"),
         "reasons": {"lost_write": 23},
     },
     "masked_by_retries": {
@@ -69,8 +71,8 @@ CASES: dict[Finding, dict[str, Any]] = {
         "evidence": SOME,
         "summary": "Table orders fails writes, as servers count it: 23 of 812 requests (1.8 %–4.1 %) since 15:59:58 UTC; "
         "customers' calls succeed, 240 of 240: retries mask it",
-        "witnesses": Witnesses(),
-        "servers": Servers(verdict="bad", detail="by their own count 23 of 812 requests failed"),
+        "witnesses": IncidentObservers(),
+        "servers": ServerAssessment(verdict="bad", detail="by their own count 23 of 812 requests failed"),
         "blast_radius": BlastRadius(tables=("orders",)),
         "reasons": {},
     },
@@ -79,8 +81,8 @@ CASES: dict[Finding, dict[str, Any]] = {
         "side": "client",
         "operations": ("write",),
         "summary": "Table orders fails writes, as customers count it: 96 of 96 requests (97 %–100 %) since 15:59:58 UTC",
-        "witnesses": Witnesses(bad=("shop", "till"), good=("desk",)),
-        "servers": Servers(verdict="unknown", detail="not scraped since"),
+        "witnesses": IncidentObservers(bad=("shop", "till"), good=("desk",)),
+        "servers": ServerAssessment(verdict="unknown", detail="not scraped since"),
         "blast_radius": BlastRadius(operations=("write",), tables=("orders",)),
         "reasons": {},
     },
@@ -89,7 +91,7 @@ CASES: dict[Finding, dict[str, Any]] = {
         "side": "client",
         "category": "latency",
         "summary": "Table orders is slow: 96 of 96 answers (97 %–100 %) took longer than 20 ms since 15:59:58 UTC",
-        "witnesses": Witnesses(bad=("shop", "till")),
+        "witnesses": IncidentObservers(bad=("shop", "till")),
         "blast_radius": BlastRadius(tables=("orders",)),
         "reasons": {},
     },
@@ -99,10 +101,10 @@ CASES: dict[Finding, dict[str, Any]] = {
         "side": "client",
         "category": "monitoring",
         "operations": (),
-        "evidence": Evidence(),
+        "evidence": IncidentEvidence(),
         "summary": "region local: monitoring down: no canary was heard since 15:59:45 UTC, so nobody knows what customers get",
-        "witnesses": Witnesses(),
-        "servers": Servers(verdict="ok", detail="6 of 6 answer"),
+        "witnesses": IncidentObservers(),
+        "servers": ServerAssessment(verdict="ok", detail="6 of 6 answer"),
         "blast_radius": BlastRadius(),
         "reasons": {},
     },
@@ -110,8 +112,10 @@ CASES: dict[Finding, dict[str, Any]] = {
         "scope": {"observer_zone": "az3"},
         "severity": "ticket",
         "summary": "Only canaries in az3 see reads and writes fail",
-        "witnesses": Witnesses(bad=("az3-canary-1", "az3-canary-2"), good=("az1-canary-1", "az2-canary-1")),
-        "servers": Servers(verdict="ok", detail="6 of 6 answer; by their own count 0 of 4,000 requests failed"),
+        "witnesses": IncidentObservers(bad=("az3-canary-1", "az3-canary-2"), good=("az1-canary-1", "az2-canary-1")),
+        "servers": ServerAssessment(
+            verdict="ok", detail="6 of 6 answer; by their own count 0 of 4,000 requests failed"
+        ),
         "reasons": {"deadline": 96},
     },
     "durability": {
@@ -119,9 +123,9 @@ CASES: dict[Finding, dict[str, Any]] = {
         "side": "server",
         "category": "durability",
         "operations": ("write",),
-        "evidence": Evidence(),
+        "evidence": IncidentEvidence(),
         "summary": "node az1-node-2: the log of 1 storage node has not reached the archive since 15:50:00 UTC (600 s)",
-        "witnesses": Witnesses(),
+        "witnesses": IncidentObservers(),
         "blast_radius": BlastRadius(),
         "reasons": {},
     },
@@ -152,7 +156,7 @@ def test_the_first_ten_lines(finding: Finding) -> None:
         golden.write_text(text)
     assert text == golden.read_text()
     if finding != "monitoring_blind":
-        assert WORDS[finding].name in text.splitlines()[1]
+        assert FINDING_TEXTS[finding].name in text.splitlines()[1]
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,7 @@ from cfa.delivery.planning import Planner
 from cfa.engine.standby_lease import Lease
 from cfa.engine.state import replica_rows
 from cfa.engine.state.database import Commit, Snapshot, StateStore
-from cfa.engine.state.replica_rows import Position
+from cfa.engine.state.replica_rows import ReplicaPosition
 from collector.api.lease import Leases
 from collector.api.leases import LeaseApi
 from tests.cfa.shell_world import EPOCH, FakeCollector, Receiver, entry, eventually, serving
@@ -45,15 +45,15 @@ async def test_two_that_ask_at_once_never_both_get_it() -> None:
         for urls in ([one], [one, two], [one, "http://127.77.7.1:1"]):
             name = "/".join(urls)
             a, b = (Lease(urls, name[:100], holder, seconds=2.0) for holder in "ab")
-            first = await asyncio.gather(a.ask(), b.ask())
+            first = await asyncio.gather(a.acquire(), b.acquire())
             assert sorted(first) == [False, True]
             winner, loser = (a, b) if first[0] else (b, a)
             assert 0 < winner.remaining() <= 2.0
             assert loser.remaining() == 0.0
-            assert await winner.ask()
-            assert not await loser.ask()
+            assert await winner.acquire()
+            assert not await loser.acquire()
             await winner.release()
-            assert await loser.ask()
+            assert await loser.acquire()
             assert loser.epoch > 0
             await a.close()
             await b.close()
@@ -62,7 +62,7 @@ async def test_two_that_ask_at_once_never_both_get_it() -> None:
 async def test_without_a_collector_nobody_speaks() -> None:
     """Who cannot ask does not have it."""
     alone = Lease(["http://127.77.7.1:1"], "j", "a", seconds=2.0)
-    assert not await alone.ask()
+    assert not await alone.acquire()
     assert alone.remaining() == 0.0
     await alone.close()
 
@@ -80,7 +80,9 @@ def copied(source: StateStore, target: StateStore) -> None:
     while answer.rows:
         rows += answer.rows
         answer = source.changes(answer.rows[-1][0], active=True)
-    target.take_changes(rows, Position(source=answer.store, seq=answer.newest, epoch=answer.epoch), anew=anew)
+    target.apply_changes(
+        rows, ReplicaPosition(source=answer.store, seq=answer.newest, epoch=answer.epoch), full_copy=anew
+    )
 
 
 def _snapshot(cursor: int) -> Snapshot:
@@ -100,16 +102,16 @@ def test_the_copy_is_equal_whenever_it_was_made(steps: list[str]) -> None:
     ):
         planner = Planner(("log", "hook"), "local")
         put(two, planner, ("stale", "trigger"))  # what was there before is replaced
-        one.track()
-        two.track()
+        one.track_changes()
+        two.track_changes()
         for number, step in enumerate(steps, 1):
             if step == "trigger":
                 put(one, planner, (f"n{number}", "trigger"))
             elif step == "deliver":
-                one.delivered([pending.number for pending in one.waiting("log")[:1]], EPOCH)
+                one.mark_delivered([pending.number for pending in one.waiting("log")[:1]], EPOCH)
             elif step == "fail":
                 for pending in one.waiting("hook")[:1]:
-                    one.failed(pending.number, error="x", next_at=EPOCH, now=EPOCH)
+                    one.mark_failed(pending.number, error="x", next_at=EPOCH, now=EPOCH)
             elif step == "snapshot":
                 one.apply(Commit(cursor=number, received_at=EPOCH, snapshot=_snapshot(number)), EPOCH)
             elif step == "forget":
@@ -125,8 +127,8 @@ def test_what_is_gone_is_not_noted_for_ever(tmp_path: Path, monkeypatch: pytest.
     monkeypatch.setattr(replica_rows, "PRUNE_EVERY", 200)
     monkeypatch.setattr(replica_rows, "PRUNE_BEHIND", 100)
     with StateStore(tmp_path / "a") as one, StateStore(tmp_path / "b") as two:
-        one.track()
-        two.track()
+        one.track_changes()
+        two.track_changes()
         one.apply(Commit(cursor=1, received_at=EPOCH, snapshot=_snapshot(1)), EPOCH)
         copied(one, two)
         for number in range(2, 300):

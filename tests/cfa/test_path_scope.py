@@ -2,7 +2,7 @@
 
 import random
 
-from cfa.incidents.silence import Mute, widened
+from cfa.incidents.silence import Mute, expand_scope
 from cfa.statistics.cube import scope_of
 from fivenines.drills.scenario import parse
 from tests.cfa.test_scope import attempts, explain
@@ -24,7 +24,7 @@ def test_routers_of_a_zone_that_cannot_reach_a_node_are_named_as_the_path() -> N
 
 def test_a_silence_of_the_node_or_of_its_zone_covers_the_path() -> None:
     """Whoever works on the node has cut the path; whoever works elsewhere has not."""
-    place = widened({"from": "az1", "node": "az2-node-1"}, "local", {"az2-node-1": "az2"})
+    place = expand_scope({"from": "az1", "node": "az2-node-1"}, "local", {"az2-node-1": "az2"})
     covered = {"node=az2-node-1": True, "zone=az2": True, "from=az1": True, "zone=az1": False, "node=az2-node-2": False}
     for said, expected in covered.items():
         scope = dict([said.split("=")])

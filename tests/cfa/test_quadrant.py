@@ -3,7 +3,7 @@
 import pytest
 
 from cfa.detectors.store.server_view import ServersView, side_of
-from cfa.incidents.incident import Servers
+from cfa.incidents.incident import ServerAssessment
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series, TargetState
 
@@ -39,7 +39,7 @@ def view(*entries: FeedEntry) -> ServersView:
     """All that was scraped."""
     servers = ServersView()
     for entry in entries:
-        servers.take(entry)
+        servers.ingest(entry)
     return servers
 
 
@@ -60,17 +60,17 @@ def view(*entries: FeedEntry) -> ServersView:
 )
 def test_verdict(entries: list[FeedEntry], scope: dict[str, str], verdict: str) -> None:
     """Only what servers said after the failure counts, and only servers within the scope."""
-    assert view(*entries).about(scope, T, 40).verdict == verdict
+    assert view(*entries).assess(scope, T, 40).verdict == verdict
 
 
 def test_counts_prove_a_server_up() -> None:
     """A server that brings counts is up, though its state was not told again; one that was told down since is not."""
     known = view(scrape(-20, "az1-router-1"))
     later = scrape(5, "az1-router-1")
-    known.take(FeedEntry(**{f: getattr(later, f) for f in later.__slots__ if f != "targets"}))
-    assert known.about({"zone": "az1"}, T, 40).verdict == "ok"
-    known.take(scrape(6, "az1-router-1", up=False))
-    assert known.about({"zone": "az1"}, T, 40).verdict == "silent"
+    known.ingest(FeedEntry(**{f: getattr(later, f) for f in later.__slots__ if f != "targets"}))
+    assert known.assess({"zone": "az1"}, T, 40).verdict == "ok"
+    known.ingest(scrape(6, "az1-router-1", up=False))
+    assert known.assess({"zone": "az1"}, T, 40).verdict == "silent"
 
 
 @pytest.mark.parametrize(
@@ -87,4 +87,4 @@ def test_counts_prove_a_server_up() -> None:
 )
 def test_side(verdict: str, phases: dict[str | None, int], side: str) -> None:
     """Servers that are well leave it to the client's side; without their word the failed phase tells."""
-    assert side_of(Servers(verdict=verdict), phases) == side  # type: ignore[arg-type]
+    assert side_of(ServerAssessment(verdict=verdict), phases) == side  # type: ignore[arg-type]

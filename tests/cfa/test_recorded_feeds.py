@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.wire.codec import decode_feed
 
@@ -30,7 +30,7 @@ def line_of(event: IncidentEvent, start: float) -> str:
 def test_what_is_said_of_a_recorded_feed(path: Path) -> None:
     """The same incidents at the same moments, figures aside."""
     entries = decode_feed(gzip.decompress(path.read_bytes()))
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     events = [event for entry in entries for event in judgement.step(entry)]
     trace = [line_of(event, entries[0].received_at) for event in events if event.reason != "figures"]
     script = path.with_name(path.name.replace(".json.gz", ".txt"))

@@ -8,7 +8,7 @@ from itertools import groupby
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.recurrence import Repeat
 from cfa.incidents.silence import Mute
 from tests.cfa.services import feed
@@ -37,7 +37,7 @@ def test_each_window_begins_at_its_local_time_and_lasts_its_hour(
     first: str, repeat: Repeat, zone: str, starts: list[str]
 ) -> None:
     at = int(datetime.fromisoformat(first).timestamp())
-    moments = groupby(range(at - 8 * 86_400, at + 15 * 86_400, 600), repeating(at, repeat, zone).in_force)
+    moments = groupby(range(at - 8 * 86_400, at + 15 * 86_400, 600), repeating(at, repeat, zone).is_active)
     windows = [list(window) for in_force, window in moments if in_force][:3]
     assert [f"{datetime.fromtimestamp(one[0], UTC):%m-%d %H:%M}" for one in windows] == starts
     assert [len(one) for one in windows] == [6, 6, 6]
@@ -45,9 +45,9 @@ def test_each_window_begins_at_its_local_time_and_lasts_its_hour(
 
 def test_a_later_window_holds_a_page_back_until_it_ends_also_after_a_restart() -> None:
     """A clock that is set back afterwards does not move the windows."""
-    judge = Judgement(CfaConfig())
+    judge = Evaluator(CfaConfig())
     mute = judge.triage.mutes["m"] = repeating(START - 70 * 86_400, "weekly", seconds=20)
-    judge = Judgement.restore(judge.config, judge.snapshot())
+    judge = Evaluator.restore(judge.config, judge.snapshot())
     entries = list(feed(25, lambda second, service, *_: service == "shop" and second > 2))
     (page,) = [event for entry in entries for event in judge.step(entry) if event.notify == "trigger"]
     assert (int(page.at - START), page.reason) == (20, "maintenance_ended")
@@ -56,5 +56,5 @@ def test_a_later_window_holds_a_page_back_until_it_ends_also_after_a_restart() -
 
 
 def test_a_window_in_a_snapshot_of_version_8_happens_once() -> None:
-    judge = Judgement.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / "maintenance.8").read_bytes()))
-    assert [len(judge.triage.in_force(1_764_000_001 + days * 86_400)) for days in (0, 1, 7)] == [1, 0, 0]
+    judge = Evaluator.restore(CfaConfig(), zlib.decompress((SNAPSHOTS / "maintenance.8").read_bytes()))
+    assert [len(judge.triage.active_mutes(1_764_000_001 + days * 86_400)) for days in (0, 1, 7)] == [1, 0, 0]

@@ -3,7 +3,7 @@
 import itertools
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series, Unobserved
@@ -13,7 +13,7 @@ CURSOR = itertools.count(1)
 
 
 def told(
-    judgement: Judgement,
+    judgement: Evaluator,
     at: float,
     *,
     refused: tuple[str, ...] = (),
@@ -46,7 +46,7 @@ def told(
 
 def test_an_expired_key_is_one_ticket_that_says_so_and_ends_with_a_new_key() -> None:
     """It opens after ten seconds, also across a restart, and closes with the first answer."""
-    judgement, config = Judgement(CfaConfig()), CfaConfig()
+    judgement, config = Evaluator(CfaConfig()), CfaConfig()
     told(judgement, 0.0, good=("carts", "users"))
     events = [event for at in range(1, 30) for event in told(judgement, at, refused=("carts",), good=("users",))]
     (opened,) = events
@@ -57,20 +57,20 @@ def test_an_expired_key_is_one_ticket_that_says_so_and_ends_with_a_new_key() -> 
     )
     assert opened.incident.finding == "monitoring_blind"
     assert "carts: the canary's key has expired" in opened.incident.summary
-    again = Judgement.restore(config, judgement.snapshot())
+    again = Evaluator.restore(config, judgement.snapshot())
     assert told(again, 30.0, refused=("carts",), good=("users",)) == []
     assert [event.event for event in told(again, 31.0, good=("carts", "users"))] == ["closed"]
 
 
 def test_a_key_that_is_taken_again_at_once_is_told_to_nobody() -> None:
     """While it is being changed, or by one server only."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     for at in range(60):
         assert told(judgement, at, refused=("carts",), good=("carts",) if at % 5 == 0 else ()) == []
 
 
 def test_a_list_of_tables_is_no_sign_that_the_canaries_table_is_there() -> None:
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     opened = [event.event for at in range(15) for event in told(judgement, at, refused=("carts",))]
     assert opened == ["opened"]
     assert told(judgement, 15, good=("carts",), operation=OperationClass.CONTROL) == []

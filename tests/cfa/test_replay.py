@@ -9,7 +9,7 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.engine.engine import Engine
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.engine.state.database import StateStore
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.world import START, World, dns_empty, power_off
@@ -48,13 +48,13 @@ class FeedOfLives:
 async def live(store: StateStore, batches: int, chance: random.Random, *, saves: float) -> bool:
     """One life that is killed; whether it had come to the feed's end."""
     source = FeedOfLives(batches, chance)
-    engine = await Engine.open(CONFIG, store, source, Judgement, ("log", "hook"))
+    engine = await Engine.open(CONFIG, store, source, Evaluator, ("log", "hook"))
     engine._snapshot_due = lambda: chance.random() < saves  # type: ignore[method-assign]
     commit = engine._save
 
     async def looked_at(events: Any, *, snapshot: bool) -> None:
         if chance.random() < 0.2:
-            engine.judge.status(engine.now())  # the API looks at any time, and looking must change nothing
+            engine.evaluator.status(engine.now())  # the API looks at any time, and looking must change nothing
         await commit(events, snapshot=snapshot and source.batches >= 0)  # a killed process saves nothing more
 
     engine._save = looked_at  # type: ignore[method-assign]

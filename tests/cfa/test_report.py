@@ -17,21 +17,21 @@ from cfa import process as server
 from cfa.config import CfaConfig
 from cfa.engine.state.database import Commit, StateStore
 from cfa.incidents.incident import Episode
-from cfa.reports.build import Terms, build
-from cfa.reports.compute import Several, week_report
-from cfa.reports.figures import Figure, Interruption, Report
+from cfa.reports.build import ReportTerms, build_report
+from cfa.reports.compute import CombinedLedgers, compute_report
 from cfa.reports.files import ReportUnavailable, fetch_report, render, write_report
+from cfa.reports.model import AvailabilityFigure, Report, ReportedIncident
 from cfa.reports.period import Period
 from cfa.reports.wording import availability, duration
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.totals import Totals, merged, of_rows
+from fivenines_core.wire.totals import Totals, merge_totals, sum_rows
 from tests.cfa.shell_world import FakeCollector, ScriptedJudgement, entry, eventually, incident, running, serving
 from tests.ports import free_port
 
 WEEK = Period.parse("2026-W46")
-TERMS = Terms(region="local", objective=0.9999, tables={"orders": 0.99999}, sla="dynamodb")
+TERMS = ReportTerms(region="local", objective=0.9999, tables={"orders": 0.99999}, sla="dynamodb")
 NOW = WEEK.end + 1000.0
 
 
@@ -49,7 +49,7 @@ def row(number: int, counts: dict[Outcome, int], vantage: Vantage = Vantage.CANA
     return IntervalRow(series=series, start=WEEK.start + 300 * number, version=version, counts=counts, recused=recused)
 
 
-def figure(report: Report, vantage: str, view: Any, kind: str = "region", scope: str = "") -> Figure:
+def figure(report: Report, vantage: str, view: Any, kind: str = "region", scope: str = "") -> AvailabilityFigure:
     (found,) = [one for one in report.pick(vantage=vantage, view=view, scope_kind=kind) if one.scope == scope]
     return found
 
@@ -60,7 +60,7 @@ SUCCESS, FAULT, TIMEOUT, UNREACHABLE = Outcome.SUCCESS, Outcome.SERVER_FAULT, Ou
 def test_a_dns_outage_is_available_by_the_letter_and_not_for_customers() -> None:
     """The SLA view says 100 %, the customer view says what customers had."""
     rows = [row(0, {SUCCESS: 100}), row(1, {UNREACHABLE: 100})]
-    report = build(TERMS, WEEK, rows, now=NOW)
+    report = build_report(TERMS, WEEK, rows, now=NOW)
     letter, customer = figure(report, "canary", "sla"), figure(report, "canary", "customer")
     assert (letter.ratio, letter.empty_intervals) == (1.0, 2015)
     assert (customer.ratio, customer.verdict, customer.failing_intervals) == (0.5, "breach", 1)
@@ -73,7 +73,7 @@ def test_vantages_stand_side_by_side_and_nodes_are_not_routers() -> None:
         row(0, {SUCCESS: 90, FAULT: 10}, Vantage.SERVER, node="az1-node-1", endpoint=None, partition="p0"),
         row(0, {SUCCESS: 10}),
     ]
-    report = build(TERMS, WEEK, rows, now=NOW)
+    report = build_report(TERMS, WEEK, rows, now=NOW)
     assert (figure(report, "server", "sla").n, figure(report, "canary", "sla").n) == (100, 10)
     assert figure(report, "server", "sla").ratio == pytest.approx(1 - 0.1 / 2016, abs=1e-15)
     assert not report.pick(vantage="server", view="customer")
@@ -82,7 +82,7 @@ def test_vantages_stand_side_by_side_and_nodes_are_not_routers() -> None:
 def test_the_region_is_computed_over_its_requests_and_not_over_its_tables() -> None:
     """Within an interval all tables' requests are one sum."""
     rows = [row(0, {SUCCESS: 900}, table="orders"), row(0, {FAULT: 100})]
-    report = build(TERMS, WEEK, rows, now=NOW)
+    report = build_report(TERMS, WEEK, rows, now=NOW)
     assert figure(report, "canary", "sla").lost_seconds == pytest.approx(30.0)
     assert figure(report, "canary", "sla", "table", "canary").lost_seconds == pytest.approx(300.0)
     assert figure(report, "canary", "sla", "table", "orders").objective == 0.99999
@@ -90,7 +90,7 @@ def test_the_region_is_computed_over_its_requests_and_not_over_its_tables() -> N
 
 def test_too_few_requests_are_not_a_pass() -> None:
     """Clean but few: not resolvable, with the number that would be needed."""
-    report = build(TERMS, WEEK, [row(0, {SUCCESS: 300})], now=NOW)
+    report = build_report(TERMS, WEEK, [row(0, {SUCCESS: 300})], now=NOW)
     seen = figure(report, "canary", "customer")
     assert seen.verdict == "not_enough_evidence"
     assert "not resolvable with 300 requests: 29,958" in seen.note
@@ -99,7 +99,7 @@ def test_too_few_requests_are_not_a_pass() -> None:
 def test_a_recused_witness_is_left_out_and_counted() -> None:
     """What a sick host said changes no figure, but its rows are in the provenance."""
     rows = [row(0, {SUCCESS: 100}), row(0, {TIMEOUT: 100}, zone="az2", recused=True)]
-    report = build(TERMS, WEEK, rows, now=NOW)
+    report = build_report(TERMS, WEEK, rows, now=NOW)
     assert figure(report, "canary", "customer").bad == 0
     assert (report.provenance.rows, report.provenance.recused_rows) == (2, 1)
 
@@ -107,7 +107,7 @@ def test_a_recused_witness_is_left_out_and_counted() -> None:
 def test_excluded_intervals_leave_every_figure() -> None:
     """An excluded outage is in neither view."""
     rows = [row(0, {SUCCESS: 100}), row(1, {FAULT: 100})]
-    report = build(TERMS, WEEK, rows, now=NOW, excluded=frozenset({WEEK.start + 300}))
+    report = build_report(TERMS, WEEK, rows, now=NOW, excluded=frozenset({WEEK.start + 300}))
     assert (figure(report, "canary", "sla").ratio, figure(report, "canary", "sla").intervals) == (1.0, 2015)
     assert figure(report, "canary", "customer").bad == 0
     assert report.excluded_intervals == 1
@@ -115,7 +115,7 @@ def test_excluded_intervals_leave_every_figure() -> None:
 
 def test_throttles_raise_nothing_and_lower_nothing() -> None:
     """A throttle is a request and not an error for the SLA, and neither good nor bad for the count."""
-    report = build(TERMS, WEEK, [row(0, {SUCCESS: 8, FAULT: 1, Outcome.THROTTLED: 1})], now=NOW)
+    report = build_report(TERMS, WEEK, [row(0, {SUCCESS: 8, FAULT: 1, Outcome.THROTTLED: 1})], now=NOW)
     assert figure(report, "canary", "sla").lost_seconds == pytest.approx(30.0)
     counted = figure(report, "canary", "requests")
     assert (counted.n, counted.bad, counted.excluded) == (9, 1, 1)
@@ -130,7 +130,7 @@ def test_coverage_says_what_nobody_asked() -> None:
         row(2, {SUCCESS: 1}, Vantage.SERVER, router="r"),
     ]
     holes = [_hole(WEEK.start, 7), _hole(WEEK.start + 300, 5), _hole(WEEK.end, 1000)]
-    report = build(TERMS, WEEK, rows, holes, now=NOW)
+    report = build_report(TERMS, WEEK, rows, holes, now=NOW)
     (line,) = report.coverage
     assert (line.observed_intervals, line.unobserved_minutes, line.unobserved) == (1, 2015 * 5, 12)
     assert line.reasons == {"late": 12}
@@ -151,18 +151,21 @@ def test_the_digest_depends_on_the_rows_and_not_on_their_order() -> None:
     ]
     shuffled = rows.copy()
     chance.shuffle(shuffled)
-    one, other = build(TERMS, WEEK, rows, now=NOW), build(TERMS, WEEK, shuffled, now=NOW)
+    one, other = build_report(TERMS, WEEK, rows, now=NOW), build_report(TERMS, WEEK, shuffled, now=NOW)
     assert one == other
-    assert build(TERMS, WEEK, [*rows[1:], row(0, {SUCCESS: 100})], now=NOW).provenance.digest != one.provenance.digest
+    assert (
+        build_report(TERMS, WEEK, [*rows[1:], row(0, {SUCCESS: 100})], now=NOW).provenance.digest
+        != one.provenance.digest
+    )
 
 
 def test_a_week_in_progress_is_provisional() -> None:
     """Only intervals that are over count, and unsealed rows make even a past week provisional."""
-    running_week = build(TERMS, WEEK, [row(0, {FAULT: 1}), row(5, {FAULT: 1})], now=WEEK.start + 700)
+    running_week = build_report(TERMS, WEEK, [row(0, {FAULT: 1}), row(5, {FAULT: 1})], now=WEEK.start + 700)
     assert (running_week.provisional, running_week.intervals, running_week.until) == (True, 2, WEEK.start + 600)
     assert figure(running_week, "canary", "sla").ratio == 0.5
-    assert build(TERMS, WEEK, [row(0, {SUCCESS: 1}, version=0)], now=NOW).provisional
-    assert not build(TERMS, WEEK, [row(0, {SUCCESS: 1})], now=NOW).provisional
+    assert build_report(TERMS, WEEK, [row(0, {SUCCESS: 1}, version=0)], now=NOW).provisional
+    assert not build_report(TERMS, WEEK, [row(0, {SUCCESS: 1})], now=NOW).provisional
 
 
 def test_a_report_survives_json() -> None:
@@ -192,7 +195,7 @@ def rich_report() -> Report:
         closed_at=WEEK.start + 9070.0,
         summary="<script>alert(1)</script> & more",
     )
-    return build(TERMS, WEEK, rows, [_hole(WEEK.start, 7)], [Interruption.of(told)], now=NOW)
+    return build_report(TERMS, WEEK, rows, [_hole(WEEK.start, 7)], [ReportedIncident.of(told)], now=NOW)
 
 
 class Links(HTMLParser):
@@ -227,7 +230,7 @@ def test_the_page_is_self_contained_and_escapes_what_it_is_told() -> None:
 
 def test_an_unwatched_week_does_not_boast() -> None:
     """Without a single observation the page says that nobody looked."""
-    page = render(build(TERMS, WEEK, [], now=NOW))
+    page = render(build_report(TERMS, WEEK, [], now=NOW))
     assert "Nothing was observed in this period" in page
     assert "No interval was observed." in page
     assert not re.search(r'class="big"', page)
@@ -235,7 +238,7 @@ def test_an_unwatched_week_does_not_boast() -> None:
 
 def test_a_report_of_the_first_minutes_says_when_there_will_be_more() -> None:
     """Only whole intervals count; that there are none yet is no outage of the measuring."""
-    page = render(build(TERMS, WEEK, [], now=WEEK.start + 3_599.0))
+    page = render(build_report(TERMS, WEEK, [], now=WEEK.start + 3_599.0))
     assert re.search(r"Nothing was observed until \S+ 00:55:00 UTC", page)
     assert "fivenines status" in page
 
@@ -264,7 +267,7 @@ def test_every_figure_in_the_csv_is_in_the_json(tmp_path: Path) -> None:
     figures = json.loads((tmp_path / "fivenines-2026-W46.json").read_text())["figures"]
     assert len(lines) == len(figures)
     assert [float(line["ratio"]) for line in lines] == [one["ratio"] for one in figures]
-    write_report(build(TERMS, WEEK, [], now=NOW), ("csv",), tmp_path)
+    write_report(build_report(TERMS, WEEK, [], now=NOW), ("csv",), tmp_path)
     assert (tmp_path / "fivenines-2026-W46-incidents.csv").read_text().startswith("\ufeffid,severity,state")
 
 
@@ -313,7 +316,7 @@ async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> No
 
 def test_an_open_page_burns_until_now() -> None:
     """It has no end yet, and is not over."""
-    page = render(build(TERMS, WEEK, [], (), [Interruption.of(incident(at=NOW - 58.5))], now=NOW))
+    page = render(build_report(TERMS, WEEK, [], (), [ReportedIncident.of(incident(at=NOW - 58.5))], now=NOW))
     assert "pages burned for 1 min in all" in page
 
 
@@ -321,10 +324,10 @@ def test_pages_that_burn_at_the_same_time_burn_once() -> None:
     """What they have in common is counted once, what is between them not at all."""
     spans = ((0.0, 20.0), (5.0, 15.0), (10.0, 30.0), (100.0, 130.0))
     pages = [
-        Interruption.of(incident(str(n), NOW - 198.5 + began, state="closed", closed_at=NOW - 200 + over))
+        ReportedIncident.of(incident(str(n), NOW - 198.5 + began, state="closed", closed_at=NOW - 200 + over))
         for n, (began, over) in enumerate(spans)
     ]
-    assert "4 incidents; pages burned for 1 min in all" in render(build(TERMS, WEEK, [], (), pages, now=NOW))
+    assert "4 incidents; pages burned for 1 min in all" in render(build_report(TERMS, WEEK, [], (), pages, now=NOW))
 
 
 def test_unknown_formats_are_refused_with_those_there_are(tmp_path: Path) -> None:
@@ -347,16 +350,16 @@ async def test_several_ledgers_make_the_report_of_one() -> None:
             self._rows = mine
 
         async def totals(self, kind: str, start: float, end: float) -> Totals:
-            return of_rows(kind, [one for one in self._rows if start <= one.start < end])
+            return sum_rows(kind, [one for one in self._rows if start <= one.start < end])
 
         async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
             return [_hole(WEEK.start, len(self._rows))] if start == WEEK.start else []
 
     async def figures(*ledgers: Ledger) -> tuple[list[Any], int]:
-        report = await week_report(CfaConfig(), WEEK, Several(ledgers), (), WEEK.end + 1.0)
+        report = await compute_report(CfaConfig(), WEEK, CombinedLedgers(ledgers), (), WEEK.end + 1.0)
         return list(report.figures), report.coverage[0].unobserved
 
-    whole = build(TERMS, WEEK, rows, now=WEEK.end + 1.0)
+    whole = build_report(TERMS, WEEK, rows, now=WEEK.end + 1.0)
     shuffled = dice.sample(rows, len(rows))
     many = [Ledger(shuffled[:50]), Ledger(shuffled[50:51]), Ledger([]), Ledger(shuffled[51:])]
     assert await figures(Ledger(rows)) == await figures(*many) == await figures(*reversed(many))
@@ -370,7 +373,7 @@ def test_the_worst_table_is_shown_whoever_counts_it(vantage: Vantage) -> None:
     """Of more tables than are shown the worst is among them, also where nobody but the servers sees any."""
     tables = [f"table-{number:03}" for number in range(300)]
     rows = [row(0, {SUCCESS: 900, FAULT: 1 + 99 * (one == tables[-1])}, vantage, table=one) for one in tables]
-    report = build(TERMS, WEEK, rows, now=NOW)
+    report = build_report(TERMS, WEEK, rows, now=NOW)
     assert figure(report, vantage, "requests", "table", tables[-1]).bad == 100
     assert report.left_out["table"] == 100
 
@@ -380,7 +383,7 @@ def test_time_that_was_excluded_is_neither_good_nor_bad() -> None:
     rows = [row(number, {SUCCESS: 9_998, FAULT: 2}) for number in range(504)]
     outage = [row(number, {FAULT: 10_000}) for number in range(504, 2016)]
     rows += [msgspec.structs.replace(one, excluded=True) for one in outage]
-    report = build(TERMS, WEEK, rows, now=NOW)
+    report = build_report(TERMS, WEEK, rows, now=NOW)
     for kind, scope in (("region", ""), ("table", "canary"), ("zone", "az1")):
         letter = figure(report, "canary", "sla", kind, scope)
         assert (letter.ratio, letter.verdict, letter.intervals, letter.coverage) == (0.9998, "breach", 504, 1.0)
@@ -393,7 +396,9 @@ def test_time_that_was_excluded_is_neither_good_nor_bad() -> None:
 def test_an_exclusion_of_one_zone_leaves_the_others_in_the_mean() -> None:
     """The region goes on in that interval with what is left of it; the zone has no such interval."""
     away = msgspec.structs.replace(row(0, {FAULT: 100}, zone="az2"), excluded=True)
-    report = build(TERMS, WEEK, [row(0, {SUCCESS: 99, FAULT: 1}), away, row(1, {SUCCESS: 9}, zone="az2")], now=NOW)
+    report = build_report(
+        TERMS, WEEK, [row(0, {SUCCESS: 99, FAULT: 1}), away, row(1, {SUCCESS: 9}, zone="az2")], now=NOW
+    )
     assert (figure(report, "canary", "sla").intervals, figure(report, "canary", "sla").failing_intervals) == (2016, 1)
     assert figure(report, "canary", "sla", "zone", "az2").intervals == 2015
 
@@ -401,11 +406,11 @@ def test_an_exclusion_of_one_zone_leaves_the_others_in_the_mean() -> None:
 @pytest.mark.parametrize("versions", [(1, 0), (0, 3), (2, 0, 1)])
 def test_a_sum_is_as_final_as_its_least_final_part(versions: tuple[int, ...]) -> None:
     """One collector has not sealed its part of an interval: the report is provisional, and the interval is not sealed."""
-    parts = [of_rows("cells", [row(0, {SUCCESS: 9}, version=version)]) for version in versions]
-    for some in (parts, parts[::-1], [merged(parts[:1]), merged(parts[1:])]):
-        assert merged(some).version.tolist() == [0]
+    parts = [sum_rows("cells", [row(0, {SUCCESS: 9}, version=version)]) for version in versions]
+    for some in (parts, parts[::-1], [merge_totals(parts[:1]), merge_totals(parts[1:])]):
+        assert merge_totals(some).version.tolist() == [0]
     mixed = [row(0, {SUCCESS: 9}, version=version, zone=f"az{version}") for version in versions]
-    report = build(TERMS, WEEK, mixed, now=NOW)
+    report = build_report(TERMS, WEEK, mixed, now=NOW)
     assert (report.provisional, report.timeline[0].version) == (True, 0)
 
 
@@ -416,7 +421,7 @@ def test_an_incident_that_was_opened_again_is_told_whole() -> None:
         opened_at=noon + 5, first_failure_at=noon, paged_at=noon + 5, closed_at=noon + 900, closed_reason="recovered"
     )
     again = incident(at=noon + 930, state="closed", closed_at=noon + 970, severity="ticket", paged_at=None)
-    told = Interruption.of(replace(again, first_failure_at=noon + 930, earlier=(first,)))
+    told = ReportedIncident.of(replace(again, first_failure_at=noon + 930, earlier=(first,)))
     assert (told.began_at, told.duration_seconds, told.closed_at) == (noon, 940.0, noon + 970)
     assert (told.severity, told.paged_at) == ("page", noon + 5)
 
@@ -424,7 +429,7 @@ def test_an_incident_that_was_opened_again_is_told_whole() -> None:
 def test_incidents_that_nobody_was_asked_for_are_unknown() -> None:
     """A calm week says that it had none; a report without the alarm engine does not."""
     rows = [row(0, {SUCCESS: 9})]
-    calm, unknown = (render(build(TERMS, WEEK, rows, (), known, now=NOW)) for known in ((), None))
+    calm, unknown = (render(build_report(TERMS, WEEK, rows, (), known, now=NOW)) for known in ((), None))
     assert "None.</p>" in calm
     assert "None.</p>" not in unknown
     assert "Not known here" in unknown
@@ -433,7 +438,7 @@ def test_incidents_that_nobody_was_asked_for_are_unknown() -> None:
 def test_what_was_excluded_is_in_no_figure() -> None:
     """It is counted apart, as the ledger keeps it."""
     excluded = msgspec.structs.replace(row(0, {SUCCESS: 5, FAULT: 5}), excluded=True)
-    report = build(TERMS, WEEK, [excluded, row(1, {SUCCESS: 9})], now=WEEK.end)
+    report = build_report(TERMS, WEEK, [excluded, row(1, {SUCCESS: 9})], now=WEEK.end)
     assert figure(report, "canary", "requests").n == 9
     assert report.provenance.excluded_attempts == {"canary": 10}
 

@@ -9,11 +9,11 @@ from xml.etree import ElementTree as ET
 import duckdb
 import pytest
 
-from cfa.reports.build import Terms, build
-from cfa.reports.figures import Report
+from cfa.reports.build import ReportTerms, build_report
 from cfa.reports.files import write_report
-from cfa.reports.layout import facts, headlines, outcome, story
-from cfa.reports.page import mail_body, render
+from cfa.reports.layout import build_headlines, describe_failures, mail_facts, one_line_summary
+from cfa.reports.model import Report
+from cfa.reports.page import render, render_mail_body
 from cfa.reports.wording import budget
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Outcome
@@ -21,46 +21,46 @@ from tests.cfa.sample_report import WEEK, rows, sample
 from tests.collector.samples import make_series
 from tests.dashboards.peers import program
 
-TERMS = Terms(region="local", objective=0.999, tables={})
+TERMS = ReportTerms(region="local", objective=0.999, tables={})
 NAMES = ["=1+1", "{=1+1}", "00123", "1e5", "2026-12-01", "TRUE", "@a", "<b>x&", "<r>x</r>", "_x0041_", "注文", "заказы"]
 
 
-def tables(names: list[str], terms: Terms = TERMS) -> Report:
+def tables(names: list[str], terms: ReportTerms = TERMS) -> Report:
     """The first table has no failure, and each other has one more."""
     counts = ({Outcome.SUCCESS: 10_000 - bad, Outcome.SERVER_FAULT: bad} for bad in range(len(names)))
     found = [
         IntervalRow(series=make_series(table=one), start=WEEK.start, version=1, counts=next(counts)) for one in names
     ]
-    return build(terms, WEEK, found, now=WEEK.end)
+    return build_report(terms, WEEK, found, now=WEEK.end)
 
 
 def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
     """Times are local, an incident ends with its last failure, and its note is on the page and in the mail."""
     report = sample("shop", "payments")
-    payments, shop = headlines(report)
-    assert outcome(report) == "2 services: 1 missed (payments), 1 met"
-    assert story(shop, report) == "2 incidents, 14 min in all. About 1 in 2,300 requests failed."
+    payments, shop = build_headlines(report)
+    assert one_line_summary(report) == "2 services: 1 missed (payments), 1 met"
+    assert describe_failures(shop, report) == "2 incidents, 14 min in all. About 1 in 2,300 requests failed."
     endless = replace(shop.incidents[0], episodes=((WEEK.start - 9e4, None),))
     warning = replace(endless, severity="ticket", failures=0)
-    assert story(replace(shop, incidents=(endless,)), report).startswith("1 incident, 168 h in all.")
-    assert story(replace(shop, incidents=(warning,)), report).startswith("1 incident. About")
-    assert dict(facts(shop, WEEK)) == {
+    assert describe_failures(replace(shop, incidents=(endless,)), report).startswith("1 incident, 168 h in all.")
+    assert describe_failures(replace(shop, incidents=(warning,)), report).startswith("1 incident. About")
+    assert dict(mail_facts(shop, WEEK)) == {
         "Error budget of 30 days": "73 % left",  # 694 failures of the 2,590.5 allowed
         "Last four weeks": "99.97 % → 100 % → 99.95 % → 99.95 %",
         "Slowest hour": "Thu 08:00 (99 % within 2,000 ms)",
         "Nobody watched": "25 min",
     }
     assert [one.notes for one in payments.incidents] == [("Renewal is automatic now. (on-call)",)]
-    assert "POST /orders\n" in mail_body(report, "")[0]
-    for text in (render(report), *mail_body(report, "")):
+    assert "POST /orders\n" in render_mail_body(report, "")[0]
+    for text in (render(report), *render_mail_body(report, "")):
         assert all(said in text for said in ("Tue 14:40", "33.3 % of requests, zone az1", "rolled back"))
 
 
 def test_the_subject_admits_what_nobody_watched() -> None:
     """One good day is no good week, and a service without any result is still listed."""
     monday = [one for one in rows("shop") if 0 <= one.start - WEEK.start < 86400]
-    report = build(replace(TERMS, services=("shop", "mail")), WEEK, monday, now=WEEK.end)
-    assert outcome(report) == "2 services: 1 unobserved, 1 met; watched 14 % of the time"
+    report = build_report(replace(TERMS, services=("shop", "mail")), WEEK, monday, now=WEEK.end)
+    assert one_line_summary(report) == "2 services: 1 unobserved, 1 met; watched 14 % of the time"
 
 
 def test_an_overspent_budget_and_a_promise_of_100_percent_have_words() -> None:
@@ -84,7 +84,7 @@ def test_every_table_is_in_the_totals_and_shorter_lists_say_so(tmp_path: Path) -
         f"SELECT bad, scope FROM '{stem}-totals.parquet' WHERE scope_kind != 'service' ORDER BY bad"
     ).fetchall() == list(enumerate(names))
     assert duckdb.sql(f"SELECT id, paged_at FROM '{stem}-incidents.parquet'").types == ["VARCHAR", "DOUBLE"]
-    page, (text, html) = render(report, 40), mail_body(report, "")
+    page, (text, html) = render(report, 40), render_mail_body(report, "")
     assert "209 more rows" in page  # the name with a slash is a part of a service
     assert all("239 more" in body for body in (text, html))
     assert all("&lt;b&gt;x&amp;" in body and "<b>x&" not in body for body in (page, html))

@@ -8,7 +8,7 @@ import pytest
 from canary.config import CanaryConfig
 from canary.schedule.extra_probes import CloseWatch
 from canary.schedule.plan import Cell
-from cfa.detectors.store.recovery import clear_reason, share_at_most, successes_needed
+from cfa.detectors.store.recovery import clear_reason, failure_ratio_upper_bound, successes_needed
 from fivenines_core.wire.observation import Connection, OperationClass
 
 RUNS = 400
@@ -27,11 +27,11 @@ def seconds_to_resolve(share: float, rate: float, dice: random.Random, haste: fl
         reason = clear_reason(
             quiet=since_last + after - BATCH_SECONDS,
             successes=round(successes + max(0.0, after - BATCH_SECONDS) * rate),
-            share=share,
+            failure_ratio=share,
             returns=0,
-            attempts_lately=round(rate),
-            region_well=True,
-            haste=haste,
+            recent_attempts=round(rate),
+            region_healthy=True,
+            rate_multiplier=haste,
         )
         if reason is not None:
             return after
@@ -75,7 +75,7 @@ def test_asked_more_often_a_fault_that_goes_on_is_not_called_over_more_often() -
     """Five times the attempts have five times the pauses in an hour: each is taken for the end a fifth as often."""
     for share in (0.1, 0.01):
         slow = (1 - share) ** successes_needed(share)
-        assert 5 * (1 - share) ** successes_needed(share, haste=5.0) <= slow
+        assert 5 * (1 - share) ** successes_needed(share, rate_multiplier=5.0) <= slow
 
 
 def test_one_percent_in_a_single_cell_that_nobody_looks_at_closely_takes_longer_and_why() -> None:
@@ -92,4 +92,4 @@ def test_what_goes_on_is_rarely_called_over(share: float) -> None:
     """So many successes in a row happen to a fault that goes on in at most one of a hundred gaps; the upper bound says it as well."""
     needed = successes_needed(share)
     assert (1 - min(share, 0.999)) ** needed <= 0.01
-    assert share_at_most(round(needed)) <= share
+    assert failure_ratio_upper_bound(round(needed)) <= share

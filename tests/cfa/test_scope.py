@@ -5,14 +5,14 @@ import random
 import numpy as np
 import pytest
 
-from cfa.detectors.store.scan import Explanation, Scan
-from cfa.statistics.cube import Cube, Path, scope_of
+from cfa.detectors.store.scan import Explanation, ScopeScan
+from cfa.statistics.cube import AttemptPath, Cube, scope_of
 from tests.cfa.world import ENDPOINTS, OPERATIONS, ZONES, leader, zone_of
 
 Fails = tuple[str, ...]
 
 
-def attempts(count: int, seed: int = 1) -> list[Path]:
+def attempts(count: int, seed: int = 1) -> list[AttemptPath]:
     """Attempts of all canaries, evenly over everything."""
     rng = random.Random(seed)
     paths = []
@@ -22,7 +22,7 @@ def attempts(count: int, seed: int = 1) -> list[Path]:
         led = operation != "eventual_read"
         node = leader(partition) if led else f"{zone_of(router)}-node-{partition // 3 % 3 + 1}"
         paths.append(
-            Path(
+            AttemptPath(
                 f"{zone}-canary-{rng.choice((1, 2))}",
                 zone,
                 rng.choice(ENDPOINTS),
@@ -40,14 +40,14 @@ def attempts(count: int, seed: int = 1) -> list[Path]:
     return paths
 
 
-def explain(failed: list[tuple[Path, bool]]) -> tuple[Cube, tuple[Explanation, ...]]:
+def explain(failed: list[tuple[AttemptPath, bool]]) -> tuple[Cube, tuple[Explanation, ...]]:
     """The scan's answer."""
     cube = Cube("local")
-    places = np.array([cube.place(path) for path, _ in failed], np.int32)
+    places = np.array([cube.path_index(path) for path, _ in failed], np.int32)
     unique, inverse = np.unique(places, return_inverse=True)
     bad = np.bincount(inverse, [int(f) for _, f in failed]).astype(np.int64)
     n = np.bincount(inverse).astype(np.int64)
-    return cube, Scan(cube, unique, bad, n, allowed=1e-4).explain()
+    return cube, ScopeScan(cube, unique, bad, n, allowed=1e-4).explain()
 
 
 FAULTS = {
@@ -145,15 +145,15 @@ def test_the_standing_verdict_is_favoured() -> None:
     paths = [p for p in attempts(1_500) if p.partition != "p0"]
     paths += [p for p in attempts(4_000, 2) if p.partition == "p0" and p.node == "az1-node-1"]
     failed = [p.partition == "p0" for p in paths]
-    places = np.array([cube.place(p) for p in paths], np.int32)
+    places = np.array([cube.path_index(p) for p in paths], np.int32)
     unique, inverse = np.unique(places, return_inverse=True)
     bad = np.bincount(inverse, failed).astype(np.int64)
     n = np.bincount(inverse).astype(np.int64)
     for node in (("partition", ("canary", "p0")), ("node", ("az1-node-1",))):
-        scan = Scan(cube, unique, bad, n, allowed=1e-4, favoured=[cube.node(node)])
-        plain = Scan(cube, unique, bad, n, allowed=1e-4)
-        assert scan.gain_of(cube.node(node), None, None) == pytest.approx(
-            plain.gain_of(cube.node(node), None, None) + 3
+        scan = ScopeScan(cube, unique, bad, n, allowed=1e-4, favoured=[cube.node_index(node)])
+        plain = ScopeScan(cube, unique, bad, n, allowed=1e-4)
+        assert scan.gain_of(cube.node_index(node), None, None) == pytest.approx(
+            plain.gain_of(cube.node_index(node), None, None) + 3
         )
 
 
@@ -162,7 +162,7 @@ def test_nothing_failed() -> None:
     assert explain([(p, False) for p in attempts(100)])[1] == ()
 
 
-def without_quorum(path: Path, partition: str = "p5") -> bool:
+def without_quorum(path: AttemptPath, partition: str = "p5") -> bool:
     """What needs a majority of a partition fails; its last replica still answers what may be old."""
     return path.partition == partition and path.operation != "eventual_read"
 

@@ -11,18 +11,18 @@ from hypothesis import strategies as st
 from cfa.config import CfaConfig
 from cfa.config.destinations import Heartbeat, Route
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.dispatch import Dispatch
-from cfa.delivery.heartbeat import Heartbeat as Sender
+from cfa.delivery.dispatch import DeliveryMonitor
+from cfa.delivery.heartbeat import HeartbeatSender as Sender
 from cfa.delivery.outbox import Outbox
-from cfa.delivery.pacing import Pace
+from cfa.delivery.pacing import Pacer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
 from cfa.delivery.time_to_page import TimeToPage, summary
 from cfa.detectors.rules import failing_destinations
 from cfa.engine.state.database import Commit, StateStore
-from cfa.incidents.actions import Action, Recorded, on_record
+from cfa.incidents.actions import OperatorAction, RecordedAction, apply_to_stored_incident
 from cfa.incidents.incident import BlastRadius, Incident, IncidentEvent
-from cfa.incidents.notification import Notification, Pending
+from cfa.incidents.notification import Notification, PendingNotification
 from tests.cfa.shell_world import EPOCH, Receiver, eventually, incident, running, serving
 from tests.cfa.test_outbox import HandClock, Place, put
 
@@ -37,7 +37,7 @@ class Shy(Place):
     async def send(self, notification: Notification, now: float) -> None:
         """Refuses while it is shut."""
         if not self.open:
-            raise DeliveryFailed("HTTP 503", for_good=self.for_good)
+            raise DeliveryFailed("HTTP 503", permanent=self.for_good)
         await super().send(notification, now)
 
 
@@ -51,16 +51,16 @@ class Scene:
 
     def __init__(self, store: StateStore, settings: CfaConfig, *places: Place) -> None:
         self.clock, self.store = HandClock(), store
-        self.outbox = Outbox(store, places, clock=self.clock, chance=lambda: 0.0)
-        self.dispatch = Dispatch(settings, store, self.outbox, clock=self.clock)
-        self.planner = Planner(Routes.of(settings.destinations, settings.routes), "local")
+        self.outbox = Outbox(store, places, clock=self.clock, jitter=lambda: 0.0)
+        self.dispatch = DeliveryMonitor(settings, store, self.outbox, clock=self.clock)
+        self.planner = Planner(Routes.from_config(settings.destinations, settings.routes), "local")
 
     async def pass_time(self, seconds: float, step: float = 1.0) -> None:
         """Time passes; at each step everything due is done."""
         end = self.clock.at + seconds
         while self.clock.at < end:
             self.clock.at += step
-            await self.dispatch.look()
+            await self.dispatch.poll()
             self.outbox.wake()
             for _ in range(6):
                 await asyncio.sleep(0.001)
@@ -180,10 +180,13 @@ async def test_a_broken_path_resolved_by_hand_opens_again_for_new_pages_only(tmp
         async with running(scene.outbox.run()):
             await scene.pass_time(36)
             (broken,) = [one for one in store.open_incidents() if one.category == "monitoring"]
-            said = Recorded(
-                number=1, after=0, at=0.0, action=Action(kind="resolve", by="ann", subject=broken.id, text="known")
+            said = RecordedAction(
+                number=1,
+                after=0,
+                at=0.0,
+                action=OperatorAction(kind="resolve", by="ann", subject=broken.id, text="known"),
             )
-            event = replace(on_record(broken, said), at=scene.clock.at)
+            event = replace(apply_to_stored_incident(broken, said), at=scene.clock.at)
             over = replace(event.incident, closed_at=scene.clock.at)
             told = scene.planner.plan(replace(event, incident=over))
             store.apply(
@@ -228,7 +231,7 @@ async def test_whatever_is_added_twice_is_told_once(tmp_path: Path) -> None:
 
 
 def routed(settings: CfaConfig, severity: Any, about: Incident) -> tuple[str, ...]:
-    return Routes.of(settings.destinations, settings.routes).to(about, severity)
+    return Routes.from_config(settings.destinations, settings.routes).destinations_for(about, severity)
 
 
 def test_routes_choose_by_severity_scope_and_table() -> None:
@@ -259,7 +262,7 @@ def test_that_nobody_watches_any_more_is_told_to_everybody() -> None:
 
 def test_whoever_heard_the_beginning_hears_the_end() -> None:
     """When the scope grows into another route, that one is paged then, and both are told that it is over."""
-    routes = Routes.of(
+    routes = Routes.from_config(
         config({"name": "a"}, {"name": "b"}).destinations,
         (Route(scope={"zone": ("az1",)}, to=("a",)), Route(scope={"region": ("*",)}, to=("b",))),
     )
@@ -275,19 +278,19 @@ def test_whoever_heard_the_beginning_hears_the_end() -> None:
     assert planned("resolve", scope={"zone": "az7"}) == [("a", "resolve"), ("b", "resolve"), ("log", "resolve")]
 
 
-def waits(number: int, name: str, word: Any = "trigger", next_at: float = 0.0) -> Pending:
+def waits(number: int, name: str, word: Any = "trigger", next_at: float = 0.0) -> PendingNotification:
     about = Notification(incident=incident(name), notify=word, n=1, destination="d", at=EPOCH, reason="r", labels={})
-    return Pending(number=number, created_at=0.0, attempts=0, next_at=next_at, notification=about)
+    return PendingNotification(number=number, created_at=0.0, attempts=0, next_at=next_at, notification=about)
 
 
 def test_the_first_page_is_never_held_back_and_what_follows_comes_together() -> None:
     """Grouping: a page after quiet goes at once, also right after an update; the next ones within the window go in one message."""
-    pace = Pace(gathers=True, group_seconds=30)
+    pace = Pacer(can_batch=True, group_seconds=30)
     update = pace.choose([waits(1, "z", "update")], (), 95.0)[0]
-    pace.sent(update[0], 95.0)
+    pace.record_sent(update[0], 95.0)
     first, _ = pace.choose([waits(2, "a")], (), 100.0)
     assert [[one.number for one in batch] for batch in first] == [[2]]
-    pace.sent(first[0], 100.0)
+    pace.record_sent(first[0], 100.0)
     held, wait = pace.choose([waits(3, "b"), waits(4, "c"), waits(5, "a", "update")], (), 101.0)
     assert (held, wait) == ([], 5.0)
     together, _ = pace.choose([waits(3, "b"), waits(4, "c"), waits(5, "a", "update")], (), 130.0)
@@ -296,12 +299,12 @@ def test_the_first_page_is_never_held_back_and_what_follows_comes_together() -> 
 
 def test_what_is_over_the_limit_is_told_together_later() -> None:
     """Two messages a minute: the rest waits and comes in one message, pages first, and nothing is missing."""
-    pace, told, now = Pace(gathers=True, most_per_minute=2), [], 0.0
+    pace, told, now = Pacer(can_batch=True, most_per_minute=2), [], 0.0
     queue = [waits(number, f"n{number}", "update" if number % 2 else "trigger") for number in range(20)]
     while queue and now < 300:
         batches, wait = pace.choose(queue, (), now)
         for batch in batches:
-            pace.sent(batch, now)
+            pace.record_sent(batch, now)
             told.append((now, [one.number for one in batch]))
             queue = [one for one in queue if one not in batch]
         now += max(0.1, wait)
@@ -321,7 +324,7 @@ def test_pacing_loses_nothing_and_keeps_the_order_of_an_incident(
     rows: list[tuple[int, Any, float]], gathers: bool, group: int, most: int | None
 ) -> None:
     """Whatever arrives when: everything is sent once, each incident in order, never more messages in a minute than allowed."""
-    pace = Pace(gathers=gathers, group_seconds=group if gathers else 0, most_per_minute=most)
+    pace = Pacer(can_batch=gathers, group_seconds=group if gathers else 0, most_per_minute=most)
     coming = sorted(
         ((at, waits(number, f"n{name}", word)) for number, (name, word, at) in enumerate(rows)),
         key=lambda row: row[1].number,
@@ -333,9 +336,9 @@ def test_pacing_loses_nothing_and_keeps_the_order_of_an_incident(
         heads = {}
         for one in queue:
             heads.setdefault(one.notification.incident.id, one)
-        batches, wait = pace.choose(queue if pace.gathers else list(heads.values()), (), clock)
+        batches, wait = pace.choose(queue if pace.is_batching else list(heads.values()), (), clock)
         for batch in batches:
-            pace.sent(batch, clock)
+            pace.record_sent(batch, clock)
             messages.append(clock)
             sent += [one.number for one in batch]
             queue = [one for one in queue if one not in batch]

@@ -5,13 +5,13 @@ from typing import Any
 
 import pytest
 
-from cfa.api.metrics import in_turns
-from cfa.api.services.board import Board
-from cfa.api.services.catalogue import Catalogue
-from cfa.api.services.detail import detail
+from cfa.api.metrics import render_in_chunks
+from cfa.api.services.board import ServiceBoard
+from cfa.api.services.catalogue import ServiceCatalogue
+from cfa.api.services.detail import service_detail
 from cfa.api.services.metrics import service_metrics
 from cfa.config import CfaConfig, Objectives
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.silence import Mute, MuteKind
 from fivenines.config import parse
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
@@ -20,30 +20,30 @@ from tests.cfa.services import feed, series
 from tests.cfa.world import START
 
 
-def board_of(judge: Judgement, later: float = 0.0) -> Board:
-    return Board(judge, Catalogue(judge.config.services), judge.incidents(), judge.at + later)
+def board_of(judge: Evaluator, later: float = 0.0) -> ServiceBoard:
+    return ServiceBoard(judge, ServiceCatalogue(judge.config.services), judge.incidents(), judge.at + later)
 
 
-def rows(judge: Judgement, later: float = 0.0) -> dict[str, dict[str, Any]]:
+def rows(judge: Evaluator, later: float = 0.0) -> dict[str, dict[str, Any]]:
     board = board_of(judge, later)
     return {board.names[number]: board.row(number) for number in board.order}
 
 
-def count(judge: Judgement, second: int, table: str, good: int, bad: int = 0, **changes: Any) -> None:
+def count(judge: Evaluator, second: int, table: str, good: int, bad: int = 0, **changes: Any) -> None:
     one, at = replace(series("az1-canary-1", table, table, "az1"), **changes), START + second
     readings = (Reading(series=one, at=int(at), counts={Outcome.SUCCESS: good, Outcome.SERVER_FAULT: bad}),)
     judge.step(FeedEntry(cursor=1, received_at=at, host=one.host, zone="az1", vantage=one.vantage, readings=readings))
 
 
 @pytest.fixture
-def shop_fails() -> Judgement:
-    judge = Judgement(CfaConfig(services={"invoices": 2}))
+def shop_fails() -> Evaluator:
+    judge = Evaluator(CfaConfig(services={"invoices": 2}))
     for entry in feed(20, lambda second, _, check, __: second >= 10 and check == "shop-orders"):
         judge.step(entry)
     return judge
 
 
-def test_the_failing_service_comes_first_and_one_never_heard_is_unknown(shop_fails: Judgement) -> None:
+def test_the_failing_service_comes_first_and_one_never_heard_is_unknown(shop_fails: Evaluator) -> None:
     found = rows(shop_fails)
     states = [(name, row["state"]) for name, row in found.items()]
     assert states == [("shop", "failing"), ("invoices", "unknown"), ("carts", "ok"), ("search", "ok")]
@@ -52,19 +52,19 @@ def test_the_failing_service_comes_first_and_one_never_heard_is_unknown(shop_fai
     assert rows(shop_fails, later=16)["carts"]["state"] == "unknown"
 
 
-def test_the_detail_has_only_the_services_own_cells_and_parts(shop_fails: Judgement) -> None:
-    catalogue = Catalogue(shop_fails.config.services)
-    board = Board(shop_fails, catalogue, [], shop_fails.at)
-    found = detail(shop_fails, catalogue, board, *board.find(" SHO "))
+def test_the_detail_has_only_the_services_own_cells_and_parts(shop_fails: Evaluator) -> None:
+    catalogue = ServiceCatalogue(shop_fails.config.services)
+    board = ServiceBoard(shop_fails, catalogue, [], shop_fails.at)
+    found = service_detail(shop_fails, catalogue, board, *board.find(" SHO "))
     assert {cell["endpoint"] for cell in found["matrix"]} == {"shop-home", "shop-orders"}
     bad = {" ".join(part["scope"].values()): part["windows"]["5m"]["bad"] for part in found["parts"]}
     assert (bad["shop-home"], bad["shop-orders"], bad["az1"], len(bad)) == (0, 60, 20, 8)
-    assert detail(shop_fails, catalogue, board, *board.find("invoices"))["matrix"] == []
+    assert service_detail(shop_fails, catalogue, board, *board.find("invoices"))["matrix"] == []
 
 
 @pytest.mark.parametrize(("kind", "state"), [("maintenance", "maintenance"), ("silence", "failing")])
 def test_maintenance_explains_a_failure_and_a_silence_does_not(
-    shop_fails: Judgement, kind: MuteKind, state: str
+    shop_fails: Evaluator, kind: MuteKind, state: str
 ) -> None:
     mute = Mute(id="m", kind=kind, scope={"service": "sh*"}, starts_at=START, ends_at=START + 99, author="ann")
     shop_fails.triage.mutes["m"] = mute
@@ -79,7 +79,7 @@ canary: {cadence_seconds: 10 s}
 cfa: {removed: {service=gone: 1}}
 services: {often: "http://a.example", seldom: {checks: [{get: "http://b.example", every: 10 min}]}}
 """
-    judge = Judgement(parse(text, "file").cfa)
+    judge = Evaluator(parse(text, "file").cfa)
     assert judge.config.services == {"often": 10, "seldom": 600}
     for name in ("often", "seldom", "gone"):
         count(judge, 0, name, 1)
@@ -90,7 +90,7 @@ services: {often: "http://a.example", seldom: {checks: [{get: "http://b.example"
 
 def test_counters_alone_make_a_row_and_the_tables_of_the_store_make_one() -> None:
     """Servers and customers count the same requests, which are not added up."""
-    judge, read = Judgement(CfaConfig(services={"store": 2})), OperationClass.STRONG_READ
+    judge, read = Evaluator(CfaConfig(services={"store": 2})), OperationClass.STRONG_READ
     count(judge, 0, "store/a", 70, vantage=Vantage.SERVER)
     count(judge, 0, "store/b", 30, vantage=Vantage.SERVER)
     count(judge, 0, "store/a", 55, vantage=Vantage.CUSTOMER)
@@ -102,7 +102,7 @@ def test_counters_alone_make_a_row_and_the_tables_of_the_store_make_one() -> Non
 
 
 def test_the_budget_is_gone_when_the_row_said_it_would_be() -> None:
-    judge = Judgement(CfaConfig(objectives=Objectives(default=0.99)))
+    judge = Evaluator(CfaConfig(objectives=Objectives(default=0.99)))
     for hour in range(11):
         count(judge, hour * 3600, "shop", *((970, 30) if hour == 10 else (1000, 0)))
     assert rows(judge)["shop"]["budget_gone_at"] == pytest.approx(START + 14 * 3600, abs=1)
@@ -112,9 +112,9 @@ def test_the_budget_is_gone_when_the_row_said_it_would_be() -> None:
 
 
 async def test_every_service_has_metrics_and_what_is_unknown_has_no_sample() -> None:
-    judge = Judgement(CfaConfig(services={f"s{n}": 2 for n in range(150)}))
+    judge = Evaluator(CfaConfig(services={f"s{n}": 2 for n in range(150)}))
     count(judge, 0, "s149", 3, 1)
-    text = (await in_turns(service_metrics(board_of(judge)))).decode()
+    text = (await render_in_chunks(service_metrics(board_of(judge)))).decode()
     (states,) = [family for family in text.split("# HELP ") if family.startswith("cfa_service_state ")]
     assert (states.count("cfa_service_state{"), text.count("cfa_service_availability_ratio{")) == (150, 4)
     assert 'cfa_service_availability_ratio{service="s149",window="30d"} 0.75' in text

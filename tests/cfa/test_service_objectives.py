@@ -3,14 +3,14 @@
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from tests.cfa.services import feed
 from tests.cfa.world import START
 
 
 def test_a_service_that_keeps_its_own_promise_alarms_nobody() -> None:
     """One of two hundred answers may fail at 99 %, though the default is 99.99 %: no page, no ticket, of the region neither."""
-    judgement = Judgement(CfaConfig.model_validate({"objectives": {"tables": {"shop": 0.99}}}))
+    judgement = Evaluator(CfaConfig.model_validate({"objectives": {"tables": {"shop": 0.99}}}))
 
     def fails(second: int, _: str, check: str, zone: str) -> bool:
         return (check, zone) == ("shop-home", "az1") and second % 33 == 7
@@ -21,7 +21,7 @@ def test_a_service_that_keeps_its_own_promise_alarms_nobody() -> None:
 
 def paged_after(objectives: dict[str, object], *, lasts: int) -> float | None:
     """Seconds from the begin of an outage of two services to the first page; None: nobody is woken."""
-    judgement = Judgement(CfaConfig.model_validate({"objectives": objectives}))
+    judgement = Evaluator(CfaConfig.model_validate({"objectives": objectives}))
     services = {"wiki": ("wiki-home",), "shop": ("shop-home",), "mail": ("mail-home",)}
     fails = lambda second, service, *_: service != "mail" and 10 <= second < 10 + lasts  # noqa: E731
     events = [event for entry in feed(90, fails, services) for event in judgement.step(entry)]

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.reports.compute import week_report
-from cfa.reports.figures import Figure, Report
+from cfa.reports.compute import compute_report
 from cfa.reports.files import render, write_report
-from cfa.reports.layout import headlines, sections
+from cfa.reports.layout import build_headlines, build_sections
+from cfa.reports.model import AvailabilityFigure, Report
 from cfa.reports.period import Period
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import Reading
@@ -40,12 +40,12 @@ def check(service: str, day: int, counts: dict[Outcome, int], intervals: int = 2
 async def report_of(world: World, period: Period = WEEK, **settings: object) -> Report:
     """As the alarm engine makes it when the week is over."""
     config = CfaConfig.model_validate(settings)
-    return await week_report(config, period, world.reader, (), WEEK.end + 1000.0)
+    return await compute_report(config, period, world.reader, (), WEEK.end + 1000.0)
 
 
-def headline(report: Report) -> Figure:
+def headline(report: Report) -> AvailabilityFigure:
     """The first and largest figure of the page."""
-    return headlines(report)[0].figure
+    return build_headlines(report)[0].figure
 
 
 async def test_a_day_of_refused_connections_is_0_percent_first_and_largest(world: World) -> None:
@@ -64,7 +64,7 @@ async def test_only_what_was_seen_is_judged_and_the_page_says_how_much_it_was(wo
     await world.hear([reading for day in range(5) for reading in check("shop", day, DOWN if day == 2 else UP)])
     report = await report_of(world)
     assert (headline(report).ratio, round(headline(report).coverage, 3)) == (0.8, 0.714)
-    assert [day.ratio for day in headlines(report)[0].days] == [1.0, 1.0, 0.0, 1.0, 1.0, None, None]
+    assert [day.ratio for day in build_headlines(report)[0].days] == [1.0, 1.0, 0.0, 1.0, 1.0, None, None]
     assert "watched 71 % of the time" in render(report)
 
 
@@ -74,10 +74,10 @@ async def test_a_service_stands_under_its_name_against_its_own_objective(world: 
     sold = Reading(series=counters, at=WEEK.start, counts={Outcome.SUCCESS: 90, Outcome.SERVER_FAULT: 10})
     await world.hear([*check("mail", 0, UP), *check("shop", 0, UP, 200), *check("shop", 1, DOWN, 2), sold])
     report = await report_of(world, objectives={"tables": {"shop": 0.99}})
-    shop, mail = headlines(report)
+    shop, mail = build_headlines(report)
     assert (shop.name, shop.figure.objective, mail.name, mail.figure.objective) == ("shop", 0.99, "mail", 0.9999)
     assert [(one.source, one.ratio) for one in shop.others] == [("server", 0.9)]
-    assert [one.title for one in sections(report)] == [
+    assert [one.title for one in build_sections(report)] == [
         "Checks",
         "Parts of services",
         "Asked from",
@@ -93,7 +93,7 @@ async def test_a_store_beside_a_service_keeps_its_letter_to_itself(world: World)
     page = render(await report_of(world, sla="dynamodb"))
     assert page.index("0 %</div>") < page.index("SLA view") < page.index("service credit")
     plain = await report_of(world)
-    assert [one.name for one in headlines(plain)] == ["shop", "local, everything together"]
+    assert [one.name for one in build_headlines(plain)] == ["shop", "local, everything together"]
     assert {one.credit_percent for one in plain.figures} == {None}
 
 

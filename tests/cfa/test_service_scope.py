@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
-from cfa.engine.views import of_kind
-from cfa.incidents.actions import Action, Recorded
+from cfa.engine.evaluator import Evaluator
+from cfa.engine.views import filter_by_kind
+from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
 from fivenines_core.wire.observation import OperationClass
 from tests.cfa.services import SHOPS, Fails, feed
@@ -18,11 +18,13 @@ ONE = {"shop": SHOPS["shop"]}
 
 def pages(services, fails: Fails, *, muted: dict[str, str] | None = None, kind: str = "silence"):
     """The pages of a minute in which ``fails`` holds from second 10 on: scope, and seconds until then."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     if muted:
         mute = Mute(id="m", kind=kind, scope=muted, starts_at=START, ends_at=START + 600, author="ann")
         judgement.act(
-            Recorded(number=1, after=0, at=START, action=Action(kind="mute", by="ann", subject="m", mute=mute))
+            RecordedAction(
+                number=1, after=0, at=START, action=OperatorAction(kind="mute", by="ann", subject="m", mute=mute)
+            )
         )
     events = [
         event
@@ -67,7 +69,7 @@ def test_one_cause_is_one_page_with_its_name(services, fails: Fails, scope: dict
 
 def test_a_zone_that_one_service_has_for_itself_is_told_as_that_service() -> None:
     """The zone would explain it as well, but no other service is there to suffer."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     events = []
     for entry in feed(45, lambda second, *what: second >= 10 and what[2] == "az1"):
         kept = tuple(r for r in entry.readings if (r.series.table == "shop") is (r.series.router_zone == "az1"))
@@ -78,7 +80,7 @@ def test_a_zone_that_one_service_has_for_itself_is_told_as_that_service() -> Non
 
 def test_a_service_with_one_table_is_told_as_the_service() -> None:
     """A DynamoDB endpoint's counts stand under its table; the page comes as soon as for any other service."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     events = []
     for entry in feed(45, lambda second, service, *_: second >= 10 and service == "carts"):
         events += judgement.step(replace(entry, readings=tuple(map(of_table, entry.readings))))
@@ -98,7 +100,7 @@ def of_table(reading):
 
 def test_an_address_of_no_known_zone_is_named_itself() -> None:
     """One of three addresses of a name is dead."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     events = [
         event
         for entry in feed(
@@ -134,6 +136,6 @@ def test_maintenance_of_a_service_mutes_it_and_nothing_else() -> None:
 def test_a_service_is_found_among_the_tables_too() -> None:
     """Programs that asked for ``scope=table`` before services had a scope of their own still find theirs."""
     rows = [{"scope": {"service": "shop"}, "side": "read"}, {"scope": {"zone": "az1"}, "side": "read"}]
-    assert of_kind(rows, "table") == [{"scope": {"table": "shop"}, "side": "read"}]
-    assert of_kind(rows, "service") == rows[:1]
-    assert of_kind(rows, "zone") == rows[1:]
+    assert filter_by_kind(rows, "table") == [{"scope": {"table": "shop"}, "side": "read"}]
+    assert filter_by_kind(rows, "service") == rows[:1]
+    assert filter_by_kind(rows, "zone") == rows[1:]

@@ -66,7 +66,7 @@ async def test_the_history_adds_up_ledgers_with_their_open_intervals(tmp_path: P
 async def test_an_exclusion_changes_a_step_that_was_read_before(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(history, "KEPT_SECONDS", 0.0)
+    monkeypatch.setattr(history, "CACHE_SECONDS", 0.0)
     then = time.time() - 2000
     async with collector(tmp_path / "a") as a, engine(config_for(tmp_path, a.base)) as config:
 

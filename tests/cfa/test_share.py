@@ -2,7 +2,7 @@
 
 import pytest
 
-from cfa.incidents.share import percent
+from cfa.incidents.formatting import percent
 
 
 @pytest.mark.parametrize(

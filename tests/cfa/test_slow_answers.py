@@ -7,7 +7,7 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.page_text import page_text
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.notification import Notification
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
@@ -31,14 +31,14 @@ def measured(seconds: int, slow: range, *, hosts: int = 6) -> Iterator[FeedEntry
         yield replace(entry, readings=tuple(readings))
 
 
-def said(judgement: Judgement, entries: Iterator[FeedEntry]) -> list[IncidentEvent]:
+def said(judgement: Evaluator, entries: Iterator[FeedEntry]) -> list[IncidentEvent]:
     return [event for entry in entries for event in judgement.step(entry) if event.reason != "figures"]
 
 
 @pytest.mark.parametrize("hosts", [1, 6])
 def test_answers_that_take_longer_than_promised_are_told_as_slow_within_a_minute(hosts: int) -> None:
     """One page that names the service and says slow, its end, and an availability of 100 % all the while."""
-    judgement = Judgement(CONFIG)
+    judgement = Evaluator(CONFIG)
     events = said(judgement, measured(260, range(60, 160), hosts=hosts))
     assert [(event.event, event.notify) for event in events] == [
         ("opened", None),
@@ -62,16 +62,16 @@ def test_answers_that_take_longer_than_promised_are_told_as_slow_within_a_minute
 def test_an_outage_is_no_slowness() -> None:
     """What fails has one page, of the outage."""
     entries = feed(200, lambda second, service, *_: service == "shop" and 60 <= second < 160)
-    pages = [event for event in said(Judgement(CONFIG), entries) if event.notify == "trigger"]
+    pages = [event for event in said(Evaluator(CONFIG), entries) if event.notify == "trigger"]
     assert [page.incident.category for page in pages] == ["availability"]
 
 
 def test_what_is_slow_outlives_a_restart() -> None:
     """Half-way through, a snapshot goes on with the same incident."""
     entries = list(measured(260, range(60, 160)))
-    first = Judgement(CONFIG)
+    first = Evaluator(CONFIG)
     before = said(first, iter(one for one in entries if one.received_at < START + 130))
     after = said(
-        Judgement.restore(CONFIG, first.snapshot()), iter(one for one in entries if one.received_at >= START + 130)
+        Evaluator.restore(CONFIG, first.snapshot()), iter(one for one in entries if one.received_at >= START + 130)
     )
     assert [event.event for event in (*before, *after)] == ["opened", "paged", "closed"]

@@ -4,12 +4,12 @@ from dataclasses import replace
 
 from cfa.config import CfaConfig
 from cfa.engine import snapshots
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import IncidentEvent
 from tests.cfa.test_expiring_certificates import answered
 
 
-def probed(judgement: Judgement, seconds: range, *, stale: bool) -> list[IncidentEvent]:
+def probed(judgement: Evaluator, seconds: range, *, stale: bool) -> list[IncidentEvent]:
     """A success each second; while it is stale, every other one has a warning."""
     events = []
     for second in seconds:
@@ -22,7 +22,7 @@ def probed(judgement: Judgement, seconds: range, *, stale: bool) -> list[Inciden
 
 def test_one_ticket_names_the_source_and_lasts_over_a_restart_until_writes_arrive() -> None:
     """It is never a page."""
-    before, after = Judgement(CfaConfig()), Judgement(CfaConfig())
+    before, after = Evaluator(CfaConfig()), Evaluator(CfaConfig())
     (opened,) = probed(before, range(21), stale=True)
     assert (opened.incident.severity, opened.incident.scope) == ("ticket", {"service": "carts"})
     assert "from west in carts/canary" in opened.incident.summary
@@ -34,5 +34,5 @@ def test_one_ticket_names_the_source_and_lasts_over_a_restart_until_writes_arriv
 
 def test_a_region_that_catches_up_after_its_start_opens_nothing() -> None:
     """Its first reads find old heartbeats."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     assert probed(judgement, range(5), stale=True) + probed(judgement, range(5, 30), stale=False) == []

@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
-from cfa.incidents.actions import Action, Recorded
+from cfa.engine.evaluator import Evaluator
+from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.incident import IncidentEvent
 from cfa.incidents.silence import Mute
 from tests.cfa.world import FAULTS, START, World
@@ -55,15 +55,17 @@ def mute_of(kind: str, name: str, at: float, lasts: float, words: list[str]) -> 
     )
 
 
-def action_of(words: list[str], opened: list[str]) -> Action:
+def action_of(words: list[str], opened: list[str]) -> OperatorAction:
     """An operator's action; ``opened``: the incidents until now."""
     match words:
         case ["at", at, "silence" | "maintenance" as kind, name, "for", lasts, *scope]:
-            return Action(kind="mute", by="ann", subject=name, mute=mute_of(kind, name, float(at), float(lasts), scope))
+            return OperatorAction(
+                kind="mute", by="ann", subject=name, mute=mute_of(kind, name, float(at), float(lasts), scope)
+            )
         case ["at", _, "expire", name]:
-            return Action(kind="expire", by="bob", subject=name)
+            return OperatorAction(kind="expire", by="bob", subject=name)
         case ["at", _, "acknowledge" | "note" | "resolve" as verb, number, *text]:
-            return Action(kind=verb, by="bob", subject=opened[int(number) - 1], text=" ".join(text))  # type: ignore[arg-type]
+            return OperatorAction(kind=verb, by="bob", subject=opened[int(number) - 1], text=" ".join(text))  # type: ignore[arg-type]
     raise ValueError(words)
 
 
@@ -92,18 +94,18 @@ def play(commands: list[str]) -> list[str]:
                 FAULTS[fault](world, float(start), float(length), **dict(w.split("=") for w in more))
             case _:
                 raise ValueError(words)
-    judgement = Judgement(CfaConfig.model_validate({"objectives": {"default": objective}}))
+    judgement = Evaluator(CfaConfig.model_validate({"objectives": {"default": objective}}))
     trace, recused, opened = [], set(), []
     acts.sort(key=lambda words: float(words[1]))
     for entry in world.run(seconds):
         events = []
         while acts and START + float(acts[0][1]) <= entry.received_at:
             at, action = START + float(acts[0][1]), action_of(acts.pop(0), opened)
-            assert (refusal := judgement.refuses(action, at)) is None, refusal
+            assert (refusal := judgement.check_action(action, at)) is None, refusal
             number = judgement.triage.applied + 1
-            events += judgement.act(Recorded(number=number, after=entry.cursor - 1, at=at, action=action))
+            events += judgement.act(RecordedAction(number=number, after=entry.cursor - 1, at=at, action=action))
         events += judgement.step(entry)
-        now = {str(r["host"]) for r in judgement.witnesses.view()}
+        now = {str(r["host"]) for r in judgement.observers.view()}
         for word, hosts in (("recused", now - recused), ("believed", recused - now)):
             trace += [f"{entry.received_at - START:6.1f} {word} {host}" for host in sorted(hosts)]
         recused = now

@@ -16,16 +16,16 @@ from prometheus_client import CollectorRegistry
 from cfa.api.metrics import CfaMetrics
 from cfa.api.routes import Api
 from cfa.config import CfaConfig
-from cfa.config.policy import CALM, KINDS, SPENT
+from cfa.config.policy import KINDS, NORMAL_THRESHOLDS, REDUCED_REDUNDANCY_THRESHOLDS
 from cfa.delivery.outbox import Outbox
 from cfa.engine.engine import Engine
-from cfa.engine.evaluator import Judgement
-from cfa.engine.operator_actions import Actions
+from cfa.engine.evaluator import Evaluator
+from cfa.engine.operator_actions import ActionQueue
 from cfa.engine.state.database import Commit, StateStore
-from cfa.incidents.actions import Action, Recorded, malformed, refusal
+from cfa.incidents.actions import OperatorAction, RecordedAction, validate_action, validate_fields
 from cfa.incidents.incident import IncidentEvent, Notify
 from cfa.incidents.lifecycle import incident_id
-from cfa.incidents.silence import Mute, problem_of, widened
+from cfa.incidents.silence import Mute, expand_scope, validate_mute
 from cfa.incidents.triage import Triage
 from fivenines_core.wire.series import FeedEntry
 from tests.cfa.shell_world import EPOCH, incident
@@ -35,7 +35,7 @@ ZONES_OF = {"az1-router-1": "az1", "az2-node-1": "az2", "az1-canary-1": "az1"}
 
 
 def place(scope: Any) -> dict[str, str]:
-    return widened(scope, "local", ZONES_OF)
+    return expand_scope(scope, "local", ZONES_OF)
 
 
 def mute(scope: dict[str, str], **changes: Any) -> Mute:
@@ -71,16 +71,16 @@ def test_a_mute_explains_only_what_lies_wholly_inside_it(
     muted: dict[str, str], scope: dict[str, str], explained: bool
 ) -> None:
     """zone=az1 explains the zone, an endpoint in it and its router, never the region or an endpoint everywhere."""
-    assert mute(muted).explains(incident(scope=scope), place(scope)) is explained
+    assert mute(muted).applies_to(incident(scope=scope), place(scope)) is explained
 
 
 def test_a_mute_of_writes_or_of_tickets_explains_no_more_than_that() -> None:
     """Reads beside the writes, or a page instead of a ticket, are more than was muted."""
     one = incident(operations=("write",), severity="ticket")
     narrow = mute({"zone": "az1"}, operations=("write",), severity="ticket")
-    assert narrow.explains(one, place(one.scope))
-    assert not narrow.explains(replace(one, operations=("read", "write")), place(one.scope))
-    assert not narrow.explains(replace(one, severity="page"), place(one.scope))
+    assert narrow.applies_to(one, place(one.scope))
+    assert not narrow.applies_to(replace(one, operations=("read", "write")), place(one.scope))
+    assert not narrow.applies_to(replace(one, severity="page"), place(one.scope))
 
 
 @pytest.mark.parametrize(
@@ -97,7 +97,7 @@ def test_a_mute_of_writes_or_of_tickets_explains_no_more_than_that() -> None:
 )
 def test_a_mute_that_would_not_do_what_is_meant_is_refused(changes: dict[str, Any], problem: str) -> None:
     """Unknown keys, no end, too long: each with the reason."""
-    assert problem in str(problem_of(replace(mute({"zone": "az1"}), **changes), EPOCH))
+    assert problem in str(validate_mute(replace(mute({"zone": "az1"}), **changes), EPOCH))
 
 
 def event(name: str, at: float, notify: Notify | None, **changes: Any) -> IncidentEvent:
@@ -118,31 +118,33 @@ def triage(*mutes: Mute) -> Triage:
 def test_a_muted_page_is_owed_and_told_when_the_silence_ends() -> None:
     """Nobody is told while it lasts; when it ends and the incident is open, the page goes out; its end is told."""
     one = triage(mute({"zone": "az1"}))
-    assert told(one.tell([event("paged", 1, "trigger"), event("updated", 2, "update")], EPOCH + 2)) == [
+    assert told(one.process_events([event("paged", 1, "trigger"), event("updated", 2, "update")], EPOCH + 2)) == [
         ("muted", None),
         ("updated", None),
     ]
     assert one.view(incident()).paged_at is None
-    assert told(one.tell([], EPOCH + 99)) == []
-    owed = one.tell([], EPOCH + 100)
+    assert told(one.process_events([], EPOCH + 99)) == []
+    owed = one.process_events([], EPOCH + 100)
     assert told(owed) == [("paged", "trigger")]
     assert (owed[0].reason, owed[0].incident.paged_at) == ("silence_ended", EPOCH + 100)
-    assert told(one.tell([event("closed", 101, "resolve", state="closed")], EPOCH + 101)) == [("closed", "resolve")]
+    assert told(one.process_events([event("closed", 101, "resolve", state="closed")], EPOCH + 101)) == [
+        ("closed", "resolve")
+    ]
 
 
 def test_what_is_over_before_its_silence_was_never_told() -> None:
     """Neither its page nor its end."""
     one = triage(mute({"zone": "az1"}))
-    one.tell([event("paged", 1, "trigger")], EPOCH + 1)
-    assert told(one.tell([event("closed", 9, "resolve", state="closed")], EPOCH + 9)) == [("closed", None)]
-    assert told(one.tell([], EPOCH + 200)) == []
+    one.process_events([event("paged", 1, "trigger")], EPOCH + 1)
+    assert told(one.process_events([event("closed", 9, "resolve", state="closed")], EPOCH + 9)) == [("closed", None)]
+    assert told(one.process_events([], EPOCH + 200)) == []
 
 
 def test_an_incident_that_outgrows_its_silence_pages_at_once() -> None:
     """The change that makes it broader is followed by the page, in the same step."""
     one = triage(mute({"zone": "az1"}))
-    one.tell([event("paged", 1, "trigger")], EPOCH + 1)
-    grown = one.tell([event("updated", 5, "update", scope={"region": "local"})], EPOCH + 5)
+    one.process_events([event("paged", 1, "trigger")], EPOCH + 1)
+    grown = one.process_events([event("updated", 5, "update", scope={"region": "local"})], EPOCH + 5)
     assert told(grown) == [("updated", None), ("paged", "trigger")]
     assert grown[-1].reason == "broader_than_silence"
 
@@ -150,36 +152,41 @@ def test_an_incident_that_outgrows_its_silence_pages_at_once() -> None:
 def test_the_end_is_told_to_whoever_was_paged_whatever_is_silenced_by_then() -> None:
     """A silence made after the page mutes updates, not the resolve."""
     one = triage()
-    one.tell([event("paged", 1, "trigger")], EPOCH + 1)
+    one.process_events([event("paged", 1, "trigger")], EPOCH + 1)
     one.mutes["s-1"] = mute({"zone": "az1"})
-    assert told(one.tell([event("updated", 2, "update")], EPOCH + 2)) == [("updated", "update"), ("muted", None)]
-    assert told(one.tell([event("updated", 3, "update")], EPOCH + 3)) == [("updated", None)]
-    assert told(one.tell([event("closed", 9, "resolve", state="closed")], EPOCH + 9)) == [("closed", "resolve")]
+    assert told(one.process_events([event("updated", 2, "update")], EPOCH + 2)) == [
+        ("updated", "update"),
+        ("muted", None),
+    ]
+    assert told(one.process_events([event("updated", 3, "update")], EPOCH + 3)) == [("updated", None)]
+    assert told(one.process_events([event("closed", 9, "resolve", state="closed")], EPOCH + 9)) == [
+        ("closed", "resolve")
+    ]
 
 
 def test_an_acknowledgement_stays_until_the_next_page() -> None:
     """Who took it is part of the incident; when it is opened again, somebody must take it anew."""
     one = triage()
-    one.tell([event("paged", 1, "trigger")], EPOCH + 1)
-    took = one.take(Action(kind="acknowledge", by="bob", subject="i-one", text="mine"), EPOCH + 2)
+    one.process_events([event("paged", 1, "trigger")], EPOCH + 1)
+    took = one.apply_action(OperatorAction(kind="acknowledge", by="bob", subject="i-one", text="mine"), EPOCH + 2)
     assert told(took) == [("acknowledged", "update")]
     assert took[0].incident.acknowledged_by == "bob"
     assert took[0].incident.timeline[-1].note == "mine"
-    one.tell([event("closed", 3, "resolve", state="closed"), event("reopened", 4, None)], EPOCH + 4)
-    again = one.tell([event("paged", 4, "trigger")], EPOCH + 4)
+    one.process_events([event("closed", 3, "resolve", state="closed"), event("reopened", 4, None)], EPOCH + 4)
+    again = one.process_events([event("paged", 4, "trigger")], EPOCH + 4)
     assert (told(again), again[0].incident.acknowledged_by) == ([("paged", "trigger")], None)
 
 
 def test_the_redundancy_is_spent_elsewhere_only() -> None:
     """Maintenance of a zone makes every other place page faster, not the zone itself; the evidence is not asked less."""
     one = triage(mute({"zone": "az1"}, kind="maintenance"))
-    assert one.redundancy_spent({"zone": "az2"}, EPOCH + 1)
-    assert not one.redundancy_spent({"router": "az1-router-1"}, EPOCH + 1)
-    assert not one.redundancy_spent({"zone": "az2"}, EPOCH + 100)
+    assert one.is_redundancy_reduced({"zone": "az2"}, EPOCH + 1)
+    assert not one.is_redundancy_reduced({"router": "az1-router-1"}, EPOCH + 1)
+    assert not one.is_redundancy_reduced({"zone": "az2"}, EPOCH + 100)
     for kind in KINDS.values():
-        assert SPENT.sustained(kind, 1e-4) <= CALM.sustained(kind, 1e-4)
-    assert SPENT.share < CALM.share
-    assert not hasattr(SPENT, "log_threshold")
+        assert REDUCED_REDUNDANCY_THRESHOLDS.sustained(kind, 1e-4) <= NORMAL_THRESHOLDS.sustained(kind, 1e-4)
+    assert REDUCED_REDUNDANCY_THRESHOLDS.share < NORMAL_THRESHOLDS.share
+    assert not hasattr(REDUCED_REDUNDANCY_THRESHOLDS, "log_threshold")
 
 
 def test_refusals_say_what_to_do() -> None:
@@ -188,7 +195,7 @@ def test_refusals_say_what_to_do() -> None:
     mutes = {"s-1": mute({"zone": "az1"})}
 
     def reason(**action: Any) -> str | None:
-        found = refusal(Action(**{"by": "bob", "subject": "i-one", **action}), EPOCH + 1, known, mutes)
+        found = validate_action(OperatorAction(**{"by": "bob", "subject": "i-one", **action}), EPOCH + 1, known, mutes)
         return found and found.reason
 
     assert reason(kind="acknowledge") is None
@@ -201,7 +208,7 @@ def test_refusals_say_what_to_do() -> None:
     assert reason(kind="acknowledge", by=" ") == "bad_value"
     assert reason(kind="expire", subject="s-9") == "unknown_silence"
     assert reason(kind="mute", subject="s-1", mute=mute({"zone": "az1"})) == "exists"
-    assert malformed(Action(kind="note", by="bob", subject="i", text="x" * 3000), EPOCH) is not None
+    assert validate_fields(OperatorAction(kind="note", by="bob", subject="i", text="x" * 3000), EPOCH) is not None
 
 
 # --- replay ----------------------------------------------------------------------------------------------------------------
@@ -217,17 +224,17 @@ def feed() -> tuple[FeedEntry, ...]:
     return tuple(world.run(68))
 
 
-def script(seed: int) -> list[tuple[int, Action]]:
+def script(seed: int) -> list[tuple[int, OperatorAction]]:
     """Actions, each after the entry at an index."""
     dice, entries = random.Random(seed), feed()
     first = incident_id(START + 10, {"router": "az1-router-1"})
     actions = [
-        Action(kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=START, ends_at=START + dice.uniform(9, 40))),
-        Action(kind="mute", by="ann", subject="m-1", mute=mute({"zone": "az1"}, id="m-1", kind="maintenance", starts_at=START, ends_at=START + 60)),
-        Action(kind="expire", by="ann", subject="s-1"),
-        Action(kind="acknowledge", by="bob", subject=first),
-        Action(kind="note", by="bob", subject=first, text="hm"),
-        Action(kind="resolve", by="bob", subject=first),
+        OperatorAction(kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=START, ends_at=START + dice.uniform(9, 40))),
+        OperatorAction(kind="mute", by="ann", subject="m-1", mute=mute({"zone": "az1"}, id="m-1", kind="maintenance", starts_at=START, ends_at=START + 60)),
+        OperatorAction(kind="expire", by="ann", subject="s-1"),
+        OperatorAction(kind="acknowledge", by="bob", subject=first),
+        OperatorAction(kind="note", by="bob", subject=first, text="hm"),
+        OperatorAction(kind="resolve", by="bob", subject=first),
     ]  # fmt: skip
     places = sorted(dice.randrange(len(entries)) for _ in actions)
     return list(zip(places, actions, strict=True))
@@ -236,8 +243,8 @@ def script(seed: int) -> list[tuple[int, Action]]:
 def judged(kills: list[tuple[int, int]], seed: int) -> list[Any]:
     """All events of the feed with the script's actions; killed at (entry, how many snapshots to go back)."""
     entries, todo = feed(), script(seed)
-    journal: list[Recorded] = []
-    judge, events, index = Judgement(CfaConfig()), {}, 0
+    journal: list[RecordedAction] = []
+    judge, events, index = Evaluator(CfaConfig()), {}, 0
     snapshots = [(0, judge.snapshot())]
     kills = sorted(kills)
     reached = 0
@@ -245,9 +252,9 @@ def judged(kills: list[tuple[int, int]], seed: int) -> list[Any]:
         if kills and index >= kills[0][0]:
             _, back = kills.pop(0)
             index, data = snapshots[max(0, len(snapshots) - 1 - back)]
-            judge = Judgement.restore(CfaConfig(), data)
-        acting = Actions(judge)
-        acting.follow([one for one in journal if one.number > judge.triage.applied])
+            judge = Evaluator.restore(CfaConfig(), data)
+        acting = ActionQueue(judge)
+        acting.load_for_replay([one for one in journal if one.number > judge.triage.applied])
         stop = min(kills[0][0] if kills else len(entries), len(entries))
         while index < stop or (not kills and index < len(entries)):
             entry = entries[index]
@@ -255,8 +262,8 @@ def judged(kills: list[tuple[int, int]], seed: int) -> list[Any]:
             while todo and todo[0][0] <= index and index >= reached:
                 at = judge.at
                 _, action = todo.pop(0)
-                if judge.refuses(action, at) is None:
-                    recorded, more = acting.do(action, after=entry.cursor - 1, at=at)
+                if judge.check_action(action, at) is None:
+                    recorded, more = acting.apply(action, after=entry.cursor - 1, at=at)
                     journal.append(recorded)
                     found += more
             found += judge.step(entry)
@@ -294,19 +301,21 @@ class Quiet:
 
 async def test_an_action_is_durable_when_it_is_answered(tmp_path: Path) -> None:
     """Killed right after the answer, without any later snapshot, the next life knows the silence; sent again, it is refused."""
-    wanted = Action(kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=0.0, ends_at=4e9))
+    wanted = OperatorAction(
+        kind="mute", by="ann", subject="s-1", mute=mute({"zone": "az1"}, starts_at=0.0, ends_at=4e9)
+    )
     wanted = replace(wanted, mute=replace(wanted.mute, starts_at=4e9 - 60))  # type: ignore[type-var]
     with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CfaConfig(), store, Quiet(), Judgement, ("log",), clock=lambda: 4e9 - 100)
+        engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
         engine._snapshot_due = lambda: False  # type: ignore[method-assign]
         life = asyncio.ensure_future(engine.run())
-        assert isinstance(await engine.act(wanted), Recorded)
+        assert isinstance(await engine.act(wanted), RecordedAction)
         engine._uncommitted = True  # no farewell: it is killed
         life.cancel()
         with pytest.raises(asyncio.CancelledError):
             await life
     with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CfaConfig(), store, Quiet(), Judgement, ("log",), clock=lambda: 4e9 - 100)
+        engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
         life = asyncio.ensure_future(engine.run())
         again = await engine.act(wanted)
         assert getattr(again, "reason", None) == "exists"
@@ -322,17 +331,17 @@ async def test_what_is_judged_or_watched_beside_us_takes_actions_too(tmp_path: P
     with StateStore(tmp_path / "s") as store:
         kept = tuple((EPOCH, one) for one in (path, table, over, incident("nobodys")))
         store.apply(Commit(cursor=0, received_at=0.0, incidents=kept), EPOCH)
-        engine = await Engine.open(CfaConfig(), store, Quiet(), Judgement, ("log", "oncall"), clock=lambda: 4e9 - 100)
+        engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log", "oncall"), clock=lambda: 4e9 - 100)
         woken: list[int] = []
 
         async def acted() -> None:
             woken.append(len(store.actions_after(0)))
 
-        engine.beside, engine.acted = lambda: [table], acted
+        engine.counter_incidents, engine.on_action = lambda: [table], acted
         life = asyncio.ensure_future(engine.run())
 
         async def act(kind: Any, subject: str, text: str = "") -> str | None:
-            found = await engine.act(Action(kind=kind, by="ann", subject=subject, text=text))
+            found = await engine.act(OperatorAction(kind=kind, by="ann", subject=subject, text=text))
             return getattr(found, "reason", None)
 
         assert await act("acknowledge", "i-table") is None
@@ -363,8 +372,8 @@ async def test_what_is_judged_or_watched_beside_us_takes_actions_too(tmp_path: P
 async def test_the_status_counts_what_is_open_beside_us(tmp_path: Path) -> None:
     """Incidents of tables are open incidents."""
     with StateStore(tmp_path / "s") as store:
-        engine = await Engine.open(CfaConfig(), store, Quiet(), Judgement, ("log",), clock=lambda: 4e9 - 100)
-        engine.beside = lambda: [incident("table", scope={"table": "orders"})]
+        engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log",), clock=lambda: 4e9 - 100)
+        engine.counter_incidents = lambda: [incident("table", scope={"table": "orders"})]
         registry = CollectorRegistry()
         outbox = Outbox(store, ())
         api = Api(engine, store, CfaMetrics(engine, outbox), registry)
@@ -374,8 +383,8 @@ async def test_the_status_counts_what_is_open_beside_us(tmp_path: Path) -> None:
 @given(st.text(max_size=20), st.text(max_size=20))
 def test_any_text_is_either_refused_or_stays_as_it_is(by: str, text: str) -> None:
     """A note has a text, and an author whose name can be printed."""
-    action = Action(kind="note", by=by, subject="i-one", text=text)
-    if malformed(action, EPOCH) is None:
+    action = OperatorAction(kind="note", by=by, subject="i-one", text=text)
+    if validate_fields(action, EPOCH) is None:
         assert by.strip()
         assert text.strip()
         assert by.replace("\n", " ").isprintable()
@@ -388,7 +397,7 @@ def test_a_failure_elsewhere_pages_faster_during_maintenance(share: str) -> None
     for window in (True, False):
         world = World()
         router_errors(world, 10, 40, "az2-router-1", share)
-        judge = Judgement(CfaConfig())
+        judge = Evaluator(CfaConfig())
         if window:
             judge.triage.mutes["m-1"] = mute({"zone": "az1"}, kind="maintenance", starts_at=START, ends_at=START + 90)
         events = (one for entry in world.run(30) for one in judge.step(entry))

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from cfa import process as server
-from cfa.delivery.dispatch import Dispatch
+from cfa.delivery.dispatch import DeliveryMonitor
 from cfa.delivery.outbox import Outbox
-from cfa.detectors.rules.tasks import WELL_SECONDS, Task, evaluate
+from cfa.detectors.rules.tasks import HEALTHY_AFTER_SECONDS, TaskStatus, evaluate
 from cfa.engine.background import BackgroundTasks
 from cfa.incidents.actions import RESOLVED
 from tests.cfa.shell_world import FakeCollector, Receiver, ScriptedJudgement, entry, eventually, running, serving
@@ -38,11 +38,11 @@ async def test_a_task_that_raises_is_begun_again_later_each_time() -> None:
         nonlocal lives
         lives += 1
         if lives == 9:
-            times.now += WELL_SECONDS + 1
+            times.now += HEALTHY_AFTER_SECONDS + 1
         if lives <= 9:
             raise KeyError("destination")
 
-    await background.keep("dispatch", work)
+    await background.supervise("dispatch", work)
     assert times.slept == [1, 2, 4, 8, 16, 32, 60, 60, 1]
     (told,) = background.view()
     assert (told["name"], told["failures"], told["error"]) == ("dispatch", 9, "KeyError: 'destination'")
@@ -51,31 +51,31 @@ async def test_a_task_that_raises_is_begun_again_later_each_time() -> None:
 async def test_cancelling_ends_a_task_for_good() -> None:
     """A stop is no failure."""
     background = BackgroundTasks()
-    async with running(background.keep("sleeper", lambda: asyncio.sleep(60))):
+    async with running(background.supervise("sleeper", lambda: asyncio.sleep(60))):
         await asyncio.sleep(0)
     assert background.view() == []
 
 
 def test_a_failing_task_has_one_ticket_until_it_has_been_well_for_ten_minutes() -> None:
     """It opens with the first failure, is not repeated, and ends by itself."""
-    task = Task(name="dispatch", began_at=0.0).failed("KeyError: 'destination'", 100.0)
+    task = TaskStatus(name="dispatch", began_at=0.0).with_failure("KeyError: 'destination'", 100.0)
     (opened,) = evaluate({"dispatch": task}, [], 101.0)
     ticket = opened.incident
-    assert (ticket.severity, ticket.scope, ticket.is_our_own) == ("ticket", {"task": "dispatch"}, True)
+    assert (ticket.severity, ticket.scope, ticket.is_internal) == ("ticket", {"task": "dispatch"}, True)
     assert "KeyError: 'destination'" in ticket.summary
-    assert evaluate({"dispatch": task.failed("again", 200.0)}, [ticket], 201.0) == []
-    assert evaluate({"dispatch": task}, [ticket], 100.0 + WELL_SECONDS) == []
-    (closed,) = evaluate({"dispatch": task}, [ticket], 102.0 + WELL_SECONDS)
+    assert evaluate({"dispatch": task.with_failure("again", 200.0)}, [ticket], 201.0) == []
+    assert evaluate({"dispatch": task}, [ticket], 100.0 + HEALTHY_AFTER_SECONDS) == []
+    (closed,) = evaluate({"dispatch": task}, [ticket], 102.0 + HEALTHY_AFTER_SECONDS)
     assert closed.incident.state == "closed"
 
 
 def test_a_ticket_that_was_resolved_by_hand_comes_back_with_the_next_failure_only() -> None:
     """Whoever said that it is well is believed until it fails again."""
-    task = Task(name="dispatch", began_at=0.0).failed("KeyError", 100.0)
+    task = TaskStatus(name="dispatch", began_at=0.0).with_failure("KeyError", 100.0)
     ticket = evaluate({"dispatch": task}, [], 101.0)[0].incident
     resolved = replace(ticket, state="closed", closed_at=150.0, closed_reason=RESOLVED)
     assert evaluate({"dispatch": task}, [resolved], 151.0) == []
-    assert len(evaluate({"dispatch": task.failed("KeyError", 160.0)}, [resolved], 161.0)) == 1
+    assert len(evaluate({"dispatch": task.with_failure("KeyError", 160.0)}, [resolved], 161.0)) == 1
 
 
 async def test_pages_go_out_while_a_task_beside_the_judging_fails(
@@ -83,11 +83,11 @@ async def test_pages_go_out_while_a_task_beside_the_judging_fails(
 ) -> None:
     """The watch over deliveries raises at every look; the judgement judges, pages, and says what is broken."""
 
-    async def look(_: Dispatch) -> None:
+    async def look(_: DeliveryMonitor) -> None:
         raise KeyError("destination")
 
-    monkeypatch.setattr(Dispatch, "look", look)
-    monkeypatch.setattr("cfa.engine.background.LOOK_SECONDS", 0.05)
+    monkeypatch.setattr(DeliveryMonitor, "poll", look)
+    monkeypatch.setattr("cfa.engine.background.POLL_SECONDS", 0.05)
     collector, receiver = FakeCollector(), Receiver()
     async with serving(collector.application()) as feed_url, serving(receiver.application()) as hook_url:
         config = config_for(tmp_path, feed_url, Destination(kind="webhook", url=f"{hook_url}/hook"))
@@ -110,14 +110,14 @@ async def test_pages_go_out_while_a_task_beside_the_judging_fails(
 
 async def test_a_courier_that_fails_holds_up_no_other(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """What goes to one destination cannot be read; the other has its page."""
-    carry = Outbox._carry
+    carry = Outbox._run_worker
 
     async def breaks(outbox: Outbox, destination: Destination) -> None:
         if destination.name == "webhook-2":
             raise ValueError("damaged row")
         await carry(outbox, destination)  # type: ignore[arg-type]
 
-    monkeypatch.setattr(Outbox, "_carry", breaks)
+    monkeypatch.setattr(Outbox, "_run_worker", breaks)
     collector, receiver = FakeCollector(), Receiver()
     async with serving(collector.application()) as feed_url, serving(receiver.application()) as hook_url:
         places = [Destination(kind="webhook", url=f"{hook_url}/{name}") for name in ("one", "two")]

@@ -14,7 +14,7 @@ from cfa.delivery.destinations.alertmanager import AlertmanagerDestination
 from cfa.delivery.destinations.http import proxy_of
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.delivery.destinations.webhook import WebhookDestination
-from cfa.delivery.heartbeat import Heartbeat as Sender
+from cfa.delivery.heartbeat import HeartbeatSender as Sender
 from tests.cfa.mail_server import certificate
 from tests.cfa.shell_world import EPOCH, serving
 from tests.cfa.test_more_destinations import CONSOLE, notification, written

@@ -18,14 +18,14 @@ import pytest
 from cfa import process
 from cfa.config import CfaConfig
 from cfa.engine.state.database import StateStore
-from cfa.engine.state.replica_rows import Position
+from cfa.engine.state.replica_rows import ReplicaPosition
 from cfa.reports import receivers, weekly
-from cfa.reports.edition import editions
-from cfa.reports.job_process import ReportFailed, in_child
+from cfa.reports.edition import list_editions
+from cfa.reports.job_process import ReportFailed, run_in_child
 from cfa.reports.period import Period
 from cfa.reports.weekly import WeeklyReports
 from collector import process as collecting
-from collector.bulk.admission import Limits
+from collector.bulk.admission import AdmissionLimits
 from collector.bulk.sender import CounterSender
 from collector.bulk.store import CounterStore
 from collector.config import CollectorConfig
@@ -128,7 +128,7 @@ async def fill_ledger(folder: Path) -> None:
         counts = {one: dice.randint(1, 9) for one in Outcome} | {Outcome.SUCCESS: dice.randint(4000, 9000)}
         await world.hear([Reading(series=series, at=at, counts=counts)])
     now = utc("10-26T06:00")
-    await world.writer.work(lambda ledger: ledger.seal(at=now, after_seconds=600, reopened=True, most=1000))
+    await world.writer.work(lambda ledger: ledger.seal(at=now, after_seconds=600, reopened=True, limit=1000))
     await world.keep(now)
     await world.close()
 
@@ -193,12 +193,12 @@ async def test_only_the_active_engine_sends_and_its_successor_does_not_repeat_it
             await site.run("10-26T08:00", "10-27T00:00", permit=0)
         await site.run("10-26T09:00", "10-27T00:00")
         with StateStore(site.folder / "cfa/cfa.sqlite") as one, StateStore(site.folder / "two/cfa.sqlite") as two:
-            one.track()
-            two.track()
-            two.take_changes(one.changes(0, active=True).rows, Position(), anew=True)
+            one.track_changes()
+            two.track_changes()
+            two.apply_changes(one.changes(0, active=True).rows, ReplicaPosition(), full_copy=True)
         await site.run("10-27T00:00", "10-28T00:00", engine="two")
     assert site.mails == [("W43", "10-26T09:00:10")]
-    assert [one.period for one in editions(site.folder / "two/reports")] == ["2026-W43"]
+    assert [one.period for one in list_editions(site.folder / "two/reports")] == ["2026-W43"]
 
 
 async def test_a_reload_while_the_server_takes_the_mail_repeats_nothing(
@@ -206,7 +206,7 @@ async def test_a_reload_while_the_server_takes_the_mail_repeats_nothing(
 ) -> None:
     """Nor is an unknown address tried again; and the mail names an attachment that is too large."""
     monkeypatch.setattr(weekly, "FINISH_SECONDS", 120)
-    monkeypatch.setattr(receivers, "ATTACHED_BYTES_MOST", 100)
+    monkeypatch.setattr(receivers, "MAX_ATTACHMENT_BYTES", 100)
     take, site.mailbox.refuses_for = site.mailbox.handle_DATA, {TEAM: "550 no such user"}
 
     async def take_and_reload(server: Any, session: Any, envelope: Any) -> str:
@@ -230,7 +230,7 @@ async def test_an_alarm_engine_catches_up_lists_and_serves_its_report(
     """The bucket gets the same files, and ``fivenines report --send`` mails any week at once."""
     import boto3
 
-    monkeypatch.setattr(weekly, "START_SECONDS", 0)
+    monkeypatch.setattr(weekly, "START_DELAY_SECONDS", 0)
     for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_EC2_METADATA_DISABLED"):
         monkeypatch.setenv(name, "true")
     with s3_server(HOST) as endpoint:
@@ -277,12 +277,12 @@ async def test_tables_that_are_counted_in_columns_are_in_the_report(tmp_path: Pa
                 series = make_series(vantage=Vantage.CUSTOMER, host=host, table=table)
                 sender.outgoing.add(outcome, sender.outgoing.number(series), 5)
             await sender.flush()
-    with contextlib.closing(CounterStore(tmp_path / "counters", Limits())) as store:
-        store.has_sealed(store.seal(day.start, *store.take_out(day.start)))
-        store.write(store.keep(forget_before=0))
+    with contextlib.closing(CounterStore(tmp_path / "counters", AdmissionLimits())) as store:
+        store.finish_sealing(store.seal(day.start, *store.begin_sealing(day.start)))
+        store.write_checkpoint(store.begin_checkpoint(forget_before=0))
     async with started(collecting.run, config, collecting.Ports(clock=lambda: now)) as url:
         report = json.loads(
-            await in_child("as_json", CfaConfig(collector=url, counters_feed=url), day, [], day.end, {})
+            await run_in_child("as_json", CfaConfig(collector=url, counters_feed=url), day, [], day.end, {})
         )
     assert [(one["scope"], one["n"], one["bad"]) for one in report["totals"]] == [("orders", 20, 10), ("carts", 10, 0)]
     assert report["provisional"]

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from cfa.config.report import Schedule
-from cfa.reports.receivers import receivers
-from cfa.reports.schedule import due_weeks, next_at
+from cfa.reports.receivers import list_receivers
+from cfa.reports.schedule import due_weeks, next_due_at
 from fivenines.config import ConfigError, parse
 
 
@@ -28,7 +28,7 @@ def test_a_whole_local_week_is_due_at_the_local_time(every: str, zone: str, due:
     """Also east of UTC+8, at the turn of the year, and at a time that the clocks skip or repeat."""
     schedule, at = Schedule(every=every, time_zone=zone), dt.datetime.fromisoformat(due).timestamp()
     last = due_weeks(schedule, at)[-1]
-    assert next_at(schedule, at - 1) == at < next_at(schedule, at) - 6 * 86400
+    assert next_due_at(schedule, at - 1) == at < next_due_at(schedule, at) - 6 * 86400
     assert (last.name, (last.end - last.start) / 3600) == (week, hours)
 
 
@@ -42,7 +42,7 @@ def test_receivers_are_written_in_a_few_words() -> None:
           to: ["a@example.org; b@example.org", ~/reports, s3://b/p, "mailto:a@example.org", {mail: c@example.org},
                {mail: {to: d@example.org, server: own.example.org}}]
     """
-    assert [(one.smtp and one.smtp.host, names) for one, names in receivers(parse(text, "f").cfa)] == [
+    assert [(one.smtp and one.smtp.host, names) for one, names in list_receivers(parse(text, "f").cfa)] == [
         (None, [f"{Path.home()}/reports/"]),
         (None, ["s3://b/p"]),
         ("own.example.org", ["d@example.org"]),

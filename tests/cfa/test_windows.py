@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config.policy import WINDOWS
-from cfa.statistics.windows import RESOLUTIONS, Windows
+from cfa.statistics.windows import RESOLUTIONS, RollingWindows
 
 START = 1_764_000_000
 
@@ -28,7 +28,7 @@ def naive(added: list[tuple[float, int]], now: float, window: int) -> int:
 @given(st.lists(st.tuples(st.floats(0, 20_000), st.floats(0, 9_000), st.integers(1, 9)), min_size=1, max_size=40))
 def test_windows_equal_a_recount(steps: list[tuple[float, float, int]]) -> None:
     """Every window holds what a recount of all additions gives, late ones too."""
-    windows, now, added = Windows(), float(START), []
+    windows, now, added = RollingWindows(), float(START), []
     for forward, late, n in steps:
         now += forward
         windows.advance(now)
@@ -40,7 +40,7 @@ def test_windows_equal_a_recount(steps: list[tuple[float, float, int]]) -> None:
 
 def test_what_is_taken_back_leaves_no_trace() -> None:
     """Counts added and taken back leave every window as it was, now and later."""
-    windows = Windows()
+    windows = RollingWindows()
     windows.advance(START)
     windows.add(START, counts(5, 2))
     windows.add(START, -counts(5, 2))
@@ -55,7 +55,7 @@ def test_what_is_taken_back_leaves_no_trace() -> None:
 )
 def test_excluded_counts_leave_the_windows_and_come_back(seen: list[tuple[int, int, int]], later: int) -> None:
     """Of one interval's counts nothing is good or bad while it is excluded; undone, every window is as it was."""
-    windows, other = Windows(), Windows()
+    windows, other = RollingWindows(), RollingWindows()
     for each in (windows, other):
         each.advance(START + 600)
     for at, good, bad in seen:
@@ -76,7 +76,7 @@ def test_excluded_counts_leave_the_windows_and_come_back(seen: list[tuple[int, i
 
 def test_what_was_never_heard_cannot_be_excluded() -> None:
     """An alarm engine that began hours after the interval has nothing to take out, and nothing to bring back."""
-    windows = Windows()
+    windows = RollingWindows()
     windows.advance(START + 7_200)
     windows.add(START + 7_200, counts(5, 1))
     before = windows.sums.copy()
@@ -87,7 +87,7 @@ def test_what_was_never_heard_cannot_be_excluded() -> None:
 
 def test_room_for_new_nodes() -> None:
     """Nodes that appear later find room, and the old ones keep their counts."""
-    windows = Windows()
+    windows = RollingWindows()
     windows.advance(START)
     windows.add(START, counts(5))
     windows.reserve(1_000)
@@ -97,7 +97,7 @@ def test_room_for_new_nodes() -> None:
 
 def test_a_month_of_silence_empties_everything() -> None:
     """After 30 days without data nothing is left."""
-    windows = Windows()
+    windows = RollingWindows()
     windows.advance(START)
     windows.add(START, counts(5))
     windows.advance(START + 31 * 86_400)
@@ -106,7 +106,7 @@ def test_a_month_of_silence_empties_everything() -> None:
 
 def test_state_round_trip() -> None:
     """A snapshot's windows go on as the original."""
-    windows, copy = Windows(), Windows()
+    windows, copy = RollingWindows(), RollingWindows()
     windows.advance(START)
     windows.add(START, counts(5, 1))
     copy.load(windows.state())

@@ -12,7 +12,7 @@ from botocore.exceptions import ClientError
 
 from canary.client.signature import Signer
 from cluster.contract.store import Index, KeyAttribute, Table
-from fivenines.commands.restoring import write_table
+from fivenines.commands.restore_writer import write_table
 from tests.cluster.test_documented_api import url  # noqa: F401 (a fixture)
 
 pytestmark = pytest.mark.proof

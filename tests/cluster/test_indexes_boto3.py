@@ -19,7 +19,7 @@ from cluster.api.operations.tables import new_table
 from cluster.config import Credential
 from cluster.config.topology import Address
 from cluster.storage.index_rows import IndexRows
-from fivenines.commands.restoring import write_table
+from fivenines.commands.restore_writer import write_table
 from tests.cluster.front_world import HOST, in_thread
 from tests.cluster.small_region import Region, small_config
 from tests.ports import free_port

@@ -4,15 +4,15 @@ import random
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 
-from collector.history.arrow import Dimensions
+from collector.history.arrow import DimensionCodes
 from collector.history.layout import hour_of
 from collector.history.manifest import Manifest
 from collector.history.reading import History
 from collector.history.store import open_store
-from collector.history.writing import HistoryWriter, Place, SealedTable
+from collector.history.writing import ChainPosition, HistoryWriter, SealedTable
 from collector.ledger import columns
 from collector.ledger.columns import RowKey
-from fivenines_core.wire.counts import WIDTH, Tally
+from fivenines_core.wire.counts import WIDTH, CountVector
 from fivenines_core.wire.observation import Level, OperationClass, Vantage
 from fivenines_core.wire.series import Series
 from tests.collector.samples import make_series
@@ -37,7 +37,7 @@ SERIES: list[Series] = [
 ] + [make_series("shop", zone="", vantage=Vantage.CUSTOMER, table="orders", level=Level.CALL)]  # fmt: skip
 
 
-def rows_of_interval(dice: random.Random, share: float = 0.8) -> dict[RowKey, Tally]:
+def rows_of_interval(dice: random.Random, share: float = 0.8) -> dict[RowKey, CountVector]:
     return {
         (number, dice.choice((0, 0, 0, 1, 2))): tuple(dice.randint(0, 50) for _ in range(WIDTH))
         for number in range(1, len(SERIES) + 1)
@@ -45,8 +45,8 @@ def rows_of_interval(dice: random.Random, share: float = 0.8) -> dict[RowKey, Ta
     }
 
 
-def sealed(start: int, version: int, rows: dict[RowKey, Tally]) -> SealedTable:
-    return SealedTable(start, version, start + 900.0, "first" if version == 1 else "late", columns.table_of(rows))
+def sealed(start: int, version: int, rows: dict[RowKey, CountVector]) -> SealedTable:
+    return SealedTable(start, version, start + 900.0, "first" if version == 1 else "late", columns.rows_to_table(rows))
 
 
 class Written:
@@ -58,27 +58,27 @@ class Written:
         self.writer = HistoryWriter(self.store)
         self.ledger = ledger
         self.manifests: list[Manifest] = []
-        self.dimensions = Dimensions()
-        self.dimensions.learn(SERIES)
+        self.dimensions = DimensionCodes()
+        self.dimensions.add_series(SERIES)
 
-    def place(self) -> Place:
+    def place(self) -> ChainPosition:
         """The next manifest's."""
         previous = self.manifests[-1].digest if self.manifests else ""
-        return Place(self.ledger, len(self.manifests) + 1, previous)
+        return ChainPosition(self.ledger, len(self.manifests) + 1, previous)
 
     def hour(self, versions: Sequence[SealedTable]) -> Manifest:
         """Writes these versions of one hour."""
         hour = hour_of(versions[0].start)
-        number = self.history.known.next_number(self.ledger, hour, 3600)
+        number = self.history.catalog.next_number(self.ledger, hour, 3600)
         return self._done(
             self.writer.write_hour(self.place(), hour, number, versions, self.dimensions, at=hour + 5000.0)
         )
 
     def day(self, day: int) -> Manifest:
         """Writes a day's roll-ups."""
-        rollups = self.history.day_rollups(self.ledger, day)
-        number = self.history.known.next_number(self.ledger, day, 86400)
-        versions = self.history.known.newest_of_day(self.ledger, day)
+        rollups = self.history.build_day_rollups(self.ledger, day)
+        number = self.history.catalog.next_number(self.ledger, day, 86400)
+        versions = self.history.catalog.newest_of_day(self.ledger, day)
         return self._done(self.writer.write_day(self.place(), day, number, versions, rollups, at=day + 90000.0))
 
     def _done(self, manifest: Manifest) -> Manifest:
@@ -86,7 +86,7 @@ class Written:
         self.history.add(manifest)
         return manifest
 
-    def hours(self, starts: Iterable[int], dice: random.Random) -> dict[int, dict[RowKey, Tally]]:
+    def hours(self, starts: Iterable[int], dice: random.Random) -> dict[int, dict[RowKey, CountVector]]:
         """Seals these intervals with random rows, hour by hour; what was sealed."""
         found = {start: rows_of_interval(dice) for start in starts}
         for hour in sorted({hour_of(start) for start in found}):

@@ -4,10 +4,10 @@ import asyncio
 from pathlib import Path
 from typing import Any
 
-from collector.api.confirmation_requests import AGAIN_SECONDS, OLD_SECONDS, Board
+from collector.api.confirmation_requests import AGAIN_SECONDS, OLD_SECONDS, ConfirmationBoard
 from collector.config import CollectorConfig
 from fivenines_core.wire.codec import Batch
-from fivenines_core.wire.confirmation import Asks, decode_asks
+from fivenines_core.wire.confirmation import ConfirmationRequests, decode_confirmation_requests
 from fivenines_core.wire.observation import Connection, Level, Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_failure, make_health, make_series, running
@@ -27,57 +27,57 @@ def failing(*, at: float = NOW, level: Level = Level.ATTEMPT, **changes: Any) ->
 
 def test_a_first_failure_is_asked_about_once_with_its_place() -> None:
     """Zone, cell, partition and address travel; the same cell again only after a while."""
-    board = Board(10, 100)
-    (ask,) = board.hear(failing(partition="p-1", address="127.0.1.1:8443"), NOW)
+    board = ConfirmationBoard(10, 100)
+    (ask,) = board.create_requests(failing(partition="p-1", address="127.0.1.1:8443"), NOW)
     assert (ask.number, ask.zone, ask.endpoint, ask.partition, ask.address) == (101, "az1", "standard", "p-1", "127.0.1.1:8443")  # fmt: skip
-    assert board.hear(failing(at=NOW + 1), NOW + 1) == ()
-    assert len(board.hear(failing(connection=Connection.POOLED), NOW + 1)) == 1
-    assert len(board.hear(failing(at=NOW + AGAIN_SECONDS), NOW + AGAIN_SECONDS)) == 1
+    assert board.create_requests(failing(at=NOW + 1), NOW + 1) == ()
+    assert len(board.create_requests(failing(connection=Connection.POOLED), NOW + 1)) == 1
+    assert len(board.create_requests(failing(at=NOW + AGAIN_SECONDS), NOW + AGAIN_SECONDS)) == 1
     assert board.counts == {"asked": 3, "lately": 1, "budget": 0}
 
 
 def test_an_endpoint_has_a_budget_of_its_own() -> None:
     """What is over the budget is counted; another endpoint's is untouched, and a minute later there is a new one."""
-    board = Board(2, 0)
+    board = ConfirmationBoard(2, 0)
     cells = [failing(connection=connection, endpoint="fips") for connection in Connection]
-    assert [len(board.hear(batch, NOW)) for batch in cells] == [1, 1]
-    assert board.hear(failing(at=NOW + 20, endpoint="fips"), NOW + 20) == ()
-    assert len(board.hear(failing(at=NOW + 20), NOW + 20)) == 1
-    assert len(board.hear(failing(at=NOW + 61, endpoint="fips"), NOW + 61)) == 1
+    assert [len(board.create_requests(batch, NOW)) for batch in cells] == [1, 1]
+    assert board.create_requests(failing(at=NOW + 20, endpoint="fips"), NOW + 20) == ()
+    assert len(board.create_requests(failing(at=NOW + 20), NOW + 20)) == 1
+    assert len(board.create_requests(failing(at=NOW + 61, endpoint="fips"), NOW + 61)) == 1
     assert board.counts["budget"] == 1
-    assert Board(0, 0).hear(failing(), NOW) == ()
+    assert ConfirmationBoard(0, 0).create_requests(failing(), NOW) == ()
 
 
 def test_no_ask_comes_of_an_answer_to_an_ask_of_the_past_or_of_a_sick_host() -> None:
     """Confirming attempts, calls, spooled failures, throttles, and what a recused host says are passed over."""
-    board = Board(10, 0)
+    board = ConfirmationBoard(10, 0)
     for level in (Level.CONFIRM, Level.CALL):
-        assert board.hear(failing(level=level), NOW) == ()
-    assert board.hear(failing(), NOW + OLD_SECONDS + 1) == ()
-    assert board.hear(failing(outcome=Outcome.THROTTLED, reason="throttled"), NOW) == ()
-    board.hear(make_batch(at=NOW, readings=(), health=make_health(NOW, recused=True)), NOW)
-    assert board.hear(failing(), NOW) == ()
-    board.hear(make_batch(at=NOW, readings=(), health=make_health(NOW)), NOW)
-    assert len(board.hear(failing(), NOW)) == 1
+        assert board.create_requests(failing(level=level), NOW) == ()
+    assert board.create_requests(failing(), NOW + OLD_SECONDS + 1) == ()
+    assert board.create_requests(failing(outcome=Outcome.THROTTLED, reason="throttled"), NOW) == ()
+    board.create_requests(make_batch(at=NOW, readings=(), health=make_health(NOW, recused=True)), NOW)
+    assert board.create_requests(failing(), NOW) == ()
+    board.create_requests(make_batch(at=NOW, readings=(), health=make_health(NOW)), NOW)
+    assert len(board.create_requests(failing(), NOW)) == 1
 
 
 def test_what_is_old_is_not_told() -> None:
     """A canary that was away is not sent after faults of the past."""
-    board = Board(10, 0)
-    board.hear(failing(), NOW)
-    assert [ask.number for ask in board.after(0, NOW + 1).asks] == [1]
-    assert board.after(1, NOW + 1) == Asks(1)
-    assert board.after(0, NOW + OLD_SECONDS + 1) == Asks(1)
+    board = ConfirmationBoard(10, 0)
+    board.create_requests(failing(), NOW)
+    assert [ask.number for ask in board.list_after(0, NOW + 1).asks] == [1]
+    assert board.list_after(1, NOW + 1) == ConfirmationRequests(1)
+    assert board.list_after(0, NOW + OLD_SECONDS + 1) == ConfirmationRequests(1)
 
 
 async def test_whoever_waits_hears_of_a_failure_as_soon_as_it_is_durable(tmp_path: Path) -> None:
     """A long poll over HTTP is answered within a moment of the batch; without a failure it comes back empty."""
     async with running(CollectorConfig(port=free_port(), data_dir=tmp_path / "ledger")) as client:
 
-        async def asks(query: str) -> Asks:
+        async def asks(query: str) -> ConfirmationRequests:
             async with client.session.get(f"{client.base}/v1/asks{query}") as answer:
                 assert answer.status == 200
-                return decode_asks(await answer.read())
+                return decode_confirmation_requests(await answer.read())
 
         start = (await asks("")).after
         waiting = asyncio.create_task(asks(f"?after={start}&wait=10"))

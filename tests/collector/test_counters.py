@@ -4,7 +4,7 @@ import pytest
 
 from collector.config import ScrapeTarget
 from collector.scrape import deltas, exposition
-from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, NotMetricsError, Page
+from collector.scrape.exposition import NODE_FAMILY, ROUTER_FAMILY, NotMetricsError, ScrapedPage
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 
 ROUTER = ScrapeTarget(name="az1-router-1", zone="az1", role="router", url="http://127.0.0.1/metrics")
@@ -20,8 +20,8 @@ process_start_time_seconds 1764000000.5
 """
 
 
-def page(life: str = "a", **values: float) -> Page:
-    return Page((life,), values)
+def page(life: str = "a", **values: float) -> ScrapedPage:
+    return ScrapedPage((life,), values)
 
 
 def test_only_the_wanted_family_is_read() -> None:
@@ -79,11 +79,11 @@ def test_a_counter_that_is_not_a_number_counts_nothing() -> None:
 
 def test_a_counter_that_is_missing_for_once_goes_on_where_it_was() -> None:
     """A page that leaves it out, or says NaN, does not make its past count again; a restart does not revive it."""
-    before = deltas.remembered(None, page(a=100, b=7))
+    before = deltas.next_baseline(None, page(a=100, b=7))
     for gap in (page(b=8), page(a=float("nan"), b=8)):
-        after = deltas.remembered(before, gap)
+        after = deltas.next_baseline(before, gap)
         assert deltas.increases(after, page(a=103, b=9)) == {"a": 3, "b": 1}
-    assert deltas.increases(deltas.remembered(before, page("new", b=1)), page("new", a=103, b=1)) == {"a": 103}
+    assert deltas.increases(deltas.next_baseline(before, page("new", b=1)), page("new", a=103, b=1)) == {"a": 103}
 
 
 def test_routers_and_nodes_are_different_series() -> None:

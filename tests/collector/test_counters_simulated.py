@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from collector.scrape import deltas
-from collector.scrape.exposition import Page
+from collector.scrape.exposition import ScrapedPage
 
 NAMES = ("a", "b", "c", "d")
 
@@ -18,7 +18,7 @@ class Server:
     tells: bool
     lives: int = 1
     counts: dict[str, int] = field(default_factory=dict)
-    before: Page | None = None
+    before: ScrapedPage | None = None
     happened: int = 0
     counted: int = 0
     seen: dict[str, int] = field(default_factory=dict)
@@ -42,7 +42,7 @@ class Server:
     def scrape(self) -> None:
         """Look, and count what grew."""
         life = (f"process_start_time_seconds {self.lives}",) if self.tells else ()
-        page = Page(life, {name: float(value) for name, value in self.counts.items()})
+        page = ScrapedPage(life, {name: float(value) for name, value in self.counts.items()})
         first = self.before is None
         self.counted += sum(deltas.increases(self.before, page).values())
         if first:

@@ -17,7 +17,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.x509.oid import NameOID
 from pydantic import ValidationError
 
-from cfa.feeds.feed import CollectorClient
+from cfa.feeds.collector_client import CollectorClient
 from cfa.feeds.port import FeedUnavailable
 from collector.config import CollectorConfig
 from fivenines_core.wire import codec

@@ -14,13 +14,13 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.statistics.windows import BAD
 from collector.ledger import columns, schema
-from collector.ledger.exclusion import Exclusion, apply, in_force
-from collector.ledger.file import database_of
+from collector.ledger.exclusion import Exclusion, flag_excluded, select_in_force
+from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
-from collector.queries.ledger import Reader
+from collector.queries.ledger import LedgerReader
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.counts import WIDTH
@@ -37,13 +37,13 @@ def ledger(tmp_path: Path) -> Ledger:
 
 
 @pytest.fixture
-async def reader(tmp_path: Path, ledger: Ledger) -> AsyncIterator[Reader]:
-    one = Reader(tmp_path)
+async def reader(tmp_path: Path, ledger: Ledger) -> AsyncIterator[LedgerReader]:
+    one = LedgerReader(tmp_path)
     yield one
     one.close()
 
 
-async def rows_of(reader: Reader, version: int | None = None) -> list[IntervalRow]:
+async def rows_of(reader: LedgerReader, version: int | None = None) -> list[IntervalRow]:
     lists = reader.intervals(0, NOW + 90_000, vantage=None, by=("zone",), version=version)
     return [row async for rows in lists for row in rows]
 
@@ -61,10 +61,10 @@ def heard(
 
 
 def seal_all(ledger: Ledger) -> list[tuple[int, int]]:
-    return ledger.seal(at=NOW + 90_000, after_seconds=600, reopened=True, most=1000)
+    return ledger.seal(at=NOW + 90_000, after_seconds=600, reopened=True, limit=1000)
 
 
-async def test_an_exclusion_moves_counts_aside_in_a_new_version(ledger: Ledger, reader: Reader) -> None:
+async def test_an_exclusion_moves_counts_aside_in_a_new_version(ledger: Ledger, reader: LedgerReader) -> None:
     """The matching zone's counts are under the flag in version 2, and as they were in version 1."""
     heard(ledger, 1, NOW)
     heard(ledger, 1, NOW, host="az2-canary-1")
@@ -81,7 +81,7 @@ async def test_an_exclusion_moves_counts_aside_in_a_new_version(ledger: Ledger, 
     }
 
 
-async def test_undoing_is_a_further_version(ledger: Ledger, reader: Reader) -> None:
+async def test_undoing_is_a_further_version(ledger: Ledger, reader: LedgerReader) -> None:
     """Three versions, each as it was; the statements say who and why."""
     heard(ledger, 1, NOW)
     seal_all(ledger)
@@ -95,7 +95,7 @@ async def test_undoing_is_a_further_version(ledger: Ledger, reader: Reader) -> N
         ledger.exclude(exclusion(undoes=number))
 
 
-async def test_what_comes_late_into_an_excluded_interval_is_excluded(ledger: Ledger, reader: Reader) -> None:
+async def test_what_comes_late_into_an_excluded_interval_is_excluded(ledger: Ledger, reader: LedgerReader) -> None:
     """Also when the interval was not sealed when the exclusion was said."""
     ledger.exclude(exclusion())
     heard(ledger, 1, NOW)
@@ -105,7 +105,7 @@ async def test_what_comes_late_into_an_excluded_interval_is_excluded(ledger: Led
     assert [(row.excluded, row.counts) for row in await rows_of(reader)] == [(True, {Outcome.UNREACHABLE: 6})]
 
 
-async def test_an_exclusion_holds_before_its_interval_is_sealed(ledger: Ledger, reader: Reader) -> None:
+async def test_an_exclusion_holds_before_its_interval_is_sealed(ledger: Ledger, reader: LedgerReader) -> None:
     """Whoever asks at once gets the figures without it, and with it again after the undoing."""
     heard(ledger, 1, NOW)
     number = ledger.exclude(exclusion(where=(("zone", "az1"),)))
@@ -114,9 +114,9 @@ async def test_an_exclusion_holds_before_its_interval_is_sealed(ledger: Ledger, 
     assert [(row.version, row.excluded) for row in await rows_of(reader)] == [(0, False)]
 
 
-async def test_the_alarm_engines_windows_follow(ledger: Ledger, reader: Reader) -> None:
+async def test_the_alarm_engines_windows_follow(ledger: Ledger, reader: LedgerReader) -> None:
     """Excluded failures burn no budget, sealed or not, before and after they come; undone, all of them do."""
-    judgement, cursor = Judgement(CfaConfig()), 0
+    judgement, cursor = Evaluator(CfaConfig()), 0
 
     async def bad() -> int:
         nonlocal cursor
@@ -126,7 +126,7 @@ async def test_the_alarm_engines_windows_follow(ledger: Ledger, reader: Reader) 
         return int(judgement.intake.windows.sums[-1, 0].sum(axis=0)[BAD])
 
     def seal() -> list[tuple[int, int]]:
-        return ledger.seal(at=now, after_seconds=600, reopened=True, most=1000)
+        return ledger.seal(at=now, after_seconds=600, reopened=True, limit=1000)
 
     now = NOW + 1_000
     heard(ledger, 1, NOW, now=now)
@@ -150,7 +150,7 @@ def test_the_feed_tells_what_the_ledger_excludes(data: st.DataObject) -> None:
     """Whatever order counts, exclusions, undoings and versions come in: what the feed took out is what the ledger keeps apart."""
     intervals, hosts = (NOW, NOW + 300), ("az1-canary-1", "az2-canary-1")
     with TemporaryDirectory() as name:
-        ledger, reader = Ledger(Path(name)), Reader(Path(name))
+        ledger, reader = Ledger(Path(name)), LedgerReader(Path(name))
         standing: list[Exclusion] = []
         for sequence in range(1, data.draw(st.integers(2, 12)) + 1):
             match data.draw(st.sampled_from(("hear", "hear", "exclude", "undo", "seal"))):
@@ -192,7 +192,7 @@ def test_an_exclusion_says_who_and_why() -> None:
     for wrong in ({"reason": " "}, {"who": ""}, {"where": (("colour", "red"),)}, {"end": NOW - 1}):
         with pytest.raises(ValueError, match="exclusion"):
             exclusion(**wrong)  # type: ignore[arg-type]
-    assert in_force([exclusion(id=1), exclusion(id=2, undoes=1)]) == []
+    assert select_in_force([exclusion(id=1), exclusion(id=2, undoes=1)]) == []
 
 
 tables = st.dictionaries(
@@ -205,11 +205,11 @@ def test_exclusion_loses_nothing_and_depends_on_nothing_before(
     rows: dict[columns.RowKey, tuple[int, ...]], ids: list[int], earlier: list[int]
 ) -> None:
     """Sums stay, and what was excluded before does not matter."""
-    table = columns.table_of(rows)
-    moved = apply(table, ids)
+    table = columns.rows_to_table(rows)
+    moved = flag_excluded(table, ids)
     assert moved[2:].sum() == table[2:].sum()
-    assert np.array_equal(apply(apply(table, earlier), ids), moved)
-    assert {number for number, flags in columns.rows_of(moved) if flags & columns.EXCLUDED} <= set(ids)
+    assert np.array_equal(flag_excluded(flag_excluded(table, earlier), ids), moved)
+    assert {number for number, flags in columns.table_to_rows(moved) if flags & columns.EXCLUDED} <= set(ids)
 
 
 def test_nothing_heard_is_sealed_as_empty(ledger: Ledger, tmp_path: Path) -> None:
@@ -221,7 +221,7 @@ def test_nothing_heard_is_sealed_as_empty(ledger: Ledger, tmp_path: Path) -> Non
     assert ledger.fill_gaps(since=NOW + 1500, at=NOW + 9000) == 0
     heard(ledger, 3, NOW + 600)
     assert seal_all(ledger) == [(NOW + 600, 2)]
-    with sqlite3.connect(database_of(tmp_path)) as database:
+    with sqlite3.connect(database_path(tmp_path)) as database:
         causes = database.execute("SELECT start, version, cause FROM sealed ORDER BY 1, 2").fetchall()
     assert causes == [
         (NOW, 1, "first"),
@@ -243,7 +243,7 @@ def test_a_ledger_of_the_first_schema_is_read_on(tmp_path: Path) -> None:
         and t not in {*schema.SINCE_3, *schema.SINCE_4, *schema.SINCE_5}
     ]
     columns_of_1 = ", ".join(f"[{name}] TEXT" for name in schema.SERIES_COLUMNS if name != "level")
-    with sqlite3.connect(database_of(tmp_path)) as database:
+    with sqlite3.connect(database_path(tmp_path)) as database:
         database.execute(f"CREATE TABLE series (id INTEGER PRIMARY KEY, {columns_of_1})")
         database.execute(
             "CREATE TABLE sealed (start INTEGER, version INTEGER, sealed_at REAL NOT NULL, summary BLOB NOT NULL,"
@@ -262,7 +262,7 @@ def test_a_ledger_of_the_first_schema_is_read_on(tmp_path: Path) -> None:
     assert seal_all(ledger) == [(NOW, 2)]
     assert dict(ledger.names.all())[1] == make_series()
     ledger.close()
-    with sqlite3.connect(database_of(tmp_path)) as database:
+    with sqlite3.connect(database_path(tmp_path)) as database:
         assert database.execute("PRAGMA user_version").fetchone() == (schema.VERSION,)
         rows = columns.unpack(database.execute("SELECT body FROM sealed WHERE version = 2").fetchone()[0])
         assert len(database.execute("SELECT name FROM identity").fetchone()[0]) == 12

@@ -1,13 +1,13 @@
 """A counter is there before what it counts, so that Prometheus sees the first failures as an increase."""
 
-from collector.export.page import MergedPage
+from collector.export.page import TotalsCollector
 from tests.cfa.shell_world import entry
 
 
 def test_outcomes_that_have_not_come_are_zero() -> None:
     """After one success, its cell shows every outcome, the others with 0."""
-    page = MergedPage()
-    page.totals.fold(entry(1).readings, recused=False)
+    page = TotalsCollector()
+    page.totals.add_readings(entry(1).readings, recused=False)
     (family,) = (found for found in page.collect() if found.name == "canary_probe_attempts")
     values = {sample.labels["outcome"]: sample.value for sample in family.samples}
     assert (values["success"], values["server_fault"], values["timeout"]) == (1, 0, 0)

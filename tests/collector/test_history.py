@@ -19,13 +19,15 @@ from collector.history.reading import History
 from collector.history.store import open_store
 from collector.ledger import columns
 from collector.ledger.columns import RowKey
-from fivenines_core.wire.counts import Tally
+from fivenines_core.wire.counts import CountVector
 from fivenines_core.wire.observation import Outcome, Vantage
-from fivenines_core.wire.totals import Totals, merged
+from fivenines_core.wire.totals import Totals, merge_totals
 from tests.collector.history_samples import DAY, SERIES, Written, rows_of_interval, sealed
 
 
-def expected(kind: str, known: dict[int, tuple[int, dict[RowKey, Tally]]]) -> dict[tuple[object, ...], tuple[int, ...]]:
+def expected(
+    kind: str, known: dict[int, tuple[int, dict[RowKey, CountVector]]]
+) -> dict[tuple[object, ...], tuple[int, ...]]:
     """By a plain loop: what a roll-up of the newest versions must say."""
     sums: dict[tuple[object, ...], list[int]] = {}
     for start, (_, rows) in known.items():
@@ -56,8 +58,8 @@ def test_an_interval_comes_back_as_it_was_sealed(tmp_path: Path) -> None:
     written.hour([sealed(DAY + 300, 1, rows)])
     history = History(open_store(str(tmp_path)))
     history.refresh()
-    names, table = history.interval("abc123", DAY + 300, 1)
-    found = {(names[index], flags): tally for (index, flags), tally in columns.rows_of(table).items()}
+    names, table = history.read_interval("abc123", DAY + 300, 1)
+    found = {(names[index], flags): tally for (index, flags), tally in columns.table_to_rows(table).items()}
     assert found == {(SERIES[number - 1], flags): tally for (number, flags), tally in rows.items()}
 
 
@@ -85,13 +87,13 @@ def test_a_days_roll_up_says_what_its_hours_say(tmp_path: Path, kind: str) -> No
     written = Written(tmp_path)
     known = written.hours(range(DAY, DAY + 86400, 300), dice)
     before = said(written.history.totals(kind, DAY, DAY + 86400))
-    assert written.history.known.day_is_due("abc123", DAY)
+    assert written.history.catalog.day_is_due("abc123", DAY)
     written.day(DAY)
-    assert not written.history.known.day_is_due("abc123", DAY)
+    assert not written.history.catalog.day_is_due("abc123", DAY)
     assert said(written.history.totals(kind, DAY, DAY + 86400)) == before
     late = rows_of_interval(dice)
     written.hour([sealed(DAY + 600, 2, late)])
-    assert written.history.known.day_is_due("abc123", DAY)
+    assert written.history.catalog.day_is_due("abc123", DAY)
     known[DAY + 600] = late
     now = expected(kind, {start: (1, rows) for start, rows in known.items()})
     assert said(written.history.totals(kind, DAY, DAY + 86400)) == now
@@ -158,16 +160,16 @@ def test_n_collectors_histories_add_up_to_that_of_one(
         share = [rows_of_interval(dice) for _ in shards]
         for n, (shard, rows) in enumerate(zip(shards, share, strict=True)):
             shard.hour([sealed(start, 1, rows_of_interval(dice)), sealed(start, 2 + n, rows)])
-        table = columns.total([columns.table_of(rows) for rows in dice.sample(share, len(share))])
-        whole.hour([sealed(start, 1, columns.rows_of(table))])
+        table = columns.sum_tables([columns.rows_to_table(rows) for rows in dice.sample(share, len(share))])
+        whole.hour([sealed(start, 1, columns.table_to_rows(table))])
     for kind in layout.ROLLUPS:
         one = whole.history.totals(kind, DAY, DAY + 7200)
         many = History(open_store(str(root / "many")))
         many.refresh()
         assert said(many.totals(kind, DAY, DAY + 7200)) == said(one)
         by_collector = [many.totals(kind, DAY, DAY + 7200, ledgers=[shard.ledger]) for shard in shards]
-        assert said(merged(dice.sample(by_collector, len(by_collector)))) == said(one)
-        nested = merged([merged(by_collector[:1]), merged(by_collector[1:])])
+        assert said(merge_totals(dice.sample(by_collector, len(by_collector)))) == said(one)
+        nested = merge_totals([merge_totals(by_collector[:1]), merge_totals(by_collector[1:])])
         assert said(nested) == said(one)
 
 
@@ -182,7 +184,7 @@ def test_totals_survive_the_wire(tmp_path: Path) -> None:
         assert np.array_equal(getattr(again, name), getattr(totals, name))
     with pytest.raises(ValueError, match="not totals"):
         Totals.decode(totals.encode().replace(b'"success"', b'"succesS"'))
-    assert merged([Totals.empty("cells")]).key.size == 0
+    assert merge_totals([Totals.empty("cells")]).key.size == 0
 
 
 def test_a_manifest_that_was_touched_is_not_believed(tmp_path: Path) -> None:
@@ -199,8 +201,8 @@ def test_a_manifest_that_was_touched_is_not_believed(tmp_path: Path) -> None:
 def test_zones_have_a_folder_each_whatever_their_names() -> None:
     """A zone's name can be anything; the empty one is Hive's."""
     for zone in ("az1", "", "eu/west 1", "..", "az=1", "_none", "a_b"):
-        path = layout.intervals(DAY, zone, "00-x-1")
-        assert layout.zone_of(path) == zone
+        path = layout.intervals_path(DAY, zone, "00-x-1")
+        assert layout.parse_zone(path) == zone
         assert path.count("/") == 3
     assert Outcome.SUCCESS.value == layout.OUTCOME_COLUMNS[0]
 
@@ -211,7 +213,7 @@ def test_many_names_are_stored_once_and_read_back() -> None:
     data = arrow.encode(pa.table({"table": pa.array(names).dictionary_encode()}), group_rows=100)
     file = pq.ParquetFile(pa.BufferReader(data))
     assert max(len(file.read_row_group(group)["table"].chunk(0).dictionary) for group in range(10)) == 100
-    codes, known = arrow.codes_of(arrow.pick(file.read(), np.ones(1000, bool))["table"])
+    codes, known = arrow.split_dictionary_column(arrow.filter_rows(file.read(), np.ones(1000, bool))["table"])
     assert [[*known, None][code] for code in codes] == names
-    codes, known = arrow.codes_of(file.read()["table"])
+    codes, known = arrow.split_dictionary_column(file.read()["table"])
     assert [[*known, None][code] for code in codes] == names

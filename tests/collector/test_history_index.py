@@ -12,12 +12,12 @@ import pytest_asyncio
 
 from collector.audit.history import audit_index
 from collector.audit.report import Audit
-from collector.history.index import FILE_NAME, Index
+from collector.history.index import FILE_NAME, HistoryIndex
 from collector.history.reading import History
 from collector.history.retention import open_history
-from collector.ledger.availability import availability
+from collector.ledger.availability import compute_availability
 from collector.ledger.exclusion import Exclusion
-from collector.queries.ledger import Reader
+from collector.queries.ledger import LedgerReader
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.history_samples import DAY, SERIES
@@ -71,7 +71,7 @@ async def test_the_index_answers_as_the_files_do(world: World, version: int | No
             kind = "tables" if "table" in where else "cells"
             sums = await world.reader.totals(kind, start, end, version=version, where=where)
             found = await world.reader.availability(start, end, version=version, where=where)
-            assert found == availability(sums, start, end), (where, start, end)
+            assert found == compute_availability(sums, start, end), (where, start, end)
 
 
 async def test_whole_days_are_answered_without_opening_a_file(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -89,20 +89,20 @@ async def test_a_start_knows_the_history_before_it_has_looked_at_it(
 ) -> None:
     """The manifests come out of the index; a history whose folder does not answer at first is no reason to wait."""
     before = await world.reader.availability(DAY, DAY + 86400, where={"table": "orders"})
-    history = open_history(world.config, Index(world.config.data_dir))
+    history = open_history(world.config, HistoryIndex(world.config.data_dir))
     assert history is not None
     monkeypatch.setattr(history.store, "list", lambda _folder="": pytest.fail("the folder was looked at"))
-    history.recall()
-    reader = Reader(world.config.data_dir, history)
+    history.load_from_index()
+    reader = LedgerReader(world.config.data_dir, history)
     assert await reader.availability(DAY, DAY + 86400, where={"table": "orders"}) == before
     await asyncio.to_thread(reader.close)
 
 
 def indexed(world: World, folder: Path) -> History:
     """Another index of the same history, in ``folder``; complete."""
-    history = open_history(world.config, Index(folder))
+    history = open_history(world.config, HistoryIndex(folder))
     assert history is not None
-    (ledger,) = world.history.known.ledgers()
+    (ledger,) = world.history.catalog.ledgers()
     while history.index_next(ledger):
         pass
     return history
@@ -136,7 +136,7 @@ async def test_an_index_that_fails_is_done_without(
     with sqlite3.connect(tmp_path / FILE_NAME) as database:
         database.execute("DROP TABLE shares")
     database.close()
-    reader = Reader(world.config.data_dir, history)
+    reader = LedgerReader(world.config.data_dir, history)
     wanted = await world.reader.availability(DAY, DAY + 86400, where={"zone": "az1"})
     assert await reader.availability(DAY, DAY + 86400, where={"zone": "az1"}) == wanted
     assert "given up" in caplog.text

@@ -46,7 +46,7 @@ def test_a_history_lives_in_a_bucket(s3_url: str, bucket: str) -> None:
     now = {start: (1, rows) for start, rows in known.items()}
     for kind in ("tables", "cells"):
         assert said(history.totals(kind, DAY, DAY + 86400)) == expected(kind, now)
-    names, table = history.interval("abc123", DAY, 1)
+    names, table = history.read_interval("abc123", DAY, 1)
     assert len(names) == len({number for number, _ in known[DAY]})
     assert table.shape[1] == len(known[DAY])
     audit = Audit()

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from collector.ingest import batch as ingest
-from collector.ingest.batch import Accepted, Duplicate, Refusal, RefusedError
+from collector.ingest.batch import Accepted, Duplicate, RejectedError, RejectionReason
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import MAX_READINGS_PER_BATCH
 from fivenines_core.wire.observation import Outcome, Vantage
@@ -31,8 +31,8 @@ def change(path: str, value: Any) -> bytes:
     return json.dumps(body).encode()
 
 
-def refusal_of(work: Callable[[], object]) -> RefusedError:
-    with pytest.raises(RefusedError) as caught:
+def refusal_of(work: Callable[[], object]) -> RejectedError:
+    with pytest.raises(RejectedError) as caught:
         work()
     return caught.value
 
@@ -47,25 +47,27 @@ def test_a_good_batch_is_read_as_it_was_sent() -> None:
 @pytest.mark.parametrize(
     ("path", "value", "reason", "named"),
     [
-        ("bogus", 1, Refusal.UNKNOWN_FIELD, "bogus"),
-        ("readings.0.bogus", 1, Refusal.UNKNOWN_FIELD, "$.readings"),
-        ("readings.0.series.bogus", 1, Refusal.UNKNOWN_FIELD, "series"),
-        ("readings.0.failures.0.bogus", 1, Refusal.UNKNOWN_FIELD, "failures"),
-        ("readings.0.counts.success", -1, Refusal.NEGATIVE_COUNT, "counts"),
-        ("readings.0.counts.success", 10**12, Refusal.COUNT_TOO_LARGE, "counts"),
-        ("readings.0.counts.success", 1.5, Refusal.MALFORMED, "counts"),
-        ("readings.0.counts.sucess", 1, Refusal.MALFORMED, "counts"),
-        ("readings.0.latency.3", -1, Refusal.NEGATIVE_COUNT, "latency"),
-        ("readings.0.series.endpoint", "x" * 300, Refusal.TEXT_LENGTH, "endpoint"),
-        ("readings.0.failures.0.detail", "x" * 3000, Refusal.TEXT_LENGTH, "detail"),
-        ("host", "", Refusal.TEXT_LENGTH, "host"),
-        ("sequence", 0, Refusal.SEQUENCE_NOT_POSITIVE, "sequence"),
-        ("sequence", "1", Refusal.MALFORMED, "sequence"),
-        ("readings.0.series.operation", "wirte", Refusal.MALFORMED, "operation"),
-        ("readings", 7, Refusal.MALFORMED, "readings"),
+        ("bogus", 1, RejectionReason.UNKNOWN_FIELD, "bogus"),
+        ("readings.0.bogus", 1, RejectionReason.UNKNOWN_FIELD, "$.readings"),
+        ("readings.0.series.bogus", 1, RejectionReason.UNKNOWN_FIELD, "series"),
+        ("readings.0.failures.0.bogus", 1, RejectionReason.UNKNOWN_FIELD, "failures"),
+        ("readings.0.counts.success", -1, RejectionReason.NEGATIVE_COUNT, "counts"),
+        ("readings.0.counts.success", 10**12, RejectionReason.COUNT_TOO_LARGE, "counts"),
+        ("readings.0.counts.success", 1.5, RejectionReason.MALFORMED, "counts"),
+        ("readings.0.counts.sucess", 1, RejectionReason.MALFORMED, "counts"),
+        ("readings.0.latency.3", -1, RejectionReason.NEGATIVE_COUNT, "latency"),
+        ("readings.0.series.endpoint", "x" * 300, RejectionReason.TEXT_LENGTH, "endpoint"),
+        ("readings.0.failures.0.detail", "x" * 3000, RejectionReason.TEXT_LENGTH, "detail"),
+        ("host", "", RejectionReason.TEXT_LENGTH, "host"),
+        ("sequence", 0, RejectionReason.SEQUENCE_NOT_POSITIVE, "sequence"),
+        ("sequence", "1", RejectionReason.MALFORMED, "sequence"),
+        ("readings.0.series.operation", "wirte", RejectionReason.MALFORMED, "operation"),
+        ("readings", 7, RejectionReason.MALFORMED, "readings"),
     ],
 )
-def test_a_misshapen_batch_is_refused_naming_the_field(path: str, value: Any, reason: Refusal, named: str) -> None:
+def test_a_misshapen_batch_is_refused_naming_the_field(
+    path: str, value: Any, reason: RejectionReason, named: str
+) -> None:
     """Each way of being misshapen has its reason, and the text names the place."""
     refused = refusal_of(lambda: ingest.read(change(path, value)))
     assert refused.reason is reason
@@ -75,16 +77,22 @@ def test_a_misshapen_batch_is_refused_naming_the_field(path: str, value: Any, re
 @pytest.mark.parametrize(
     ("text", "reason"),
     [
-        (b"", Refusal.MALFORMED),
-        (b"{", Refusal.MALFORMED),
-        (b"[]", Refusal.MALFORMED),
-        (b"\xff\xfe", Refusal.MALFORMED),
-        (codec.encode(make_batch(at=NOW)).replace(b'"sent_at":1764000000.0', b'"sent_at":NaN'), Refusal.MALFORMED),
-        (codec.encode(make_batch(at=NOW)).replace(b'"sent_at":1764000000.0', b'"sent_at":1e999'), Refusal.MALFORMED),
-        (b"x" * (codec.MAX_BODY_BYTES + 1), Refusal.OVERSIZED),
+        (b"", RejectionReason.MALFORMED),
+        (b"{", RejectionReason.MALFORMED),
+        (b"[]", RejectionReason.MALFORMED),
+        (b"\xff\xfe", RejectionReason.MALFORMED),
+        (
+            codec.encode(make_batch(at=NOW)).replace(b'"sent_at":1764000000.0', b'"sent_at":NaN'),
+            RejectionReason.MALFORMED,
+        ),
+        (
+            codec.encode(make_batch(at=NOW)).replace(b'"sent_at":1764000000.0', b'"sent_at":1e999'),
+            RejectionReason.MALFORMED,
+        ),
+        (b"x" * (codec.MAX_BODY_BYTES + 1), RejectionReason.OVERSIZED),
     ],
 )
-def test_bytes_that_are_no_batch_are_refused(text: bytes, reason: Refusal) -> None:
+def test_bytes_that_are_no_batch_are_refused(text: bytes, reason: RejectionReason) -> None:
     """Torn, foreign, infinite or huge bytes get a typed reason."""
     assert refusal_of(lambda: ingest.read(text)).reason is reason
 
@@ -92,21 +100,21 @@ def test_bytes_that_are_no_batch_are_refused(text: bytes, reason: Refusal) -> No
 @pytest.mark.parametrize(
     ("changes", "reason"),
     [
-        ({"sent_at": NOW + 301}, Refusal.FROM_THE_FUTURE),
-        ({"sent_at": NOW - ingest.LATE_SECONDS - 1}, Refusal.TOO_OLD),
-        ({"sent_at": float("nan")}, Refusal.NOT_FINITE),
-        ({"sent_at": float("inf")}, Refusal.NOT_FINITE),
-        ({"sequence": -3}, Refusal.SEQUENCE_NOT_POSITIVE),
-        ({"boot": "a\nb"}, Refusal.NOT_PRINTABLE),
-        ({"health": make_health(NOW + 400)}, Refusal.FROM_THE_FUTURE),
-        ({"health": make_health(NOW, host="az2-canary-1")}, Refusal.FOREIGN_HOST),
-        ({"host": "az2-canary-1", "readings": make_batch(at=NOW).readings}, Refusal.FOREIGN_HOST),
-        ({"readings": make_batch(at=NOW + 400).readings}, Refusal.FROM_THE_FUTURE),
-        ({"readings": make_batch(at=NOW - 8 * 86400).readings}, Refusal.TOO_OLD),
-        ({"readings": make_batch(at=NOW).readings * (MAX_READINGS_PER_BATCH + 1)}, Refusal.TOO_MANY_READINGS),
+        ({"sent_at": NOW + 301}, RejectionReason.FROM_THE_FUTURE),
+        ({"sent_at": NOW - ingest.LATE_SECONDS - 1}, RejectionReason.TOO_OLD),
+        ({"sent_at": float("nan")}, RejectionReason.NOT_FINITE),
+        ({"sent_at": float("inf")}, RejectionReason.NOT_FINITE),
+        ({"sequence": -3}, RejectionReason.SEQUENCE_NOT_POSITIVE),
+        ({"boot": "a\nb"}, RejectionReason.NOT_PRINTABLE),
+        ({"health": make_health(NOW + 400)}, RejectionReason.FROM_THE_FUTURE),
+        ({"health": make_health(NOW, host="az2-canary-1")}, RejectionReason.FOREIGN_HOST),
+        ({"host": "az2-canary-1", "readings": make_batch(at=NOW).readings}, RejectionReason.FOREIGN_HOST),
+        ({"readings": make_batch(at=NOW + 400).readings}, RejectionReason.FROM_THE_FUTURE),
+        ({"readings": make_batch(at=NOW - 8 * 86400).readings}, RejectionReason.TOO_OLD),
+        ({"readings": make_batch(at=NOW).readings * (MAX_READINGS_PER_BATCH + 1)}, RejectionReason.TOO_MANY_READINGS),
         (
             {"readings": (Reading(series=make_series(), at=int(NOW), counts={}, latency=(1, 2)),)},
-            Refusal.LATENCY_BUCKETS,
+            RejectionReason.LATENCY_BUCKETS,
         ),
         (
             {
@@ -114,11 +122,11 @@ def test_bytes_that_are_no_batch_are_refused(text: bytes, reason: Refusal) -> No
                     Reading(series=make_series(vantage=v), at=int(NOW), counts={Outcome.SUCCESS: 1}) for v in Vantage
                 )
             },
-            Refusal.MIXED_VANTAGES,
+            RejectionReason.MIXED_VANTAGES,
         ),
     ],
 )
-def test_an_unbelievable_batch_is_refused(changes: dict[str, Any], reason: Refusal) -> None:
+def test_an_unbelievable_batch_is_refused(changes: dict[str, Any], reason: RejectionReason) -> None:
     """Times, counts and names that cannot be true are refused, each for its reason."""
     batch = make_batch(**({"at": NOW} | changes))
     assert refusal_of(lambda: ingest.check(batch, at=NOW)).reason is reason
@@ -146,16 +154,16 @@ def test_the_second_arrival_is_a_duplicate() -> None:
 def test_a_sender_with_a_thousand_holes_is_refused() -> None:
     """The memory that one sender can take is bounded."""
     holes = tuple((n, n) for n in range(1, 2001, 2))
-    assert refusal_of(lambda: ingest.decide(make_batch(5000, at=NOW), holes)).reason is Refusal.TOO_MANY_HOLES
+    assert refusal_of(lambda: ingest.decide(make_batch(5000, at=NOW), holes)).reason is RejectionReason.TOO_MANY_HOLES
 
 
 def test_what_is_left_of_a_refused_batch_is_its_number_and_its_counts() -> None:
     """Attempts and unobserved probes become unobserved for the refusal's reason; a time not to be believed becomes now."""
     now = 1_764_000_030.0
     batch = make_batch(7, at=now + 9e5)
-    left = ingest.remainder(batch, Refusal.FROM_THE_FUTURE, at=now)
+    left = ingest.build_placeholder(batch, RejectionReason.FROM_THE_FUTURE, at=now)
     assert (left.host, left.boot, left.sequence, left.readings, left.health) == (batch.host, "b1", 7, (), None)
     assert [(u.reason, u.count, u.at) for u in left.unobserved] == [("refused_from_the_future", 3, 1_764_000_000)]
     ingest.check(left, at=now)
-    again = ingest.remainder(left, Refusal.TOO_OLD, at=now)
+    again = ingest.build_placeholder(left, RejectionReason.TOO_OLD, at=now)
     assert [(u.reason, u.count) for u in again.unobserved] == [("refused_too_old", 3)]

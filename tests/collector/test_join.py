@@ -10,8 +10,15 @@ import pytest
 from aiohttp import web
 
 from collector.config import CollectorConfig, ScrapeTarget
-from collector.ingest.request_fate import Fate, Found, Remembered, decode, fate_of, joinable
-from collector.scrape import request_fates as joiner
+from collector.ingest.server_outcome import (
+    RouterReport,
+    RouterRequest,
+    ServerOutcome,
+    classify_request,
+    decode,
+    select_traceable_failures,
+)
+from collector.scrape import server_outcomes as joiner
 from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_batch, make_failure, make_series, running
@@ -20,40 +27,40 @@ from tests.ports import free_port
 AT = 1000.0
 
 
-def fate(found: list[Found] | None, *, since: float = 0.0, total_ms: float = 2000.0) -> Fate:
+def fate(found: list[RouterRequest] | None, *, since: float = 0.0, total_ms: float = 2000.0) -> ServerOutcome:
     one = make_failure(AT, request_id="mine", router="az1-router-1", total_ms=total_ms)
-    return fate_of(one, None if found is None else Remembered(since, tuple(found)))[0]
+    return classify_request(one, None if found is None else RouterReport(since, tuple(found)))[0]
 
 
 @pytest.mark.parametrize(
     ("after", "status", "expected"),
     [
-        (0.1, 200, Fate.SEEN_AND_ANSWERED),
-        (0.1, 400, Fate.SEEN_AND_REFUSED),
-        (0.1, 500, Fate.SEEN_AND_FAILED),
-        (0.1, 0, Fate.SEEN_AND_FAILED),
-        (2.5, 200, Fate.SEEN_LATE),
-        (2.5, 0, Fate.SEEN_LATE),
+        (0.1, 200, ServerOutcome.SEEN_AND_ANSWERED),
+        (0.1, 400, ServerOutcome.SEEN_AND_REFUSED),
+        (0.1, 500, ServerOutcome.SEEN_AND_FAILED),
+        (0.1, 0, ServerOutcome.SEEN_AND_FAILED),
+        (2.5, 200, ServerOutcome.SEEN_LATE),
+        (2.5, 0, ServerOutcome.SEEN_LATE),
     ],
 )
-def test_what_was_seen_has_a_word(after: float, status: int, expected: Fate) -> None:
+def test_what_was_seen_has_a_word(after: float, status: int, expected: ServerOutcome) -> None:
     """By when it arrived, then by what it got."""
-    assert fate([Found("other", AT, 500), Found("mine", AT + after, status)]) is expected
+    assert fate([RouterRequest("other", AT, 500), RouterRequest("mine", AT + after, status)]) is expected
 
 
 def test_what_was_not_seen_is_told_from_what_is_not_known() -> None:
     """Silence counts only of a router that answers and whose memory reaches back far enough."""
-    assert fate([]) is Fate.NOT_SEEN
-    assert fate([], since=AT) is Fate.UNKNOWN
-    assert fate(None) is Fate.UNKNOWN
-    assert fate([Found("mine", AT, 200)], since=AT + 5) is Fate.SEEN_AND_ANSWERED
+    assert fate([]) is ServerOutcome.NOT_SEEN
+    assert fate([], since=AT) is ServerOutcome.UNKNOWN
+    assert fate(None) is ServerOutcome.UNKNOWN
+    assert fate([RouterRequest("mine", AT, 200)], since=AT + 5) is ServerOutcome.SEEN_AND_ANSWERED
 
 
 def test_of_several_attempts_of_a_call_the_nearest_is_meant() -> None:
     """An SDK says the same name with each."""
-    assert fate([Found("mine", AT - 5, 500), Found("mine", AT + 0.01, 200), Found("mine", AT + 6, 400)]) is (
-        Fate.SEEN_AND_ANSWERED
-    )
+    assert fate(
+        [RouterRequest("mine", AT - 5, 500), RouterRequest("mine", AT + 0.01, 200), RouterRequest("mine", AT + 6, 400)]
+    ) is (ServerOutcome.SEEN_AND_ANSWERED)
 
 
 @pytest.mark.parametrize("body", [b"", b"{}", b"[]", b"\xff", b'{"since": "x"}', b"[" * 100_000])
@@ -73,7 +80,7 @@ def test_only_single_attempts_that_were_sent_are_asked_about() -> None:
     )
     reading = Reading(series=make_series(), at=1000, counts={Outcome.TIMEOUT: 4}, failures=failures)
     call = Reading(series=make_series(level=Level.CALL), at=1000, counts={Outcome.TIMEOUT: 1}, failures=failures[:1])
-    assert list(joinable(make_batch(readings=(reading, call)))) == [failures[0]]
+    assert list(select_traceable_failures(make_batch(readings=(reading, call)))) == [failures[0]]
 
 
 class FakeRouter:
@@ -103,7 +110,7 @@ async def test_a_failure_is_shown_with_what_its_router_said(
     config_of: Callable[..., CollectorConfig], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """One question for all of a router; the words stand beside the failures, and in the feed; a dead router's are unknown."""
-    monkeypatch.setattr(joiner, "PATIENCE_SECONDS", 0.0)
+    monkeypatch.setattr(joiner, "LOOKUP_DELAY_SECONDS", 0.0)
     router, now = FakeRouter(), time.time()
     targets = tuple(
         ScrapeTarget(name=name, zone="az1", role="router", url=f"http://127.0.0.1:{port}/metrics")

@@ -16,23 +16,23 @@ from prometheus_client import CollectorRegistry
 
 from collector.config import CollectorConfig, HistoryConfig
 from collector.history import bookkeeping, retention
-from collector.history.footers import Footers
-from collector.history.index import Index
+from collector.history.footers import FooterCache
+from collector.history.index import HistoryIndex
 from collector.history.manifest import HistoryUnavailable
 from collector.history.reading import History
-from collector.history.retention import Keeper, open_history
+from collector.history.retention import HistoryMaintainer, open_history
 from collector.history.store import open_store
 from collector.ingest.metrics import Metrics
 from collector.ledger.exclusion import Exclusion
-from collector.ledger.file import database_of
-from collector.ledger.housekeeping import forget
+from collector.ledger.file import database_path
+from collector.ledger.housekeeping import delete_expired
 from collector.ledger.ledger import Ledger
-from collector.ledger.writer import Writer
-from collector.queries.ledger import Reader
+from collector.ledger.writer import LedgerWriter
+from collector.queries.ledger import LedgerReader
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
-from fivenines_core.wire.totals import KINDS, merged
+from fivenines_core.wire.totals import KINDS, merge_totals
 from tests.collector.history_samples import DAY, SERIES
 from tests.collector.samples import make_batch
 
@@ -43,13 +43,13 @@ class World:
     def __init__(self, folder: Path, **history: Any) -> None:
         self.config = CollectorConfig(data_dir=folder, history=HistoryConfig(**history))
         self.ledger = Ledger(folder)
-        self.writer = Writer(self.ledger)
-        found = open_history(self.config, Index(folder))
+        self.writer = LedgerWriter(self.ledger)
+        found = open_history(self.config, HistoryIndex(folder))
         assert found is not None
         self.history = found
-        self.reader = Reader(folder, self.history)
+        self.reader = LedgerReader(folder, self.history)
         self.metrics = Metrics(CollectorRegistry())
-        self.keeper = Keeper(self.config, self.history, self.writer, self.metrics)
+        self.keeper = HistoryMaintainer(self.config, self.history, self.writer, self.metrics)
         self.sequence = int(self.ledger.newest)
 
     async def close(self) -> None:
@@ -66,12 +66,12 @@ class World:
 
     async def seal(self, at: float) -> None:
         """All that is due, and the gaps."""
-        await self.writer.work(lambda ledger: ledger.seal(at=at, after_seconds=600, reopened=True, most=1000))
+        await self.writer.work(lambda ledger: ledger.seal(at=at, after_seconds=600, reopened=True, limit=1000))
         await self.writer.work(lambda ledger: ledger.fill_gaps(since=0, at=at))
 
     async def keep(self, at: float) -> None:
         """All that the keeper finds to do."""
-        while await self.keeper.round(at):
+        while await self.keeper.run_round(at):
             pass
 
     async def rows(self, **asked: Any) -> list[IntervalRow]:
@@ -128,10 +128,10 @@ async def test_what_moved_to_the_history_reads_as_before(worlds: Callable[..., W
     before = [await world.rows(**one) for one in questions]
     sums = [await world.reader.totals(kind, 0, DAY + 900_000) for kind in KINDS]
     await world.keep(DAY + 100_000)
-    assert count(database_of(world.config.data_dir), "SELECT count(*) FROM sealed") == 300
+    assert count(database_path(world.config.data_dir), "SELECT count(*) FROM sealed") == 300
     assert [await world.rows(**one) for one in questions] == before
     await world.keep(DAY + 30 * 86400)
-    assert count(database_of(world.config.data_dir), "SELECT count(*) FROM sealed") == 0
+    assert count(database_path(world.config.data_dir), "SELECT count(*) FROM sealed") == 0
     assert [await world.rows(**one) for one in questions] == before
     for kind, old in zip(KINDS, sums, strict=True):
         new = await world.reader.totals(kind, 0, DAY + 900_000)
@@ -144,12 +144,12 @@ async def test_an_hour_waits_until_it_is_sealed(worlds: Callable[..., World]) ->
     await fill(world, 2)
     await world.seal(DAY + 3600 + 300)
     await world.keep(DAY + 3600 + 300)
-    assert world.history.known.manifests == {}
+    assert world.history.catalog.manifests == {}
     await world.keep(DAY + 3600 + 900)
-    assert world.history.known.manifests == {}, "its last intervals are not sealed yet"
+    assert world.history.catalog.manifests == {}, "its last intervals are not sealed yet"
     await world.seal(DAY + 3600 + 900)
     await world.keep(DAY + 3600 + 900)
-    assert len(world.history.known.manifests) == 1
+    assert len(world.history.catalog.manifests) == 1
 
 
 async def test_late_data_and_exclusions_reach_what_is_in_parquet_only(worlds: Callable[..., World]) -> None:
@@ -166,7 +166,7 @@ async def test_late_data_and_exclusions_reach_what_is_in_parquet_only(worlds: Ca
     await world.keep(DAY + 30 * 86400)
     await world.seal(DAY + 30 * 86400)
     await world.keep(DAY + 40 * 86400)
-    assert count(database_of(world.config.data_dir), "SELECT count(*) FROM sealed") == 0
+    assert count(database_path(world.config.data_dir), "SELECT count(*) FROM sealed") == 0
     now = await world.rows()
     assert [(row.series, row.counts) for row in now] == [(row.series, row.counts) for row in first]
     assert {(row.start, row.version, row.excluded) for row in now if row.excluded} == {(DAY, 2, True)}
@@ -191,8 +191,8 @@ async def test_a_crash_between_file_and_note_is_made_good(
     await world.seal(DAY + 5000)
     before = await world.rows()
     with monkeypatch.context() as patch:
-        patch.setattr(retention.Keeper, "_record", lambda *_: asyncio.sleep(0))
-        await world.keeper.round(DAY + 5000)
+        patch.setattr(retention.HistoryMaintainer, "_record", lambda *_: asyncio.sleep(0))
+        await world.keeper.run_round(DAY + 5000)
     files = world.history.store.list("intervals")
     assert files
     await world.close()
@@ -200,7 +200,7 @@ async def test_a_crash_between_file_and_note_is_made_good(
     await again.keep(DAY + 30 * 86400)
     assert again.history.store.list("intervals") == files
     assert await again.rows() == before
-    assert count(database_of(again.config.data_dir), "SELECT count(*) FROM sealed") == 0
+    assert count(database_path(again.config.data_dir), "SELECT count(*) FROM sealed") == 0
 
 
 async def test_a_history_that_cannot_be_written_keeps_nobody_waiting(
@@ -212,12 +212,12 @@ async def test_a_history_that_cannot_be_written_keeps_nobody_waiting(
     world = worlds(url=str(blocked))
     await fill(world, 1)
     await world.seal(DAY + 5000)
-    assert not await world.keeper.round(DAY + 30 * 86400)
+    assert not await world.keeper.run_round(DAY + 30 * 86400)
     assert world.metrics.history_problems._value.get() == 1
-    assert count(database_of(world.config.data_dir), "SELECT count(*) FROM sealed") == 12
+    assert count(database_path(world.config.data_dir), "SELECT count(*) FROM sealed") == 12
     blocked.unlink()
     await world.keep(DAY + 30 * 86400)
-    assert count(database_of(world.config.data_dir), "SELECT count(*) FROM sealed") == 0
+    assert count(database_path(world.config.data_dir), "SELECT count(*) FROM sealed") == 0
     assert len(await world.rows()) > 0
 
 
@@ -231,11 +231,11 @@ async def test_retention_takes_the_files_and_leaves_word_of_it(worlds: Callable[
     assert world.history.store.list("intervals") == world.history.store.list("daily") == []
     assert len([path for path in world.history.store.list("manifests") if path.endswith(".removed.json")]) == 25
     assert len([path for path in world.history.store.list("manifests") if ".removed" not in path]) == 25
-    await world.writer.work(partial(forget, config=world.config, at=DAY + 401 * 86400))
+    await world.writer.work(partial(delete_expired, config=world.config, at=DAY + 401 * 86400))
     assert await world.rows() == []
-    assert count(database_of(world.config.data_dir), "SELECT count(*) FROM exports") == 0
+    assert count(database_path(world.config.data_dir), "SELECT count(*) FROM exports") == 0
     with world.ledger.transaction() as database:
-        assert bookkeeping.place(database).serial == 26
+        assert bookkeeping.next_chain_position(database).serial == 26
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -266,11 +266,11 @@ async def test_n_collectors_equal_one(tmp_path: Path, seed: int) -> None:
                 await world.keep(at + 700)
         shared = History(open_store(str(tmp_path / "shared")))
         shared.refresh()
-        assert len(shared.known.ledgers()) == 3
+        assert len(shared.catalog.ledgers()) == 3
         for kind in KINDS:
             wanted = await one.reader.totals(kind, DAY, DAY + 7200)
             own = [await world.reader.totals(kind, DAY, DAY + 7200) for world in many]
-            for found in (shared.totals(kind, DAY, DAY + 7200), merged(own), merged(own[::-1])):
+            for found in (shared.totals(kind, DAY, DAY + 7200), merge_totals(own), merge_totals(own[::-1])):
                 assert (found.keys, found.key.tolist(), found.start.tolist()) == (
                     wanted.keys,
                     wanted.key.tolist(),
@@ -290,7 +290,7 @@ async def test_the_first_question_after_a_start_has_what_only_the_history_has(wo
     await world.keep(DAY + 30 * 86400)
     before = await world.reader.totals("tables", DAY, DAY + 86400)
     assert before.counts.sum() > 0
-    reader = Reader(world.config.data_dir, open_history(world.config))
+    reader = LedgerReader(world.config.data_dir, open_history(world.config))
     found = await reader.totals("tables", DAY, DAY + 86400)
     assert found.counts.tolist() == before.counts.tolist()
     await asyncio.to_thread(reader.close)
@@ -311,7 +311,7 @@ async def test_a_history_that_cannot_be_read_is_said_only_where_it_is_needed(
         raise HistoryUnavailable("the bucket does not answer")
 
     monkeypatch.setattr(history.store, "list", refuse)
-    reader = Reader(world.config.data_dir, history)
+    reader = LedgerReader(world.config.data_dir, history)
     with pytest.raises(HistoryUnavailable, match="does not answer"):
         await reader.totals("tables", DAY, DAY + 3600)
     assert (await reader.totals("tables", DAY + 86400, DAY + 90_000)).counts.size == 0
@@ -321,10 +321,10 @@ async def test_a_history_that_cannot_be_read_is_said_only_where_it_is_needed(
 def test_footers_are_remembered_within_a_bound(tmp_path: Path) -> None:
     """The newest stays, whatever its size."""
     files = {name: pa.table({"n": [1]}) for name in ("a", "b")}
-    little = Footers(bytes_max=1)
+    little = FooterCache(bytes_max=1)
     for name, table in files.items():
         pq.write_table(table, tmp_path / name)
-        little.of(name, pa.memory_map(str(tmp_path / name)))
+        little.get(name, pa.memory_map(str(tmp_path / name)))
     assert (len(little), "b" in little) == (1, True)
 
 

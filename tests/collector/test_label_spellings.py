@@ -6,7 +6,7 @@ import pytest
 
 from collector.config.customers import CustomersConfig
 from collector.customers import otlp, otlp_json
-from collector.customers.counting import Meaning
+from collector.customers.counting import PointDimensions
 
 
 @pytest.mark.parametrize(
@@ -20,6 +20,6 @@ def test_an_operation_is_known_in_any_case(word: str, meant: str) -> None:
     counter = {"aggregationTemporality": 1, "isMonotonic": True, "dataPoints": [point]}
     scope = {"metrics": [{"name": "fivenines.customer.attempts", "sum": counter}]}
     (metric,) = otlp_json.read(json.dumps({"resourceMetrics": [{"scopeMetrics": [scope]}]}).encode("utf-8-sig"))
-    meaning = otlp.meaning_of(metric, metric.points[0], CustomersConfig())
-    assert isinstance(meaning, Meaning)
+    meaning = otlp.dimensions_of(metric, metric.points[0], CustomersConfig())
+    assert isinstance(meaning, PointDimensions)
     assert (meaning.operation, meaning.table) == (meant, "orders")

@@ -10,12 +10,12 @@ import pytest
 
 from collector.config import CollectorConfig
 from collector.ingest.batch import Duplicate
-from collector.ingest.submission import Counted, LastPoint, Scraped, Stored
+from collector.ingest.submission import CustomerSubmission, LastPoint, ScrapeSubmission, Stored
 from collector.ledger import columns
-from collector.ledger.file import LedgerError, database_of
-from collector.ledger.housekeeping import forget
+from collector.ledger.file import LedgerError, database_path
+from collector.ledger.housekeeping import delete_expired
 from collector.ledger.ledger import Ledger
-from collector.queries.ledger import Reader
+from collector.queries.ledger import LedgerReader
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Connection, OperationClass, Outcome, Vantage
@@ -27,8 +27,8 @@ NOW = 1_764_000_000.0
 
 
 @pytest.fixture
-async def reader(tmp_path: Path) -> AsyncIterator[Reader]:
-    one = Reader(tmp_path)
+async def reader(tmp_path: Path) -> AsyncIterator[LedgerReader]:
+    one = LedgerReader(tmp_path)
     yield one
     one.close()
 
@@ -39,7 +39,7 @@ def ledger(tmp_path: Path) -> Ledger:
 
 
 async def rows_of(
-    reader: Reader, version: int | None = None, by: tuple[str, ...] | None = None
+    reader: LedgerReader, version: int | None = None, by: tuple[str, ...] | None = None
 ) -> list[codec.IntervalRow]:
     lists = reader.intervals(0, NOW + 9000, vantage=None, by=by, version=version)
     return [row async for rows in lists for row in rows]
@@ -67,7 +67,7 @@ def test_another_boot_is_another_sender(ledger: Ledger) -> None:
     assert answers == [Stored(1), Stored(2)]
 
 
-async def test_an_interval_is_sealed_and_late_data_makes_the_next_version(ledger: Ledger, reader: Reader) -> None:
+async def test_an_interval_is_sealed_and_late_data_makes_the_next_version(ledger: Ledger, reader: LedgerReader) -> None:
     """Open is version 0; sealed is 1; what comes later is 2, and version 1 can still be read."""
     ledger.apply([success(1, 10)], at=NOW)
     assert [(r.version, r.counts) for r in await rows_of(reader)] == [(0, {Outcome.SUCCESS: 10})]
@@ -82,7 +82,7 @@ async def test_an_interval_is_sealed_and_late_data_makes_the_next_version(ledger
     assert await rows_of(reader, version=0) == []
 
 
-async def test_rolled_up_rows_add_up_the_same_before_and_after_sealing(ledger: Ledger, reader: Reader) -> None:
+async def test_rolled_up_rows_add_up_the_same_before_and_after_sealing(ledger: Ledger, reader: LedgerReader) -> None:
     """``by`` adds what differs elsewhere, and sealing changes no figure."""
     batches = [make_batch(1, at=NOW, host=h) for h in ("az1-canary-1", "az1-canary-2", "az2-canary-1")]
     ledger.apply(batches, at=NOW)
@@ -92,7 +92,7 @@ async def test_rolled_up_rows_add_up_the_same_before_and_after_sealing(ledger: L
     assert before == after == {("az1", 4), ("az2", 2)}
 
 
-async def test_the_summary_gives_the_figures_of_the_whole(ledger: Ledger, reader: Reader) -> None:
+async def test_the_summary_gives_the_figures_of_the_whole(ledger: Ledger, reader: LedgerReader) -> None:
     """What is read from the short form equals what is added up from every series, for clients and for servers."""
     nodes = [
         make_series(host=f"az{z}-canary-1", node=f"n-{n}", endpoint=e)
@@ -104,7 +104,7 @@ async def test_the_summary_gives_the_figures_of_the_whole(ledger: Ledger, reader
         make_series(host="az1-node-1", vantage=Vantage.SERVER, node="az1-node-1", partition=f"p-{n}") for n in range(3)
     ]
     readings = tuple(Reading(series=s, at=int(NOW), counts={Outcome.SUCCESS: i + 1}) for i, s in enumerate(nodes))
-    ledger.apply([Scraped(zone="", readings=readings)], at=NOW)
+    ledger.apply([ScrapeSubmission(zone="", readings=readings)], at=NOW)
     ledger.seal(at=NOW + 900, after_seconds=600, reopened=True)
     short = {
         (r.series.vantage, r.series.endpoint): r.counts[Outcome.SUCCESS]
@@ -118,7 +118,7 @@ async def test_the_summary_gives_the_figures_of_the_whole(ledger: Ledger, reader
     assert {r.series.host for r in await rows_of(reader, by=("host",))} == {s.host for s in nodes}
 
 
-async def test_a_recused_host_is_counted_apart(ledger: Ledger, reader: Reader) -> None:
+async def test_a_recused_host_is_counted_apart(ledger: Ledger, reader: LedgerReader) -> None:
     """Its batches, and those that follow without a word within a minute, carry the flag; its recovery takes it off."""
     ledger.apply([make_batch(1, at=NOW, health=make_health(NOW, recused=True, reasons=("clock",)))], at=NOW)
     ledger.apply([make_batch(2, at=NOW + 30)], at=NOW + 30)
@@ -131,7 +131,7 @@ async def test_a_recused_host_is_counted_apart(ledger: Ledger, reader: Reader) -
     assert {f.recused for f in await reader.failures(0, NOW + 100, 10)} == {True, False}
 
 
-async def test_unobserved_probes_are_added_up_by_interval(ledger: Ledger, reader: Reader) -> None:
+async def test_unobserved_probes_are_added_up_by_interval(ledger: Ledger, reader: LedgerReader) -> None:
     """What was not asked is in the ledger too, by cell and reason."""
     missing = Unobserved(
         endpoint="fips",
@@ -147,7 +147,7 @@ async def test_unobserved_probes_are_added_up_by_interval(ledger: Ledger, reader
 
 
 async def test_received_at_evens_small_steps_of_the_clock_out_and_follows_one_that_was_set_back(
-    ledger: Ledger, reader: Reader
+    ledger: Ledger, reader: LedgerReader
 ) -> None:
     """Over a restart, too."""
     for number, clock in enumerate((3604, 3600, 3601, 0, 1), start=1):
@@ -159,29 +159,29 @@ async def test_received_at_evens_small_steps_of_the_clock_out_and_follows_one_th
 
 
 async def test_the_feed_forgets_in_bites_but_keeps_its_newest_entry(
-    ledger: Ledger, reader: Reader, tmp_path: Path
+    ledger: Ledger, reader: LedgerReader, tmp_path: Path
 ) -> None:
     """Old entries go, the last one stays, and a cursor is never used twice."""
     ledger.apply([make_batch(n, at=NOW) for n in range(1, 701)], at=NOW)
     config = CollectorConfig(data_dir=tmp_path, feed_retention_seconds=100)
-    assert forget(ledger, config=config, at=NOW + 99) == 0
-    assert forget(ledger, config=config, at=NOW + 101) == 500
-    assert forget(ledger, config=config, at=NOW + 101) == 199
+    assert delete_expired(ledger, config=config, at=NOW + 99) == 0
+    assert delete_expired(ledger, config=config, at=NOW + 101) == 500
+    assert delete_expired(ledger, config=config, at=NOW + 101) == 199
     assert (await reader.feed(0, 10))[0] == 700
     ledger.recover()
     assert ledger.apply([make_batch(701, at=NOW)], at=NOW) == [Stored(701)]
 
 
 async def test_failures_are_forgotten_after_their_retention_and_counts_stay(
-    ledger: Ledger, reader: Reader, tmp_path: Path
+    ledger: Ledger, reader: LedgerReader, tmp_path: Path
 ) -> None:
     """Thirty days of whole failures, more than a year of counts."""
     ledger.apply([make_batch(1, at=NOW)], at=NOW)
     ledger.seal(at=NOW + 900, after_seconds=600, reopened=True)
-    forget(ledger, config=CollectorConfig(data_dir=tmp_path), at=NOW + 31 * 86400)
+    delete_expired(ledger, config=CollectorConfig(data_dir=tmp_path), at=NOW + 31 * 86400)
     assert await reader.failures(0, NOW + 10, 10) == []
     assert len(await rows_of(reader)) == 1
-    forget(ledger, config=CollectorConfig(data_dir=tmp_path), at=NOW + 401 * 86400)
+    delete_expired(ledger, config=CollectorConfig(data_dir=tmp_path), at=NOW + 401 * 86400)
     assert await rows_of(reader) == []
 
 
@@ -206,7 +206,7 @@ def test_two_collectors_cannot_share_a_folder(ledger: Ledger, tmp_path: Path) ->
 
 def test_a_newer_schema_is_refused_untouched(tmp_path: Path) -> None:
     """An older program does not write into a newer file; the text says what to do."""
-    database = sqlite3.connect(database_of(tmp_path))
+    database = sqlite3.connect(database_path(tmp_path))
     database.execute("PRAGMA user_version = 99")
     database.close()
     with pytest.raises(LedgerError, match=r"schema 99.*newer version"):
@@ -215,10 +215,10 @@ def test_a_newer_schema_is_refused_untouched(tmp_path: Path) -> None:
 
 def test_a_file_that_is_no_ledger_is_refused(tmp_path: Path) -> None:
     """Someone else's bytes are not overwritten."""
-    database_of(tmp_path).write_bytes(b"not a database" * 1000)
+    database_path(tmp_path).write_bytes(b"not a database" * 1000)
     with pytest.raises(LedgerError, match="not a ledger"):
         Ledger(tmp_path)
-    assert database_of(tmp_path).read_bytes().startswith(b"not a database")
+    assert database_path(tmp_path).read_bytes().startswith(b"not a database")
 
 
 def test_a_five_minute_interval_of_ten_thousand_series_is_small(ledger: Ledger, tmp_path: Path) -> None:
@@ -239,9 +239,9 @@ def test_a_five_minute_interval_of_ten_thousand_series_is_small(ledger: Ledger, 
     assert len(body) < 100_000
 
 
-async def test_scrapes_enter_the_same_feed(ledger: Ledger, reader: Reader) -> None:
+async def test_scrapes_enter_the_same_feed(ledger: Ledger, reader: LedgerReader) -> None:
     """Server readings are entries of the host "collector", ordered with all others."""
-    ledger.apply([make_batch(1, at=NOW), Scraped(zone="az1", readings=make_batch(at=NOW).readings)], at=NOW)
+    ledger.apply([make_batch(1, at=NOW), ScrapeSubmission(zone="az1", readings=make_batch(at=NOW).readings)], at=NOW)
     _, entries = await reader.feed(1, 10)
     (entry,) = codec.decode_feed(b"[" + b",".join(entries) + b"]")
     assert (entry.cursor, entry.host, entry.vantage) == (2, "collector", "server")
@@ -270,16 +270,18 @@ def test_the_last_point_of_a_metric_stream_is_durable_with_its_counts_or_not_at_
 ) -> None:
     """A repeated batch changes no point, an older point replaces no newer one, and a silent stream is forgotten after a day."""
     old, new = LastPoint(b"a" * 16, 10**9, 0, (4,)), LastPoint(b"a" * 16, 2 * 10**9, 1, (9, 2**62))
-    assert ledger.apply([Counted(make_batch(1, at=NOW), (new,))], at=NOW) == [Stored(1)]
-    assert ledger.apply([Counted(make_batch(1, at=NOW), (LastPoint(b"b" * 16, 1, 0, (1,)),))], at=NOW) == [Duplicate()]
-    ledger.keep_points([old])
+    assert ledger.apply([CustomerSubmission(make_batch(1, at=NOW), (new,))], at=NOW) == [Stored(1)]
+    assert ledger.apply([CustomerSubmission(make_batch(1, at=NOW), (LastPoint(b"b" * 16, 1, 0, (1,)),))], at=NOW) == [
+        Duplicate()
+    ]
+    ledger.store_points([old])
     with contextlib.suppress(RuntimeError), ledger.transaction():
-        ledger._take(Counted(make_batch(2, at=NOW), (LastPoint(b"c" * 16, 3 * 10**9, 0, (5,)),)), NOW)
+        ledger._ingest(CustomerSubmission(make_batch(2, at=NOW), (LastPoint(b"c" * 16, 3 * 10**9, 0, (5,)),)), NOW)
         raise RuntimeError
     ledger.recover()
     ledger.close()
     again = Ledger(tmp_path)
-    assert again.last_points(10) == [new]
-    forget(again, config=CollectorConfig(data_dir=tmp_path), at=NOW)
-    assert again.last_points(10) == []
+    assert again.read_last_points(10) == [new]
+    delete_expired(again, config=CollectorConfig(data_dir=tmp_path), at=NOW)
+    assert again.read_last_points(10) == []
     again.close()

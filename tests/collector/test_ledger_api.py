@@ -10,11 +10,11 @@ import pytest
 from collector.api import parameters as query
 from collector.api.parameters import QueryError
 from collector.config import CollectorConfig
-from collector.ledger.availability import availability
+from collector.ledger.availability import compute_availability
 from fivenines_core.wire.codec import IntervalRow
 from fivenines_core.wire.observation import Level, Outcome, Vantage
 from fivenines_core.wire.series import Reading
-from fivenines_core.wire.totals import Totals, of_rows
+from fivenines_core.wire.totals import Totals, sum_rows
 from tests.collector.samples import Client, make_batch, make_series, running
 
 NOW = 1_764_000_000
@@ -35,18 +35,18 @@ def test_availability_is_good_over_valid_and_says_what_it_rests_on() -> None:
         interval_row(NOW, {Outcome.SUCCESS: 3}, vantage=Vantage.CUSTOMER, level=Level.CALL),
         interval_row(NOW, {Outcome.SUCCESS: 4}, vantage=Vantage.SERVER, node="n1"),
     ]
-    found = {(one.vantage, one.level): one for one in availability(of_rows("tables", rows), NOW, NOW + 1200)}
+    found = {(one.vantage, one.level): one for one in compute_availability(sum_rows("tables", rows), NOW, NOW + 1200)}
     assert set(found) == {(Vantage.CANARY, Level.ATTEMPT), (Vantage.CUSTOMER, Level.CALL)}
     one = found[Vantage.CANARY, Level.ATTEMPT]
     assert (one.good, one.bad, one.not_counted, one.recused, one.excluded) == (190, 10, 5, 8, 7)
     assert one.availability == 0.95
     assert (one.intervals, one.seen, one.failing, one.versions) == (4, 2, 1, {"1": 1, "2": 1})
-    assert availability(Totals.empty("tables"), NOW, NOW + 300) == []
+    assert compute_availability(Totals.empty("tables"), NOW, NOW + 300) == []
 
 
 def test_totals_queries_are_read_strictly() -> None:
     """Nothing wrong is silently ignored."""
-    asked = query.totals({"kind": "tables", "start": "0", "end": "300", "table": "orders", "version": "2"})
+    asked = query.parse_totals({"kind": "tables", "start": "0", "end": "300", "table": "orders", "version": "2"})
     assert asked == query.TotalsQuery("tables", 0.0, 300.0, 2, (("table", "orders"),))
     for wrong, named in (
         ({"kind": "hosts", "start": "0", "end": "1"}, "kind"),
@@ -56,7 +56,7 @@ def test_totals_queries_are_read_strictly() -> None:
         ({"kind": "cells", "end": "1"}, "start"),
     ):
         with pytest.raises(QueryError, match=named):
-            query.totals(wrong)
+            query.parse_totals(wrong)
 
 
 async def test_a_running_collector_tells_sums_and_availability(client: Client) -> None:

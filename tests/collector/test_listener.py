@@ -14,8 +14,8 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import make_mocked_request
 
-from fivenines_core.io.access import Access, Token
-from fivenines_core.io.listener import LONG_READ_SECONDS, Options, listening
+from fivenines_core.io.access import AccessPolicy, Token
+from fivenines_core.io.listener import LONG_READ_SECONDS, ListenerOptions, listening
 from tests.ports import free_port
 
 GET = b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -46,12 +46,12 @@ class Site:
 
 
 @contextlib.asynccontextmanager
-async def serving(access: Access | None = None, **options: Any) -> AsyncIterator[Site]:
+async def serving(access: AccessPolicy | None = None, **options: Any) -> AsyncIterator[Site]:
     """A site that listens inside the block."""
     async with asyncio.timeout(30), contextlib.AsyncExitStack() as stack:
-        site, app = Site(stack), web.Application(middlewares=[(access or Access()).guard])
+        site, app = Site(stack), web.Application(middlewares=[(access or AccessPolicy()).guard])
         app.router.add_route("*", "/{path:.*}", site.handle)
-        chosen = Options(**{"request_seconds": 60, **options})
+        chosen = ListenerOptions(**{"request_seconds": 60, **options})
         await stack.enter_async_context(listening(app, "127.0.0.1", site.port, chosen))
         yield site
         site.go_on.set()
@@ -130,7 +130,7 @@ async def test_what_each_token_may_do(tmp_path: Path, shown: bytes, read: int, w
     """Only the write token writes, and never as a browser's login."""
     for name in ("write", "read"):
         (tmp_path / name).write_text(name)
-    async with serving(Access(Token("w", tmp_path / "write"), Token("r", tmp_path / "read"))) as site:
+    async with serving(AccessPolicy(Token("w", tmp_path / "write"), Token("r", tmp_path / "read"))) as site:
         rest = b" HTTP/1.1\r\nHost: x\r\nAuthorization: " + shown + b"\r\n\r\n"
         found = [await status(await site.send(line + rest)) for line in (b"GET /", b"DELETE /", b"GET /ready")]
     assert found == [read, write, 200]
@@ -149,4 +149,4 @@ async def test_what_each_token_may_do(tmp_path: Path, shown: bytes, read: int, w
 def test_who_writes_without_a_token(address: str, certificate: Any, headers: dict[str, str], allowed: bool) -> None:
     """Local programs and clients with a verified certificate do; web pages and other machines do not."""
     transport = Mock(get_extra_info={"peername": (address, 1), "peercert": certificate}.get)
-    assert Access().may_write(make_mocked_request("POST", "/", headers, transport=transport)) is allowed
+    assert AccessPolicy().may_write(make_mocked_request("POST", "/", headers, transport=transport)) is allowed

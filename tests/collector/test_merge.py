@@ -8,14 +8,14 @@ from hypothesis import strategies as st
 
 from collector.ledger import columns, rollup
 from fivenines_core.wire import counts as merge
-from fivenines_core.wire.counts import EMPTY, WIDTH, Key, Tally
+from fivenines_core.wire.counts import EMPTY, WIDTH, CountVector, LedgerKey
 from fivenines_core.wire.interval import interval_of
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
 from tests.collector.samples import make_series
 
 counts = st.integers(0, 10**9)
-tallies: st.SearchStrategy[Tally] = st.tuples(*[counts] * WIDTH)
+tallies: st.SearchStrategy[CountVector] = st.tuples(*[counts] * WIDTH)
 readings = st.builds(
     Reading,
     series=st.builds(
@@ -29,7 +29,9 @@ rows = st.dictionaries(st.tuples(st.integers(1, 50), st.integers(0, 1)), tallies
 
 
 @given(tallies, tallies, tallies)
-def test_merge_is_associative_and_commutative_with_a_neutral_element(a: Tally, b: Tally, c: Tally) -> None:
+def test_merge_is_associative_and_commutative_with_a_neutral_element(
+    a: CountVector, b: CountVector, c: CountVector
+) -> None:
     """The three laws that let collectors shard and combine."""
     assert merge.merge(merge.merge(a, b), c) == merge.merge(a, merge.merge(b, c))
     assert merge.merge(a, b) == merge.merge(b, a)
@@ -42,7 +44,7 @@ def test_order_and_grouping_of_readings_do_not_matter(given_readings: list[Readi
     whole = merge.collect(given_readings, recused=False)
     shuffled = dice.sample(given_readings, len(given_readings))
     cut = dice.randint(0, len(shuffled))
-    pieces: dict[Key, Tally] = {}
+    pieces: dict[LedgerKey, CountVector] = {}
     for piece in (shuffled[:cut], shuffled[cut:]):
         for key, tally in merge.collect(piece, recused=False).items():
             pieces[key] = merge.merge(pieces.get(key, EMPTY), tally)
@@ -53,13 +55,13 @@ def test_order_and_grouping_of_readings_do_not_matter(given_readings: list[Readi
 def test_a_tally_gives_back_the_readings_counts(reading: Reading) -> None:
     """Nothing is lost between a reading and its row but zeros."""
     ((key, tally),) = merge.collect([reading], recused=True).items()
-    assert key == Key(interval_of(reading.at), reading.series, recused=True)
+    assert key == LedgerKey(interval_of(reading.at), reading.series, recused=True)
     assert merge.counts_of(tally) == {outcome: n for outcome, n in reading.counts.items() if n}
     assert merge.latency_of(tally) == (reading.latency if any(reading.latency) else ())
 
 
 @given(rows)
-def test_packed_columns_give_the_rows_back(given_rows: dict[columns.RowKey, Tally]) -> None:
+def test_packed_columns_give_the_rows_back(given_rows: dict[columns.RowKey, CountVector]) -> None:
     """A sealed interval is what was sealed, and equal rows are equal bytes."""
     body = columns.pack(given_rows)
     assert columns.unpack(body) == given_rows
@@ -68,28 +70,28 @@ def test_packed_columns_give_the_rows_back(given_rows: dict[columns.RowKey, Tall
 
 @given(rows, rows)
 def test_late_rows_are_added_to_the_sealed_ones(
-    sealed: dict[columns.RowKey, Tally], late: dict[columns.RowKey, Tally]
+    sealed: dict[columns.RowKey, CountVector], late: dict[columns.RowKey, CountVector]
 ) -> None:
     """The next version is the sum of the last one and what came late."""
-    together = columns.rows_of(columns.total([columns.table_of(late), columns.table_of(sealed)]))
+    together = columns.table_to_rows(columns.sum_tables([columns.rows_to_table(late), columns.rows_to_table(sealed)]))
     for key in sealed.keys() | late.keys():
         assert together[key] == merge.merge(sealed.get(key, EMPTY), late.get(key, EMPTY))
 
 
 @given(rows)
-def test_rolling_up_is_adding_up(given_rows: dict[columns.RowKey, Tally]) -> None:
+def test_rolling_up_is_adding_up(given_rows: dict[columns.RowKey, CountVector]) -> None:
     """The arrays' sums are those of a plain loop, and a group that is learnt later changes nothing."""
     names = {
         number: make_series(host=f"az{number % 3 + 1}-canary-{number}", partition=f"p-{number}")
         for number in range(1, 51)
     }
-    expected: dict[tuple[str, int], Tally] = {}
+    expected: dict[tuple[str, int], CountVector] = {}
     for (number, recused), tally in given_rows.items():
         key = (names[number].zone, recused)
         expected[key] = merge.merge(expected.get(key, EMPTY), tally)
-    grouping = rollup.Grouping(("zone",))
-    grouping.learn({number: names[number] for number in range(1, 20)})
-    grouping.learn(names)
+    grouping = rollup.SeriesGrouping(("zone",))
+    grouping.update({number: names[number] for number in range(1, 20)})
+    grouping.update(names)
     rolled = grouping.roll_up(columns.unpack_table(columns.pack(given_rows)))
     assert {(grouping.names[group].zone, recused): tally for (group, recused), tally in rolled.items()} == expected
 

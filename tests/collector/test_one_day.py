@@ -15,9 +15,9 @@ from typing import Any
 import numpy as np
 import pytest
 
+from canary.reporting.counts import BatchContent
 from canary.reporting.spool import Spool
 from canary.reporting.spool_files import DiskStore
-from canary.reporting.tally import Content
 from collector.bulk.outgoing import Outgoing
 from collector.config import CollectorConfig, HistoryConfig
 from collector.process import Ports
@@ -91,7 +91,7 @@ class Canary:
         day = self.day
         counts = {Outcome.SUCCESS: day.dice.randrange(100), Outcome.TIMEOUT: day.dice.randrange(3)}
         reading = Reading(series=make_series(), at=int(day.now), counts=counts)
-        self.spool.add(Content((reading,)), None, day.now)
+        self.spool.add(BatchContent((reading,)), None, day.now)
         while (bound := self.spool.next(day.now)) is not None:
             status, said = await day.post(client, "/v1/batches", bound.body)
             if status == 200:
@@ -166,9 +166,9 @@ class Balancer:
                     found[interval_of(frame.header.at), one.place] += int(np.sum(one.values))
                 day.told.setdefault(("balancer", frame.header.boot, frame.header.sequence), found)
             if day.is_lost():
-                self.outgoing.heard(0, {}, at=day.now)
+                self.outgoing.handle_response(0, {}, at=day.now)
                 return
-            self.outgoing.heard(status, said, at=day.now)
+            self.outgoing.handle_response(status, said, at=day.now)
 
 
 @asynccontextmanager

@@ -9,7 +9,7 @@ from fivenines_core.wire.observation import Vantage
 
 def test_a_full_interval_query_is_understood() -> None:
     """All parameters reach the ledger."""
-    asked = query.intervals(
+    asked = query.parse_intervals(
         {"start": "0", "end": "300", "vantage": "canary", "by": "zone,endpoint,operation", "version": "2"}
     )
     assert asked == query.IntervalQuery(0.0, 300.0, Vantage.CANARY, ("zone", "endpoint"), 2)
@@ -17,10 +17,10 @@ def test_a_full_interval_query_is_understood() -> None:
 
 def test_limits_are_kept_within_bounds() -> None:
     """Too much is cut down, nothing at all is one."""
-    assert query.feed({"limit": "999999", "wait": "1000"}) == query.FeedQuery(
+    assert query.parse_feed({"limit": "999999", "wait": "1000"}) == query.FeedQuery(
         0, query.FEED_LIMIT_MAX, query.WAIT_SECONDS_MAX
     )
-    assert query.feed({"limit": "0"}).limit == 1
+    assert query.parse_feed({"limit": "0"}).limit == 1
 
 
 @pytest.mark.parametrize(
@@ -37,7 +37,7 @@ def test_limits_are_kept_within_bounds() -> None:
 def test_a_wrong_feed_parameter_is_named(parameters: dict[str, str], named: str) -> None:
     """Nothing wrong is silently ignored."""
     with pytest.raises(QueryError, match=named):
-        query.feed(parameters)
+        query.parse_feed(parameters)
 
 
 @pytest.mark.parametrize(
@@ -54,4 +54,4 @@ def test_a_wrong_feed_parameter_is_named(parameters: dict[str, str], named: str)
 def test_a_wrong_interval_parameter_is_named(parameters: dict[str, str], named: str) -> None:
     """The text names the parameter."""
     with pytest.raises(QueryError, match=named):
-        query.intervals(parameters)
+        query.parse_intervals(parameters)

@@ -13,8 +13,8 @@ from pydantic import ValidationError
 
 from collector.config.remote_write import RemoteWriteConfig
 from collector.export import position
-from collector.export.answer import Verdict, verdict, wait_seconds
-from collector.export.batches import Frame, Heard, plan
+from collector.export.batches import EntryArrival, Frame, plan_frames
+from collector.export.retry import SendResult, classify_status, wait_seconds
 from tests.collector.outage import (
     check_held,
     collector_config,
@@ -144,7 +144,7 @@ async def test_a_death_between_sending_and_noting_repeats_the_same_samples(
             raise sqlite3.OperationalError("the machine has lost its power")
 
         with monkeypatch.context() as patched:
-            patched.setattr(position.PositionFile, "told", dies)
+            patched.setattr(position.PositionFile, "mark_sent", dies)
             async with running(collector_config(tmp_path, config)) as client:
                 following = await send_batches(client, seconds=1)
         seen = len(receiver.seen)
@@ -298,9 +298,9 @@ def test_frames_cover_the_feed_in_order_and_leave_only_what_is_not_over(
     at, heard = 1_000_000, []
     for n, gap in enumerate(gaps, start=1):
         at += gap
-        heard.append(Heard(n, at))
+        heard.append(EntryArrival(n, at))
     before = Frame(0, 0)
-    frames = plan(before, heard, now_ms=at + lag, step_ms=step, more=more)
+    frames = plan_frames(before, heard, now_ms=at + lag, step_ms=step, more=more)
     for one, following in zip((before, *frames), frames, strict=False):
         assert following.at_ms > one.at_ms
         assert following.at_ms % step == 0
@@ -315,13 +315,13 @@ def test_frames_cover_the_feed_in_order_and_leave_only_what_is_not_over(
 @pytest.mark.parametrize(
     ("status", "meaning"),
     [
-        (200, Verdict.SENT), (204, Verdict.SENT), (400, Verdict.REFUSED), (413, Verdict.REFUSED), (422, Verdict.REFUSED),
-        (302, Verdict.AGAIN), (308, Verdict.AGAIN), (401, Verdict.AGAIN), (404, Verdict.AGAIN), (429, Verdict.AGAIN), (500, Verdict.AGAIN),
-        (503, Verdict.AGAIN), (None, Verdict.AGAIN),
+        (200, SendResult.SENT), (204, SendResult.SENT), (400, SendResult.REFUSED), (413, SendResult.REFUSED), (422, SendResult.REFUSED),
+        (302, SendResult.AGAIN), (308, SendResult.AGAIN), (401, SendResult.AGAIN), (404, SendResult.AGAIN), (429, SendResult.AGAIN), (500, SendResult.AGAIN),
+        (503, SendResult.AGAIN), (None, SendResult.AGAIN),
     ],
 )  # fmt: skip
-def test_every_answer_has_one_meaning(status: int | None, meaning: Verdict) -> None:
-    assert verdict(status) is meaning
+def test_every_answer_has_one_meaning(status: int | None, meaning: SendResult) -> None:
+    assert classify_status(status) is meaning
 
 
 @given(attempt=st.integers(1, 10_000), jitter=st.floats(0, 1, exclude_max=True))

@@ -14,8 +14,8 @@ from aiohttp import web
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
 from fivenines_core.io.client_tls import client_tls
-from fivenines_core.io.renewal import Renewed
-from fivenines_core.io.secret_file import secret_in
+from fivenines_core.io.reloading import ReloadingValue
+from fivenines_core.io.secret_file import read_secret
 from fivenines_core.wire.codec import encode
 from tests.collector.outage import collector_config, receiver_config, until_told
 from tests.collector.samples import Client, make_batch, running
@@ -34,10 +34,10 @@ def test_a_value_follows_its_files_and_survives_half_a_renewal(tmp_path: Path) -
         return int(one.read_text()), int(other.read_text())
 
     with pytest.raises(FileNotFoundError):
-        Renewed(read, one, other)
+        ReloadingValue(read, one, other)
     one.write_text("1")
     other.write_text("1")
-    renewed = Renewed(read, one, other, None)
+    renewed = ReloadingValue(read, one, other, None)
     assert renewed() == (1, 1)
     one.write_text("")
     assert renewed() == (1, 1)
@@ -51,15 +51,15 @@ def test_a_secret_survives_half_a_renewal(tmp_path: Path) -> None:
     """While its file is empty or away the former word is shown; before there was one, whoever asks is told why there is none."""
     file = tmp_path / "token"
     with pytest.raises(FileNotFoundError):
-        secret_in(file)
+        read_secret(file)
     file.write_text("first \r\n")
-    assert secret_in(file) == "first "
+    assert read_secret(file) == "first "
     file.write_text("")
-    assert secret_in(file) == "first "
+    assert read_secret(file) == "first "
     file.unlink()
-    assert secret_in(file) == "first "
+    assert read_secret(file) == "first "
     file.write_text("second")
-    assert secret_in(file) == "second"
+    assert read_secret(file) == "second"
 
 
 async def test_a_client_goes_by_the_certificates_that_are_there_now(config_of: Configure, tmp_path: Path) -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from collector.config.selector import hold, matchers, selector, written
+from collector.config.selector import format_matchers, match_all, parse_matchers, parse_selector
 
 
 @pytest.mark.parametrize(
@@ -23,14 +23,14 @@ from collector.config.selector import hold, matchers, selector, written
     ],
 )
 def test_labels_match_as_in_promql(text: str, code: str, holds: bool) -> None:
-    assert hold(matchers(text), {"code": code}) is holds
+    assert match_all(parse_matchers(text), {"code": code}) is holds
 
 
 def test_a_counter_is_named_with_or_without_matchers() -> None:
     """Matchers are written as they were read."""
-    assert selector("shop_requests_total") == ("shop_requests_total", ())
-    name, only = selector(' shop:requests{method!="OPTIONS", route="a\\"b"} ')
-    assert (name, written(only)) == ("shop:requests", 'method!="OPTIONS",route="a\\"b"')
+    assert parse_selector("shop_requests_total") == ("shop_requests_total", ())
+    name, only = parse_selector(' shop:requests{method!="OPTIONS", route="a\\"b"} ')
+    assert (name, format_matchers(only)) == ("shop:requests", 'method!="OPTIONS",route="a\\"b"')
 
 
 @pytest.mark.parametrize(
@@ -38,14 +38,14 @@ def test_a_counter_is_named_with_or_without_matchers() -> None:
 )
 def test_a_mistake_is_answered_with_an_example(text: str) -> None:
     with pytest.raises(ValueError, match=r'in quotes, such as code=~"5\.\."'):
-        matchers(text)
+        parse_matchers(text)
 
 
 def test_a_pattern_that_python_would_read_differently_is_refused() -> None:
     with pytest.raises(ValueError, match="is not a regular expression"):
-        matchers('code=~"5("')
+        parse_matchers('code=~"5("')
     with pytest.raises(ValueError, match=r"write \\d"):
-        matchers('code=~"5[[:digit:]]+"')
+        parse_matchers('code=~"5[[:digit:]]+"')
 
 
 @pytest.mark.parametrize(
@@ -53,4 +53,4 @@ def test_a_pattern_that_python_would_read_differently_is_refused() -> None:
 )
 def test_what_is_no_counters_name_is_refused_with_an_example(text: str) -> None:
     with pytest.raises(ValueError, match="write shop_requests_total, or"):
-        selector(text)
+        parse_selector(text)

@@ -8,8 +8,8 @@ import pytest
 
 from collector.config.scrape import ScrapeTarget, ServiceCounters
 from collector.scrape.exposition import NotMetricsError
-from collector.scrape.parts import PARTS_MAX, Parts
-from collector.scrape.server import Said
+from collector.scrape.parts import PARTS_MAX, ServiceComponents
+from collector.scrape.server import ScrapeResult
 from collector.scrape.service_server import ServiceServer
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
@@ -23,12 +23,12 @@ class Ledger:
     def __init__(self, **changes: Any) -> None:
         meaning = {"service": "shop", "total": "shop_requests_total", "bad": 'code=~"5.."', "part": "route"} | changes
         self.counters = ServiceCounters.model_validate(meaning)
-        self.parts = Parts(self.counters)
+        self.parts = ServiceComponents(self.counters)
         self.server = ServiceServer(self.counters, TARGET, self.parts, ["prometheus_replica"])
         self.at = 1000.0
         self.counts: Counts = {}
 
-    def read(self, text: str, *, is_written: bool = True) -> Said:
+    def read(self, text: str, *, is_written: bool = True) -> ScrapeResult:
         """What the next answer says; it is added up once it is written."""
         self.at += 2
         said = self.server.read(text, self.at)

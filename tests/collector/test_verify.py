@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from collector.audit.report import Audit, holes, holes_of_ranges
+from collector.audit.report import Audit, find_gaps, find_gaps_in_ranges
 from collector.audit.verify import verify
 from collector.history.store import open_store
 from collector.ledger import columns
 from collector.ledger.exclusion import Exclusion
-from collector.ledger.file import database_of
+from collector.ledger.file import database_path
 from tests.collector.history_samples import DAY
 from tests.collector.test_keeping import World, fill
 
@@ -49,7 +49,7 @@ def audit_of(folder: Path) -> Audit:
 
 
 def change(folder: Path, *statements: str, values: tuple[object, ...] = ()) -> None:
-    with sqlite3.connect(database_of(folder)) as database:
+    with sqlite3.connect(database_path(folder)) as database:
         for statement in statements:
             assert database.execute(statement, values).rowcount != 0
     database.close()
@@ -121,7 +121,7 @@ def test_a_manifest_made_anew_is_not_the_ledgers(folder: Path) -> None:
 
     path = _one(folder, "manifests/*/03-*-1.json")
     one = manifest.decode(path.read_bytes())
-    forged = manifest.msgspec.structs.replace(one, written_at=one.written_at + 1.0).signed()
+    forged = manifest.msgspec.structs.replace(one, written_at=one.written_at + 1.0).with_digest()
     path.write_bytes(forged.encode())
     kinds = [f.kind for f in audit_of(folder).findings]
     assert kinds.count("manifest_changed") == 2
@@ -165,7 +165,7 @@ def test_a_damaged_or_missing_row_is_named(folder: Path, damage: Callable[[Path]
 
 def test_damaged_pages_of_the_file_are_found(folder: Path) -> None:
     """SQLite's own check is part of it."""
-    path = database_of(folder)
+    path = database_path(folder)
     data = bytearray(path.read_bytes())
     data[4096 * 3 : 4096 * 4] = bytes(4096)
     path.write_bytes(data)
@@ -174,7 +174,7 @@ def test_damaged_pages_of_the_file_are_found(folder: Path) -> None:
 
 def test_a_senders_batches_may_be_spread_over_collectors() -> None:
     """Holes are holes of the union."""
-    assert holes([1, 2, 5]) == [(3, 4)]
-    assert holes([]) == []
-    assert holes_of_ranges([(1, 3), (6, 9), (4, 5)]) == []
-    assert holes_of_ranges([(3, 3), (1, 1)]) == [(2, 2)]
+    assert find_gaps([1, 2, 5]) == [(3, 4)]
+    assert find_gaps([]) == []
+    assert find_gaps_in_ranges([(1, 3), (6, 9), (4, 5)]) == []
+    assert find_gaps_in_ranges([(3, 3), (1, 1)]) == [(2, 2)]

@@ -8,7 +8,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from collector.ingest import batch as ingest
-from collector.ingest.batch import RefusedError
+from collector.ingest.batch import RejectedError
 from fivenines_core.wire import codec
 from fivenines_core.wire.codec import WireError
 from tests.collector.samples import make_batch
@@ -22,7 +22,7 @@ def attempt(body: bytes) -> None:
     for decode in DECODERS:
         with contextlib.suppress(WireError):
             decode(body)
-    with contextlib.suppress(RefusedError):
+    with contextlib.suppress(RejectedError):
         ingest.check(ingest.read(body), at=1_764_000_000.0)
 
 

@@ -10,7 +10,7 @@ from typing import Any
 from urllib.parse import urlencode
 from urllib.request import urlopen
 
-from dashboards.boards.queries import filled
+from dashboards.boards.queries import substitute_variables
 from dashboards.build import BOARDS
 from dashboards.check import expressions
 from tests.dashboards.peers import program
@@ -43,7 +43,7 @@ class Reader:
 
     def values(self, expression: str, *, since: float | None = None) -> list[float]:
         """The present values, or all since then; NaN is no value."""
-        query = filled(expression, service=self.service, rate_interval="20s")
+        query = substitute_variables(expression, service=self.service, rate_interval="20s")
         found = self.get("query_range", query=query, start=since or self.at, end=self.at, step=2)["result"]
         return [float(value) for series in found for _, value in series["values"] if value != "NaN"]
 
@@ -62,7 +62,7 @@ class Reader:
                 if not reader.values(expression, since=since if expression in marks else None):
                     yield f"{name}: {title}"
             for variable in (one for one in board["templating"]["list"] if one["type"] == "query"):
-                ((series, label),) = re.findall(r"label_values\((.+), (\w+)\)", filled(variable["query"]))
+                ((series, label),) = re.findall(r"label_values\((.+), (\w+)\)", substitute_variables(variable["query"]))
                 if not self.get(f"label/{label}/values", **{"match[]": series}):
                     yield f"{name}: ${label}"
 

@@ -54,7 +54,7 @@ def canary() -> Page:
     cell = Cell(index=0, endpoint="standard", operation=OperationClass.WRITE, connection=Connection.FRESH)
 
     def page() -> bytes:
-        metrics.figures(cell).success(4, 0.01)
+        metrics.stats_for(cell).success(4, 0.01)
         metrics.started(0.001)
         metrics.queue.labels("az1-canary-1").set(0)
         return generate_latest(metrics.registry)
@@ -69,7 +69,7 @@ def collector() -> Page:
 
     def page() -> bytes:
         metrics.batches.labels("accepted").inc()
-        metrics.committed(0.002, 1)
+        metrics.record_commit(0.002, 1)
         return generate_latest(registry)
 
     return page
@@ -84,7 +84,10 @@ def judgement() -> Page:
 
     class Sample:
         def collect(self) -> list[Metric]:
-            return [*cfa_metrics._windows(status["availability"]), *cfa_metrics._matrix(status["matrix"])]
+            return [
+                *cfa_metrics._window_metrics(status["availability"]),
+                *cfa_metrics._matrix_families(status["matrix"]),
+            ]
 
     registry.register(Sample())
     return lambda: generate_latest(registry)

@@ -13,7 +13,7 @@ from cluster.config import ClusterConfig
 from cluster.config.topology import build as topology
 from dashboards.build import BOARDS, GENERATED, build
 from dashboards.check import check
-from dashboards.lint import expression, lint
+from dashboards.lint import lint, lint_expression
 from dashboards.prometheus import default_targets, prometheus_config
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -84,7 +84,7 @@ def test_a_badly_made_dashboard_is_named(dashboard: dict[str, Any], problem: str
 )
 def test_a_bad_expression_is_named(promql: str, problem: str) -> None:
     """Counters, ranges and the region filter."""
-    assert any(problem in found for found in expression(promql))
+    assert any(problem in found for found in lint_expression(promql))
 
 
 def test_the_judgements_metrics_are_documented() -> None:

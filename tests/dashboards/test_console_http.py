@@ -10,7 +10,7 @@ from urllib.parse import quote
 import aiohttp
 import pytest
 
-from dashboards.console.upstream import FRESH_SECONDS
+from dashboards.console.engine_client import FRESH_SECONDS
 from tests.dashboards import sample_services, samples
 from tests.dashboards.conftest import Running, console
 from tests.timing import stopwatch

@@ -9,7 +9,7 @@ from tests.dashboards import samples
 from tests.dashboards.conftest import console
 
 
-def cards(name: str) -> list[incident.Card]:
+def cards(name: str) -> list[incident.IncidentCard]:
     return [incident.card(msgspec.convert(one, Incident), samples.NOW) for one in samples.state(name)["open"]]
 
 

@@ -8,8 +8,8 @@ import pytest
 from msgspec import convert
 
 from dashboards.console import advice, graphs, incident, overview
-from dashboards.console.mute_form import MuteForm, request_of
-from dashboards.console.payloads import Incident, Monitoring, Series, Service, Services, Spell
+from dashboards.console.mute_form import MuteForm, to_request_body
+from dashboards.console.payloads import Incident, IncidentSpan, Monitoring, Series, Service, Services
 from tests.dashboards.sample_services import listing, outage, row
 from tests.dashboards.samples import NOW, state
 
@@ -21,7 +21,7 @@ def listed(rows: list[Any], *incidents: Any) -> Services:
 @pytest.mark.parametrize(("troubled", "well", "rows"), [(0, 1, 1), (1, 2, 3), (0, 9, 4), (2, 9, 2), (7, 1, 7)])
 def test_only_well_services_fold(troubled: int, well: int, rows: int) -> None:
     """And the screen is never left without a row."""
-    shown, folded = overview.fold([Service(name="a")] * troubled + [Service(name="b", state="ok")] * well)
+    shown, folded = overview.split_rows([Service(name="a")] * troubled + [Service(name="b", state="ok")] * well)
     assert (len(shown), len(folded)) == (rows, troubled + well - rows)
 
 
@@ -73,7 +73,7 @@ def test_the_budget_is_never_rounded_up(left: float | None, words: str) -> None:
 
 def test_a_graph_leaves_gaps_and_shades_incidents() -> None:
     """The line stops where nothing was measured, and an incident of no length still shows."""
-    spells = [Spell(start=10, end=10, severity="ticket"), Spell(start=75), Spell(start=-9, end=-1)]
+    spells = [IncidentSpan(start=10, end=10, severity="ticket"), IncidentSpan(start=75), IncidentSpan(start=-9, end=-1)]
     graph = graphs.availability(Series(step=25, good=[4, None, 4, 1], bad=[0, None, 0, 3], incidents=spells), 0.99)
     assert graph.lines == {"availability": "M0.0,0 12.5,0H25.0M50.0,0 62.5,0 87.5,75H100.0"}
     assert graph.bands == [graphs.Band("blind", 25, 25), graphs.Band("warn", 9.6, 0.8), graphs.Band("hurt", 75, 25)]
@@ -103,8 +103,8 @@ def test_advice_fits_the_failure(reason: str, status: int | None, phase: str, wo
     """It follows the most frequent reason, not the first example."""
     examples = [{"at": NOW, "reason": "tls_error"}, {"at": NOW, "reason": reason, "status": status}]
     found = convert(outage(NOW, reasons={reason: 9, "tls_error": 1}, examples=examples), Incident)
-    assert words in advice.steps(found)[0]
-    assert ("Phase", phase) in incident.detail(found, NOW).came_back
+    assert words in advice.first_steps(found)[0]
+    assert ("Phase", phase) in incident.build_detail(found, NOW).came_back
 
 
 def test_a_silence_matches_an_address_with_brackets() -> None:
@@ -115,7 +115,7 @@ def test_a_silence_matches_an_address_with_brackets() -> None:
 @pytest.mark.parametrize(("starts", "offset"), [("2027-01-10T02:30", "+01"), ("2027-07-10T02:30", "+02")])
 def test_a_start_is_read_in_its_time_zone(starts: str, offset: str) -> None:
     """In winter and in summer."""
-    body = request_of(MuteForm("ops", {}, "1h 30 min", starts=starts, time_zone=" Europe/Berlin"))
+    body = to_request_body(MuteForm("ops", {}, "1h 30 min", starts=starts, time_zone=" Europe/Berlin"))
     assert (body["starts_at"], body["for_seconds"]) == (datetime.fromisoformat(starts + offset).timestamp(), 5400)
 
 
@@ -132,7 +132,7 @@ def test_a_start_is_read_in_its_time_zone(starts: str, offset: str) -> None:
 def test_a_mistake_in_the_form_is_named(typed: dict[str, str], words: str) -> None:
     """Nothing is guessed."""
     with pytest.raises(ValueError, match=words):
-        request_of(convert({"by": "ops", "scope": {}, "duration": "1h"} | typed, MuteForm))
+        to_request_body(convert({"by": "ops", "scope": {}, "duration": "1h"} | typed, MuteForm))
 
 
 @pytest.mark.parametrize(
@@ -145,6 +145,6 @@ def test_a_mistake_in_the_form_is_named(typed: dict[str, str], words: str) -> No
 )
 def test_a_closed_incident_is_not_always_a_recovery(end: dict[str, Any], mood: str, words: str) -> None:
     """One that was folded, or closed while it still failed, is not green."""
-    page = incident.detail(convert(outage(NOW, state="closed", **end), Incident), NOW)
+    page = incident.build_detail(convert(outage(NOW, state="closed", **end), Incident), NOW)
     assert page.card.mood == mood
     assert words in page.next_steps[0]

@@ -77,7 +77,7 @@ async def test_every_no_is_a_typed_error(tmp_path: Path, status: int, kind: type
 
 async def test_a_hanging_grafana_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The push ends within its patience."""
-    monkeypatch.setattr(pusher, "PATIENCE_SECONDS", 0.2)
+    monkeypatch.setattr(pusher, "TIMEOUT_SECONDS", 0.2)
     async with grafana() as fake:
         fake.hang = True
         with pytest.raises(pusher.GrafanaUnreachable, match="cannot be reached"):

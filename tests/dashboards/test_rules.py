@@ -9,12 +9,12 @@ import pytest
 import yaml
 
 from dashboards.rules.alerting import threshold
-from dashboards.rules.build import GENERATED, build, texts
+from dashboards.rules.build import GENERATED, build, render_files
 from dashboards.rules.policy import BAD, BURNS, OBJECTIVES
 from fivenines_core.wire.observation import BAD as BAD_OUTCOMES
 from tests.dashboards.peers import program
 
-TESTS = sorted(name for name in texts() if name.endswith(".test.yaml"))
+TESTS = sorted(name for name in render_files() if name.endswith(".test.yaml"))
 
 
 def promtool(*arguments: str) -> subprocess.CompletedProcess[str]:
@@ -48,14 +48,14 @@ def test_thresholds_are_the_workbooks_factors_of_the_budget() -> None:
 
 def test_no_ratio_is_made_from_ratios() -> None:
     """Ratios are read by people and dashboards; every expression is made from counts."""
-    for name, text in texts().items():
+    for name, text in render_files().items():
         for group in yaml.safe_load(text).get("groups", []):
             assert not [rule for rule in group["rules"] if ":ratio" in rule["expr"]], name
 
 
 @pytest.mark.peer("promtool")
 def test_promtool_finds_the_rules_well_formed() -> None:
-    rules = [str(GENERATED / name) for name in texts() if name not in TESTS]
+    rules = [str(GENERATED / name) for name in render_files() if name not in TESTS]
     done = promtool("check", "rules", *rules)
     assert done.returncode == 0, done.stdout + done.stderr
 

@@ -9,7 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dashboards.console import advice, banner, budget, incident, matrix, payloads
-from fivenines.commands.views import seen_late
+from fivenines.commands.views import describe_slow_detection
 from tests.dashboards import samples
 
 
@@ -25,7 +25,7 @@ def known(name: str, **changes: Any) -> SimpleNamespace:
 
 
 def judged(state: SimpleNamespace, problem: str | None = None) -> banner.Banner:
-    return banner.judge(state.status, problem, state.open_incidents, state.closed_incidents)
+    return banner.choose_banner(state.status, problem, state.open_incidents, state.closed_incidents)
 
 
 @pytest.mark.parametrize(
@@ -63,13 +63,15 @@ def test_what_is_asked_and_has_never_answered_is_red() -> None:
     assert state.status is not None
     silent = payloads.Cell(zone="az1", endpoint="carts", operation="write", connection="fresh", unobserved=30)
     status = msgspec.structs.replace(state.status, matrix=[*state.status.matrix, silent], ready=False)
-    told = banner.judge(status, None, ())
+    told = banner.choose_banner(status, None, ())
     assert (told.mood, told.title) == ("hurt", "carts has never answered")
     (page, *_) = known("zone_down").open_incidents
-    assert banner.judge(status, None, [msgspec.structs.replace(page, severity="ticket")]) == told
-    assert banner.judge(status, None, [page]).title == "1 incident"
+    assert banner.choose_banner(status, None, [msgspec.structs.replace(page, severity="ticket")]) == told
+    assert banner.choose_banner(status, None, [page]).title == "1 incident"
     just_begun = msgspec.structs.replace(silent, unobserved=2)
-    assert banner.judge(msgspec.structs.replace(status, matrix=[just_begun]), None, ()).title.startswith("Measuring")
+    assert banner.choose_banner(msgspec.structs.replace(status, matrix=[just_begun]), None, ()).title.startswith(
+        "Measuring"
+    )
 
 
 def test_cells_that_are_asked_seldom_are_waited_for_and_not_missed() -> None:
@@ -95,12 +97,12 @@ def test_failures_of_an_incident_that_has_just_closed_are_told_as_its_own() -> N
     incident_over = msgspec.convert(
         samples.incident(state="closed", closed_at=samples.NOW - 20, scope={"zone": "az3"}), payloads.Incident
     )
-    told = banner.judge(state.status, None, (), [incident_over])
+    told = banner.choose_banner(state.status, None, (), [incident_over])
     assert told.title == "An incident is just over"
     assert told.detail.startswith("Zone az3 has recovered, closed at ")
     long_over = msgspec.structs.replace(incident_over, closed_at=samples.NOW - 61)
     taken_in = msgspec.structs.replace(incident_over, folded_into="i-other")
-    assert banner.judge(state.status, None, (), [long_over, taken_in]).title == "No incident, a few failures"
+    assert banner.choose_banner(state.status, None, (), [long_over, taken_in]).title == "No incident, a few failures"
 
 
 def test_a_calm_minute_after_a_bad_one_says_so() -> None:
@@ -114,7 +116,7 @@ def test_a_ticket_is_not_called_an_incident_that_pages() -> None:
     """Nobody was paged, and the banner says so."""
     state = known("zone_down")
     tickets = [msgspec.structs.replace(i, severity="ticket") for i in state.open_incidents]
-    told = banner.judge(state.status, None, tickets)
+    told = banner.choose_banner(state.status, None, tickets)
     assert (told.mood, told.title) == ("warn", "1 ticket")
     assert "Nobody was paged" in told.detail
 
@@ -130,13 +132,13 @@ def test_what_nobody_observed_is_never_green(good: int, bad: int, verdict: str) 
     )
     window = payloads.Window(good=good, bad=bad, verdict=verdict)
     green = good + bad > 0 and verdict == "ok"
-    assert (matrix.tile(cell).verdict == "ok") == green
-    assert (budget.figure(window).verdict == "ok") == green
+    assert (matrix.build_tile(cell).verdict == "ok") == green
+    assert (budget.window_display(window).verdict == "ok") == green
 
 
 def test_an_unknown_cell_is_unobserved() -> None:
     """A hole in the matrix is hatched, not missing."""
-    table = matrix.build([c for c in known("well").status.matrix if (c.zone, c.endpoint) != ("az1", "fips")])  # type: ignore[union-attr]
+    table = matrix.build_matrix([c for c in known("well").status.matrix if (c.zone, c.endpoint) != ("az1", "fips")])  # type: ignore[union-attr]
     card = next(card for card in table.rows[0].cards if card.endpoint == "fips")
     assert {tile.verdict for line in card.lines for tile in line.tiles} == {"unobserved"}
 
@@ -147,7 +149,7 @@ def test_what_nobody_means_to_ask_is_not_unobserved() -> None:
     shop = payloads.Cell(
         zone="az1", endpoint="shop", operation="check", connection="fresh", verdict="ok", good=9, bad=0
     )
-    row = matrix.build([*store, shop]).rows[0]
+    row = matrix.build_matrix([*store, shop]).rows[0]
     card = next(card for card in row.cards if card.endpoint == "shop")
     assert [(line.name, [tile.verdict for tile in line.tiles]) for line in card.lines] == [("check", ["ok", "unasked"])]
     assert (card.verdict, row.unseen) == ("ok", 0)
@@ -156,7 +158,7 @@ def test_what_nobody_means_to_ask_is_not_unobserved() -> None:
 def test_the_matrix_keeps_its_order() -> None:
     """Zones, endpoints, operations and connections stand where they always stand, whatever the order of the answer."""
     cells = known("zone_down").status.matrix  # type: ignore[union-attr]
-    table = matrix.build(cells)
+    table = matrix.build_matrix(cells)
     assert [row.zone for row in table.rows] == list(samples.ZONES)
     assert [line.short for line in table.rows[0].cards[0].lines] == ["write", "strong", "eventual"]
     assert table.connections == ("fresh", "pooled")
@@ -165,7 +167,7 @@ def test_the_matrix_keeps_its_order() -> None:
 
 def test_budget_groups_follow_the_scopes() -> None:
     """Region first, then zones; a zone × endpoint is its own kind, a partition is not a table."""
-    groups = budget.build(known("zone_down").status.availability)  # type: ignore[union-attr]
+    groups = budget.build_groups(known("zone_down").status.availability)  # type: ignore[union-attr]
     kinds = [group.kind for group in groups]
     assert kinds == ["region", "zone", "endpoint", "zone-endpoint", "operation", "table", "partition"]
     assert [(row.scope, row.side) for row in groups[1].rows][:2] == [("az1", "read"), ("az1", "write")]
@@ -181,24 +183,24 @@ def test_what_is_asked_seldom_says_how_late_an_outage_is_seen() -> None:
     counted = well | {"scope": {"table": "orders"}, "outage_seen_after_seconds": 18_000}
     status = samples.status(availability=[well | {"outage_seen_after_seconds": 2}, seldom], seen_late=[counted])
     read = known("well", **status).status
-    groups = budget.build([*read.availability, *read.seen_late])
+    groups = budget.build_groups([*read.availability, *read.seen_late])
     said = {row.scope: row.late for group in groups for row in group.rows}
     after = "an outage is seen after"
     assert said == {"local": "", "shop": f"{after} 1\u202fh 00\u202fmin", "orders": f"{after} 5\u202fh 00\u202fmin"}
-    assert seen_late(status) == f"shop reads, {said['shop']}; orders reads, {said['orders']}"
+    assert describe_slow_detection(status) == f"shop reads, {said['shop']}; orders reads, {said['orders']}"
 
 
 def test_windows_say_n_and_what_is_missing() -> None:
     """A window shows its n; without data it says no data."""
-    some = budget.figure(payloads.Window(good=9000, bad=0, verdict="not_enough_evidence"))
+    some = budget.window_display(payloads.Window(good=9000, bad=0, verdict="not_enough_evidence"))
     assert some.note == "n 9\u202f000"
     assert "not enough evidence" in some.title
-    assert budget.figure(payloads.Window()).value == "no data"
+    assert budget.window_display(payloads.Window()).value == "no data"
 
 
 def test_the_incident_answers_what_one_asks_at_three_in_the_morning() -> None:
     """What, since when, how much, how sure, by whom and by whom not, what the servers say, what to do."""
-    page = incident.detail(known("zone_down").open_incidents[0], samples.NOW)
+    page = incident.build_detail(known("zone_down").open_incidents[0], samples.NOW)
     answers = {fact.question: fact.answer for fact in page.card.facts}
     assert answers["What is hurt"] == "Reads and writes"
     assert answers["Since"] == "15:59:38"
@@ -221,7 +223,7 @@ def test_every_scope_has_advice(scope: dict[str, str]) -> None:
     """Nobody who was woken reads an empty list, or a placeholder."""
     for server_verdict in ("ok", "bad", "silent", "unknown", ""):
         failure = samples.incident(scope=scope, reasons={"dns_empty": 3}, servers={"verdict": server_verdict})
-        steps = advice.steps(msgspec.convert(failure, payloads.Incident))
+        steps = advice.first_steps(msgspec.convert(failure, payloads.Incident))
         assert len(steps) >= 3
         assert "does not resolve" in steps[0]
         assert not any("{" in step for step in steps)
@@ -229,7 +231,7 @@ def test_every_scope_has_advice(scope: dict[str, str]) -> None:
 
 def test_a_closed_incident_asks_for_nothing() -> None:
     """It is over, and says how long it lasted."""
-    page = incident.detail(known("well").closed_incidents[0], samples.NOW)
+    page = incident.build_detail(known("well").closed_incidents[0], samples.NOW)
     assert page.card.state == "over"
     assert "lasted" in page.card.facts[0].support
     assert page.next_steps[0].startswith("Nothing now")

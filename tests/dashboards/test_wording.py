@@ -51,7 +51,7 @@ def test_durations_have_two_units_at_most(seconds: float, text: str) -> None:
 )
 def test_a_small_share_is_not_nothing(ratio: float, text: str) -> None:
     """One failure of three million requests is not "0.00 %" of them."""
-    assert wording.share(ratio) == f"{text}{wording.THIN}%"
+    assert wording.small_percent(ratio) == f"{text}{wording.THIN}%"
 
 
 def test_unknown_is_a_dash() -> None:

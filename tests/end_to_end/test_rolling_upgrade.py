@@ -16,7 +16,7 @@ import pytest
 
 from cluster.config import ClusterConfig
 from cluster.config.loopback import load_topology
-from fivenines.drills.witness_client import WitnessClient, session
+from fivenines.drills.store_client import DrillStoreClient, create_session
 
 pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
 NEW = Path(__file__).parents[2]
@@ -35,7 +35,7 @@ class Deployment:
     """Three zone processes with a folder each, behind a load balancer that drains a zone before it stops."""
 
     def __init__(self, folder, http):
-        self.folder, self.http, self.client = folder, http, WitnessClient(http, "key", "secret", "local")
+        self.folder, self.http, self.client = folder, http, DrillStoreClient(http, "key", "secret", "local")
         self.zones = {zone.name: zone for zone in load_topology(CONFIG).zones}
         self.processes, self.serving, self.open = {}, [], {}
         self.written, self.failed, self.sent = [], [], 0
@@ -95,7 +95,9 @@ class Deployment:
 
     async def ask(self, zone, operation, parameters):
         """One attempt."""
-        return await self.client.ask(f"http://{self.zones[zone].routers[0].http['standard']}", operation, parameters)
+        return await self.client.request(
+            f"http://{self.zones[zone].routers[0].http['standard']}", operation, parameters
+        )
 
     async def request(self, zone, number):
         """Write a new item, or read the last one that was acknowledged."""
@@ -136,7 +138,7 @@ def old(tmp_path_factory):
 @pytest.fixture
 async def store(tmp_path):
     """A deployment whose processes end with the test."""
-    async with session() as http:
+    async with create_session() as http:
         made = Deployment(tmp_path, http)
         yield made
     for process in made.processes.values():
@@ -154,7 +156,7 @@ async def test_up_and_back_down_under_traffic(store, old):
         for zone, tree in [("az1", NEW), ("az2", NEW), ("az3", NEW), ("az3", old), ("az2", old)]:
             await store.replace(zone, tree)
         assert store.failed == []
-        refused = await store.ask("az1", "TransactWriteItems", TRANSACTION)
+        refused = await store.request("az1", "TransactWriteItems", TRANSACTION)
         assert "start or upgrade az2, az3" in refused.reason
 
         killed_at = await store.stop("az1", signal.SIGKILL)
@@ -165,7 +167,7 @@ async def test_up_and_back_down_under_traffic(store, old):
     print(f"{store.sent} requests; {len(store.failed)} failed, the last {last:.2f} s after the kill")
     assert last <= CONFIG.timing.lease_seconds
 
-    scan = await store.ask("az1", "Scan", {"TableName": "orders", "ConsistentRead": True})
+    scan = await store.request("az1", "Scan", {"TableName": "orders", "ConsistentRead": True})
     assert {item["pk"]["S"] for item in scan.body["Items"]} >= {key["pk"]["S"] for key in store.written}
     scrubs = [one for zone in store.zones for one in (await store.admin(zone, "POST", "/scrub"))["groups"].values()]
     assert scrubs
@@ -177,7 +179,7 @@ async def test_the_first_release_refuses_files_that_hold_a_transaction(store, ol
     """The first transaction marks the files of every zone, so an older version stops before it can harm them."""
     await asyncio.gather(*(store.start(zone, NEW) for zone in store.zones))
     async with asyncio.timeout(30):
-        while (await store.ask("az1", "TransactWriteItems", TRANSACTION)).status != 200:
+        while (await store.request("az1", "TransactWriteItems", TRANSACTION)).status != 200:
             await asyncio.sleep(0.2)
         await store.stop("az3")
         await store.launch("az3", old)

@@ -5,7 +5,7 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from fivenines.config.additions import NotEditable, added
+from fivenines.config.additions import NotEditable, add_to_config
 
 URL = "https://shop.example/health"
 HOOK = {"webhook": "http://hook.example/"}
@@ -13,7 +13,7 @@ HOOK = {"webhook": "http://hook.example/"}
 
 def test_a_new_file_is_short_enough_to_be_read() -> None:
     mail = {"mail": {"to": ["ops@shop.example"], "server": "mail.example"}}
-    assert added("", {"shop": [URL]}, [HOOK, mail]) == (
+    assert add_to_config("", {"shop": [URL]}, [HOOK, mail]) == (
         "services:\n  shop:\n    - https://shop.example/health\n"
         "\nnotify:\n  - webhook: http://hook.example/\n"
         "  - mail:\n      to:\n        - ops@shop.example\n      server: mail.example\n"
@@ -46,7 +46,7 @@ NEW = f"    - {URL}\n"
 )  # fmt: skip
 def test_an_address_is_added_where_people_would_add_it(before: str, after: str) -> None:
     """Comments, order, spaces and line ends stay."""
-    assert added(before, {"shop": [URL]}, []) == after
+    assert add_to_config(before, {"shop": [URL]}, []) == after
 
 
 @pytest.mark.parametrize(
@@ -64,12 +64,12 @@ def test_an_address_is_added_where_people_would_add_it(before: str, after: str) 
 )
 def test_a_file_that_cannot_be_edited_safely_is_refused(text: str) -> None:
     with pytest.raises(NotEditable):
-        added(text, {"shop": [URL]}, [])
+        add_to_config(text, {"shop": [URL]}, [])
 
 
 def test_a_notice_that_is_there_is_not_added_again() -> None:
-    once = added("", {}, [HOOK])
-    assert added(once, {}, [HOOK]) == once
+    once = add_to_config("", {}, [HOOK])
+    assert add_to_config(once, {}, [HOOK]) == once
 
 
 NAMES = st.sampled_from(["shop", "a", "on", "42", "x.y"])
@@ -81,7 +81,7 @@ def test_whatever_is_added_nothing_is_lost(lines: list[str], name: str, ends: bo
     """The lines that were there are all there, in their order, at least as the beginning or the end of a longer one."""
     text = "\n".join(lines) + "\n" * ends
     try:
-        result = added(text, {name: [URL]}, [HOOK])
+        result = add_to_config(text, {name: [URL]}, [HOOK])
     except NotEditable:
         return
     rest = iter(result.splitlines())

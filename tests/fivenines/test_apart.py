@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from fivenines.embedded.apart import apart
+from fivenines.embedded.loop_thread import run_in_own_loop
 
 
 async def test_it_goes_on_while_the_others_compute_and_ends_when_it_is_cancelled() -> None:
@@ -24,7 +24,7 @@ async def test_it_goes_on_while_the_others_compute_and_ends_when_it_is_cancelled
             ended.set()
 
     ready = asyncio.Event()
-    task = asyncio.create_task(apart(beating, ready))
+    task = asyncio.create_task(run_in_own_loop(beating, ready))
     await asyncio.wait_for(ready.wait(), 60)
     before = len(beats)
     while len(beats) < before + 10:  # this loop does nothing else meanwhile
@@ -40,4 +40,4 @@ async def test_its_error_is_raised_where_it_was_started() -> None:
         raise OSError("address in use")
 
     with pytest.raises(OSError, match="address in use"):
-        await apart(failing, asyncio.Event())
+        await run_in_own_loop(failing, asyncio.Event())

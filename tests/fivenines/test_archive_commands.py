@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from cluster.archive.directory import DirectoryStore
 from fivenines.cli import app
-from fivenines.commands.restoring import batches, instant_of
+from fivenines.commands.restore_writer import parse_restore_time, split_batches
 from tests.cluster.front_world import ACCESS_KEY_ID, SECRET, serving
 from tests.cluster.test_archive_restore import archived_table
 
@@ -119,12 +119,12 @@ def test_the_configured_archive_is_used_and_a_wrong_one_is_said(archive, command
 
 def test_times_and_portions():
     """Times are UTC and explicit; portions are of the size that BatchWriteItem takes."""
-    assert instant_of("latest") is None
-    assert instant_of("2026-11-24T12:00:00Z") == 1795521600.0
+    assert parse_restore_time("latest") is None
+    assert parse_restore_time("2026-11-24T12:00:00Z") == 1795521600.0
     with pytest.raises(ValueError, match="not a time"):
-        instant_of("2026-11-24T12:00:00")
+        parse_restore_time("2026-11-24T12:00:00")
     small = [{"pk": {"S": str(n)}} for n in range(60)]
-    assert [len(batch) for batch in batches(small)] == [25, 25, 10]
+    assert [len(batch) for batch in split_batches(small)] == [25, 25, 10]
     large = [{"pk": {"S": "x" * 300_000}} for _ in range(30)]
-    assert max(len(batch) for batch in batches(large)) == 13
-    assert sum(len(batch) for batch in batches(large)) == 30
+    assert max(len(batch) for batch in split_batches(large)) == 13
+    assert sum(len(batch) for batch in split_batches(large)) == 30

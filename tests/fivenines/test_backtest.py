@@ -10,16 +10,16 @@ import yaml
 from typer.testing import CliRunner
 
 from cfa.config import CfaConfig
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.engine.state.database import Commit, StateStore
-from cfa.feeds.feed import CollectorClient
+from cfa.feeds.collector_client import CollectorClient
 from collector.config import CollectorConfig
-from collector.ingest.submission import Scraped
-from collector.ledger.file import database_of
+from collector.ingest.submission import ScrapeSubmission
+from collector.ledger.file import database_path
 from collector.ledger.ledger import Ledger
 from fivenines.cli import app
-from fivenines.commands.backtest_policy import policy_of
-from fivenines.commands.backtest_sources import HttpSource, merged
+from fivenines.commands.backtest_policy import apply_policy
+from fivenines.commands.backtest_sources import HttpSource, merge_entries
 from fivenines_core.wire.codec import Batch
 from fivenines_core.wire.observation import Vantage
 from tests.cfa.test_backtest import OUTAGE, SECONDS, refused
@@ -38,21 +38,21 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Path:
     (folder / "fivenines.yaml").write_text(yaml.safe_dump({"state_dir": str(folder / "none"), **paths}))
     world = World(seed=3)
     world.during(OUTAGE, 20.0, refused)
-    judge, events = Judgement(CfaConfig()), []
+    judge, events = Evaluator(CfaConfig()), []
     ledger = Ledger(folder / "collector")
     with ledger.transaction():
         for entry in world.run(SECONDS):
             events += judge.step(entry)
             one = (
-                Scraped(zone=entry.zone, readings=entry.readings, targets=entry.targets)
+                ScrapeSubmission(zone=entry.zone, readings=entry.readings, targets=entry.targets)
                 if entry.vantage is Vantage.SERVER
                 else Batch(
                     host=entry.host, zone=entry.zone, boot="b", sequence=entry.cursor, sent_at=entry.received_at,
                     readings=entry.readings,
                 )
             )  # fmt: skip
-            ledger._take(one, entry.received_at)
-    ledger.seal(at=START + 9000, after_seconds=600, reopened=True, most=100)
+            ledger._ingest(one, entry.received_at)
+    ledger.seal(at=START + 9000, after_seconds=600, reopened=True, limit=100)
     ledger.close()
     with StateStore(folder / "cfa" / "cfa.sqlite") as store:
         store.apply(Commit(cursor=1, received_at=START, incidents=tuple((e.at, e.incident) for e in events)), START)
@@ -77,13 +77,13 @@ def test_both_policies_stand_side_by_side(stack: Path) -> None:
 
 def test_json_and_the_ledger_beyond_the_feed(stack: Path, tmp_path: Path) -> None:
     """Without the feed the intervals answer, and it is said that nothing was kept whole; the page is still there: exit status 0."""
-    with sqlite3.connect(database_of(stack / "collector")) as database:
+    with sqlite3.connect(database_path(stack / "collector")) as database:
         rows = database.execute("SELECT * FROM feed").fetchall()
         database.execute("DELETE FROM feed")
     try:
         status, out = run(stack, *SPAN, "--json")
     finally:
-        with sqlite3.connect(database_of(stack / "collector")) as database:
+        with sqlite3.connect(database_path(stack / "collector")) as database:
             database.executemany("INSERT INTO feed VALUES (?, ?, ?)", rows)
     found = json.loads(out)
     assert (status, found["share_of_entries_kept_whole"]) == (0, 0.0)
@@ -104,12 +104,12 @@ def test_a_policy_file_changes_only_what_it_says() -> None:
     """Keys are merged into the configuration of today, with or without the section's name."""
     today = CfaConfig.model_validate({"objectives": {"default": 0.999, "tables": {"orders": 0.9999}}, "region": "eu"})
     for text in ("objectives: {tables: {orders: 0.99}}", "cfa: {objectives: {tables: {orders: 0.99}}}"):
-        found = policy_of(today, text)
+        found = apply_policy(today, text)
         assert (found.region, found.objectives.default, found.objectives.tables) == ("eu", 0.999, {"orders": 0.99})
     with pytest.raises(ValueError, match="mapping"):
-        policy_of(today, "- 1")
+        apply_policy(today, "- 1")
     with pytest.raises(ValueError, match="not YAML"):
-        policy_of(today, "{")
+        apply_policy(today, "{")
 
 
 async def test_entries_over_http_are_those_of_the_collector(tmp_path: Path) -> None:
@@ -122,7 +122,7 @@ async def test_entries_over_http_are_those_of_the_collector(tmp_path: Path) -> N
         cfa = CfaConfig(collector=client.base)
         reader = CollectorClient(client.base)
         source = HttpSource(client.base, cfa, client.session, reader)
-        found = [one async for one in merged([source], now - 3600, now + 60)]
+        found = [one async for one in merge_entries([source], now - 3600, now + 60)]
         await reader.close()
     kept = [entry for entry, is_whole in found if is_whole]
     assert [entry.readings[0].counts for entry in kept] == [make_batch(n, at=now).readings[0].counts for n in (1, 2)]

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from fivenines.config import Config, ConfigError, load, parse
-from fivenines.config.durations import seconds_of
+from fivenines.config.durations import parse_duration
 
 
 def problem(text: str) -> str:
@@ -84,14 +84,14 @@ def test_any_text_gives_a_configuration_or_a_configuration_error(text: str) -> N
 )
 def test_durations_are_read_as_people_write_them(text: str | float, seconds: float) -> None:
     """5s, 500ms, 1h30m and bare seconds mean what they say."""
-    assert seconds_of(text) == seconds
+    assert parse_duration(text) == seconds
 
 
 @pytest.mark.parametrize("text", ["", "5", "s5", "1 0 s", "-5s", "5s5", "ten"])
 def test_what_is_no_duration_is_refused_with_an_example(text: str) -> None:
     """A text that is not a duration is refused."""
     with pytest.raises(ValueError, match="write it like"):
-        seconds_of(text)
+        parse_duration(text)
 
 
 def test_words_that_old_yaml_takes_for_booleans_are_words() -> None:

@@ -16,7 +16,7 @@ from cluster.config import ClusterConfig
 from cluster.config.topology import build
 from fivenines.cli import app
 from fivenines.config import parse
-from fivenines_core.io.secret_file import token_in
+from fivenines_core.io.secret_file import read_token
 
 
 @pytest.fixture(autouse=True)
@@ -89,7 +89,7 @@ def test_each_mistake_with_a_certificate_has_its_remedy(tmp_path: Path) -> None:
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
 def test_a_token_is_the_same_however_it_was_saved(encoding: str, tmp_path: Path) -> None:
     Path("token").write_bytes("Tür \r\n".encode(encoding))
-    assert token_in(tmp_path / "token") == "Tür"
+    assert read_token(tmp_path / "token") == "Tür"
 
 
 def test_a_check_takes_its_login_from_files_and_follows_them(tmp_path: Path) -> None:

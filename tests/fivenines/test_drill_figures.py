@@ -5,10 +5,10 @@ import xml.etree.ElementTree as ET
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
-from fivenines.drills.chart import chart
-from fivenines.drills.figures import Measured, Recording
+from fivenines.drills.chart import render_chart
+from fivenines.drills.figures import FigureRecorder, MeasuredFigure
 from fivenines.drills.scenario import Scenario, ScenarioError, parse
-from fivenines.drills.verdict import Seen, judge
+from fivenines.drills.verdict import DrillObservations, evaluate_drill
 
 TYPES = "# TYPE b_total counter\n# TYPE a_total counter\n"
 
@@ -19,12 +19,14 @@ def scenario(figure: str, expected: str = "at_least: 0", name: str = "f") -> Sce
     return parse(text, "x.yaml")
 
 
-def measure(wanted: Scenario, *seconds: dict[str, str]) -> Measured:
+def measure(wanted: Scenario, *seconds: dict[str, str]) -> MeasuredFigure:
     """The figure of the servers' pages, second by second."""
-    recording = Recording(wanted.figures[0])
+    recording = FigureRecorder(wanted.figures[0])
     for at, pages in enumerate(seconds):
-        recording.take(at, {name: list(text_string_to_metric_families(TYPES + text)) for name, text in pages.items()})
-    return recording.measured(wanted.expect.figures)
+        recording.add_sample(
+            at, {name: list(text_string_to_metric_families(TYPES + text)) for name, text in pages.items()}
+        )
+    return recording.evaluate(wanted.expect.figures)
 
 
 def test_a_rate_counts_each_increase_once() -> None:
@@ -37,7 +39,7 @@ def test_the_mean_of_a_ratio_is_the_ratio_of_the_totals() -> None:
     """Only the stretch counts, and a missed bound fails the drill with the figure."""
     wanted = scenario("rate: a_total, per: b_total", "from: 1s, at_least: 0.5")
     found = measure(wanted, *({"r": f"a_total {a}\nb_total {b}"} for a, b in [(0, 0), (50, 1), (51, 2), (52, 11)]))
-    verdict = judge(wanted, Seen(in_force_at=None, ended_at=3, figures=[found]), seed=0)
+    verdict = evaluate_drill(wanted, DrillObservations(in_force_at=None, ended_at=3, figures=[found]), seed=0)
     assert (verdict.passed, verdict.reason) == (False, "f, 1 s to the end: mean 0.2, expected at least 0.5")
     assert verdict.to_json()["figures"][0]["checks"][0]["found"] == 0.2
 
@@ -48,7 +50,7 @@ def test_labels_make_lines_and_stay_text_in_the_chart() -> None:
     pages = {"r": 'lag{to="<a>"} 3\nlag{to="b"} 5', "s": 'lag{to="<a>"} 2'}
     found = measure(wanted, pages, pages)
     assert [(check.found, check.passed) for check in found.checks] == [(3, True), (5, False)]
-    assert "■ <a>" in ET.fromstring(chart(wanted, [found])).itertext()
+    assert "■ <a>" in ET.fromstring(render_chart(wanted, [found])).itertext()
 
 
 @pytest.mark.parametrize(

@@ -8,9 +8,9 @@ import pytest
 
 from fivenines.drills import watch
 from fivenines.drills.scenario import Scenario, ScenarioError, parse
-from fivenines.drills.start import named, names
-from fivenines.drills.verdict import Seen, judge
-from fivenines.simulation.store.clockwork import exchanged
+from fivenines.drills.start import builtin_names, load_builtin
+from fivenines.drills.verdict import DrillObservations, evaluate_drill
+from fivenines.simulation.store.clock_patching import patched_clocks
 from fivenines.simulation.store.networked_loop import NetworkedLoop
 
 ZONE = """
@@ -47,9 +47,11 @@ def page(**changes: Any) -> dict[str, Any]:
     return {"incident": "i-1", "event": "trigger", "created_at": 103.0, "destination": "log"} | changes
 
 
-def seen(*incidents: dict[str, Any], pages: tuple[dict[str, Any], ...] = (), recused: tuple[str, ...] = ()) -> Seen:
+def seen(
+    *incidents: dict[str, Any], pages: tuple[dict[str, Any], ...] = (), recused: tuple[str, ...] = ()
+) -> DrillObservations:
     """What a drill saw whose fault was in force at second 100."""
-    return Seen(in_force_at=100.0, ended_at=200.0, incidents=incidents, pages=pages, recused=recused)
+    return DrillObservations(in_force_at=100.0, ended_at=200.0, incidents=incidents, pages=pages, recused=recused)
 
 
 def scenario(text: str = ZONE) -> Scenario:
@@ -60,15 +62,15 @@ def scenario(text: str = ZONE) -> Scenario:
 def test_an_incident_that_is_told_to_be_over_while_its_fault_is_in_force_fails_the_drill() -> None:
     """``clears_after`` is the time that the fault lasts; closing a second earlier is a finding."""
     lasting = scenario(ZONE.replace("clears_within", "clears_after: 30s\n  clears_within"))
-    assert judge(lasting, seen(incident(closed_at=131.0), pages=(page(),)), seed=0).passed
-    verdict = judge(lasting, seen(incident(closed_at=129.0), pages=(page(),)), seed=0)
+    assert evaluate_drill(lasting, seen(incident(closed_at=131.0), pages=(page(),)), seed=0).passed
+    verdict = evaluate_drill(lasting, seen(incident(closed_at=129.0), pages=(page(),)), seed=0)
     assert not verdict.passed
     assert "while its fault was in force" in verdict.reason
 
 
 def test_a_drill_that_goes_as_expected_passes_with_seconds_from_the_fault_in_force() -> None:
     """The verdict has the times since the fault was really in force."""
-    verdict = judge(scenario(), seen(incident(), pages=(page(), page(destination="webhook"))), seed=7)
+    verdict = evaluate_drill(scenario(), seen(incident(), pages=(page(), page(destination="webhook"))), seed=7)
     assert verdict.passed, verdict.reason
     assert (verdict.detected_seconds, verdict.paged_seconds, verdict.cleared_seconds) == (2.0, 3.0, 40.0)
     assert verdict.pages == 1
@@ -93,23 +95,23 @@ def test_a_drill_that_goes_as_expected_passes_with_seconds_from_the_fault_in_for
 )
 def test_each_way_of_being_wrong_fails_and_is_named(changes: dict[str, Any], reason: str) -> None:
     """Whatever is not as expected fails the drill and says so."""
-    verdict = judge(scenario(), seen(incident(**changes), pages=(page(),)), seed=0)
+    verdict = evaluate_drill(scenario(), seen(incident(**changes), pages=(page(),)), seed=0)
     assert not verdict.passed
     assert reason in verdict.reason
 
 
 def test_no_incident_and_too_many_pages_fail() -> None:
     """Silence when a page was expected fails; so does a second page."""
-    assert "no incident" in judge(scenario(), seen(), seed=0).reason
+    assert "no incident" in evaluate_drill(scenario(), seen(), seed=0).reason
     twice = seen(incident(), pages=(page(), page(incident="i-2", created_at=110.0)))
-    assert "2 pages, at most 1 expected" in judge(scenario(), twice, seed=0).reason
+    assert "2 pages, at most 1 expected" in evaluate_drill(scenario(), twice, seed=0).reason
 
 
 def test_when_nobody_should_be_woken_a_ticket_is_allowed_and_a_page_is_not() -> None:
     """`incident: none` speaks of pages."""
     quiet = scenario(NOBODY)
-    assert judge(quiet, seen(incident(severity="ticket", paged_at=None)), seed=0).passed
-    assert not judge(quiet, seen(incident(), pages=(page(),)), seed=0).passed
+    assert evaluate_drill(quiet, seen(incident(severity="ticket", paged_at=None)), seed=0).passed
+    assert not evaluate_drill(quiet, seen(incident(), pages=(page(),)), seed=0).passed
 
 
 def test_a_witness_that_should_have_been_recused_is_missed() -> None:
@@ -117,17 +119,17 @@ def test_a_witness_that_should_have_been_recused_is_missed() -> None:
     sick = scenario(
         "name: sick\nfaults: [{kind: canary_sick, canary: az1-canary-1}]\nexpect: {incident: none, recused: [az1-canary-1]}\n"
     )
-    assert "not reported as sick" in judge(sick, seen(), seed=0).reason
-    assert judge(sick, seen(recused=("az1-canary-1",)), seed=0).passed
+    assert "not reported as sick" in evaluate_drill(sick, seen(), seed=0).reason
+    assert evaluate_drill(sick, seen(recused=("az1-canary-1",)), seed=0).passed
 
 
 def test_a_drill_may_allow_no_failed_probe_and_unknown_is_not_none() -> None:
     """As many as are allowed pass; one more fails; when nobody could count them, that is said."""
     calm = scenario("name: x\nexpect: {failed_probes_at_most: 2}")
-    reasons = [judge(calm, replace(seen(), failed_probes=failed), seed=0).reason for failed in (2, 3, None)]
+    reasons = [evaluate_drill(calm, replace(seen(), failed_probes=failed), seed=0).reason for failed in (2, 3, None)]
     assert reasons == ["as expected", "3 probes failed, at most 2 expected", "nobody could say how many probes failed"]
-    assert judge(calm, replace(seen(), failed_probes=2), seed=0).to_json()["failed_probes"] == 2
-    assert "failed_probes" not in judge(scenario(), seen(incident(), pages=(page(),)), seed=0).to_json()
+    assert evaluate_drill(calm, replace(seen(), failed_probes=2), seed=0).to_json()["failed_probes"] == 2
+    assert "failed_probes" not in evaluate_drill(scenario(), seen(incident(), pages=(page(),)), seed=0).to_json()
 
 
 TWO = """
@@ -145,36 +147,39 @@ def test_two_faults_are_two_incidents_each_judged_by_its_own_scope_and_time() ->
     fips = incident(id="i-1", scope={"endpoint": "fips"})
     router = incident(id="i-2", scope={"zone": "az3"}, opened_at=112.0, paged_at=113.0)
     pages = (page(), page(incident="i-2", created_at=113.0))
-    verdict = judge(scenario(TWO), seen(router, fips, pages=pages), seed=0)
+    verdict = evaluate_drill(scenario(TWO), seen(router, fips, pages=pages), seed=0)
     assert verdict.passed, verdict.reason
     assert [found["paged_seconds"] for found in verdict.to_json()["found"]] == [3.0, 13.0]
-    assert "no incident; expected router az3-router-2" in judge(scenario(TWO), seen(fips, pages=pages), seed=0).reason
+    assert (
+        "no incident; expected router az3-router-2"
+        in evaluate_drill(scenario(TWO), seen(fips, pages=pages), seed=0).reason
+    )
     third = seen(fips, router, pages=(*pages, page(incident="i-3", created_at=120.0)))
-    assert "3 pages, at most 2 expected" in judge(scenario(TWO), third, seed=0).reason
+    assert "3 pages, at most 2 expected" in evaluate_drill(scenario(TWO), third, seed=0).reason
 
 
 def test_an_expected_ticket_allows_no_page() -> None:
     """A scenario that expects a ticket has said that nobody is woken."""
     ticket = scenario("name: x\nexpect: {incident: {scope: {zone: az1}, severity: ticket}}")
-    assert judge(ticket, seen(incident(severity="ticket", paged_at=None)), seed=0).passed
-    assert "1 pages, at most 0 expected" in judge(ticket, seen(incident(), pages=(page(),)), seed=0).reason
+    assert evaluate_drill(ticket, seen(incident(severity="ticket", paged_at=None)), seed=0).passed
+    assert "1 pages, at most 0 expected" in evaluate_drill(ticket, seen(incident(), pages=(page(),)), seed=0).reason
 
 
 def test_what_must_not_fire_is_named_by_any_of_its_marks() -> None:
     """An incident that is all that an entry says fails the drill; one that differs in a single mark does not."""
     text = "name: x\nexpect: {incident: any, must_not_fire: [{severity: ticket, finding: gray_failure}], tickets_at_most: 1}"
     ticket = incident(severity="ticket", finding="gray_failure")
-    assert "fired: ticket for zone az1" in judge(scenario(text), seen(ticket), seed=0).reason
-    assert judge(scenario(text), seen(ticket | {"finding": "outage"}), seed=0).passed
+    assert "fired: ticket for zone az1" in evaluate_drill(scenario(text), seen(ticket), seed=0).reason
+    assert evaluate_drill(scenario(text), seen(ticket | {"finding": "outage"}), seed=0).passed
     two = seen(ticket | {"finding": "outage"}, incident(severity="ticket", scope={"zone": "az2"}))
-    assert "2 tickets (zone az1, zone az2), at most 1 expected" in judge(scenario(text), two, seed=0).reason
+    assert "2 tickets (zone az1, zone az2), at most 1 expected" in evaluate_drill(scenario(text), two, seed=0).reason
 
 
 def test_a_judgement_that_sees_nothing_must_say_so_in_time() -> None:
     """Blindness is expected like a page: never and too late both fail."""
     down = scenario("name: x\nfaults: [{kind: collector_down, for: 30s}]\nexpect: {blind_within: 20s}")
-    assert judge(down, replace(seen(), blind_at=116.0), seed=0).to_json()["blind_seconds"] == 16.0
-    reasons = [judge(down, replace(seen(), blind_at=at), seed=0).reason for at in (116.0, 130.0, None)]
+    assert evaluate_drill(down, replace(seen(), blind_at=116.0), seed=0).to_json()["blind_seconds"] == 16.0
+    reasons = [evaluate_drill(down, replace(seen(), blind_at=at), seed=0).reason for at in (116.0, 130.0, None)]
     assert reasons == [
         "as expected",
         "told that it is blind after 30.0 s, expected within 20 s",
@@ -186,13 +191,13 @@ def test_a_judgement_that_sees_nothing_must_say_so_in_time() -> None:
 def test_client_only_is_the_same_side_as_client(side: str) -> None:
     """Both spellings of a client-only incident are understood."""
     text = ZONE.replace("side: both", f"side: {side}")
-    assert judge(scenario(text), seen(incident(side="client"), pages=(page(),)), seed=0).passed
+    assert evaluate_drill(scenario(text), seen(incident(side="client"), pages=(page(),)), seed=0).passed
 
 
-@pytest.mark.parametrize("name", names())
+@pytest.mark.parametrize("name", builtin_names())
 def test_every_scenario_that_comes_with_fivenines_can_be_read(name: str) -> None:
     """The files in scenarios/ are scenarios of their own name."""
-    assert named(name).name == name
+    assert load_builtin(name).name == name
 
 
 def test_an_error_names_the_line_and_no_choice_that_was_not_meant() -> None:
@@ -237,17 +242,17 @@ def test_what_was_done_by_itself_must_have_helped_in_time() -> None:
         "name: x\nfaults: [{kind: power_off, zone: az1}]\nexpect: {mitigated: {hook: shift-zone, within: 9s}}"
     )
     action = {"hook": "shift-zone", "dry_run": False, "recovered_at": 108.0}
-    assert judge(shifted, replace(seen(), actions=(action,)), seed=0).to_json()["mitigated_seconds"] == 8.0
+    assert evaluate_drill(shifted, replace(seen(), actions=(action,)), seed=0).to_json()["mitigated_seconds"] == 8.0
     for wrong in (action | {"dry_run": True}, action | {"hook": "roll-back"}, action | {"recovered_at": None}):
-        assert "never well again" in judge(shifted, replace(seen(), actions=(wrong,)), seed=0).reason
+        assert "never well again" in evaluate_drill(shifted, replace(seen(), actions=(wrong,)), seed=0).reason
 
 
 def test_waiting_for_calm_tells_an_open_incident_every_ten_seconds(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its figures change with every look, which would fill the terminal."""
     looks, lines = itertools.count(), []
-    monkeypatch.setattr(watch, "_trouble", lambda _judgement: (f"open: az1 fails {next(looks)} attempts", 0))
+    monkeypatch.setattr(watch, "_find_problem", lambda _judgement: (f"open: az1 fails {next(looks)} attempts", 0))
     loop = NetworkedLoop()
-    with exchanged(loop.time, loop.time), pytest.raises(watch.DrillFailed, match="not calm: open: az1 fails"):
-        loop.run_until_complete(watch.until_calm(None, None, lines.append))
+    with patched_clocks(loop.time, loop.time), pytest.raises(watch.DrillFailed, match="not calm: open: az1 fails"):
+        loop.run_until_complete(watch.wait_until_steady(None, None, lines.append))
     loop.close()
-    assert len(lines) == watch.PATIENCE_SECONDS / 10 + 1
+    assert len(lines) == watch.STEADY_TIMEOUT_SECONDS / 10 + 1

@@ -14,8 +14,8 @@ from prometheus_client.parser import text_string_to_metric_families
 from cluster.node.healer import HealingMetrics
 from cluster.scrub.metrics import ScrubMetrics
 from collector.config import CollectorConfig
-from collector.export.metrics import RemoteWriteFigures
-from collector.export.totals import OTHER, Totals
+from collector.export.metrics import RemoteWriteMetrics
+from collector.export.totals import OTHER, ExportTotals
 from dashboards.console.metrics import ConsoleMetrics
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading
@@ -34,15 +34,15 @@ def registries() -> Iterator[tuple[str, str]]:
     for name in ("router", "node", "canary", "collector", "judgement"):
         yield name, getattr(exporter, name)()().decode()
     console = ConsoleMetrics()
-    console.answered(200)
-    console.refused("busy")
-    yield "console", console.page()[0].decode()
+    console.count_response(200)
+    console.count_rejection("busy")
+    yield "console", console.render()[0].decode()
     for name, make in (("healing", HealingMetrics), ("scrub", lambda r: ScrubMetrics(r, lambda: 1.0))):
         registry = CollectorRegistry()
         make(registry)
         yield name, generate_latest(registry).decode()
     registry = CollectorRegistry()
-    RemoteWriteFigures(registry).known("peer")
+    RemoteWriteMetrics(registry).init_receiver("peer")
     yield "remote_write", generate_latest(registry).decode()
 
 
@@ -113,12 +113,12 @@ async def test_a_running_collectors_page_in_both_formats(tmp_path: Path) -> None
 
 async def test_label_sets_are_bounded_and_totals_stay_right() -> None:
     """What comes after the bound is counted under ``_other``, and counted as overflow."""
-    totals = Totals(cells_max=10)
+    totals = ExportTotals(cells_max=10)
     readings = [
         Reading(series=make_series(table=f"t{i}"), at=int(time.time()), counts={Outcome.SUCCESS: 1}) for i in range(50)
     ]
-    totals.fold(readings, recused=False)
-    totals.fold(readings, recused=False)
+    totals.add_readings(readings, recused=False)
+    totals.add_readings(readings, recused=False)
     assert len(totals.cells) == 11
     assert totals.overflow == 80
     assert sum(tally[0] for tally in totals.cells.values()) == 100

@@ -9,8 +9,8 @@ from cluster.config import ClusterConfig
 from cluster.config.topology import build
 from collector.config import CollectorConfig
 from fivenines.config import Config
-from fivenines.embedded.last_words import last_words
-from fivenines.embedded.parts import parts_of
+from fivenines.embedded.component_specs import stack_components
+from fivenines.embedded.log_errors import last_errors
 from fivenines.embedded.stack import Stack, StackFailed
 from fivenines.embedded.supervisor import Supervisor
 from tests.ports import free_port
@@ -36,7 +36,7 @@ async def test_a_part_that_cannot_start_ends_the_start_with_its_own_error(
     (tmp_path / "logs").mkdir()
     (tmp_path / "logs" / f"{name}.log").write_text("OSError: of another day\n")
     topology = build(config.cluster, single=False)
-    part = next(part for part in parts_of(config, topology) if part.name == name)
+    part = next(part for part in stack_components(config, topology) if part.name == name)
     supervisor = Supervisor((part,), tmp_path / "config.json", tmp_path / "logs")
     nothing = cast("Any", None)
     try:
@@ -65,7 +65,7 @@ def test_the_last_words_are_the_errors_not_their_frames() -> None:
     |   File "b.py", line 2, in run
     | ValueError: no such zone
     +------------------------------------"""
-    assert last_words(f"{error}\n{trace}\n{everyday}") == [error, "OSError: disk full"]
-    assert last_words(group)[-1] == "ValueError: no such zone"
-    assert last_words(f"{everyday}\n{everyday}") == [everyday]
-    assert last_words("") == []
+    assert last_errors(f"{error}\n{trace}\n{everyday}") == [error, "OSError: disk full"]
+    assert last_errors(group)[-1] == "ValueError: no such zone"
+    assert last_errors(f"{everyday}\n{everyday}") == [everyday]
+    assert last_errors("") == []

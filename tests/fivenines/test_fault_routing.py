@@ -5,7 +5,7 @@ import pytest
 from cluster.config.topology import build
 from cluster.faults.fault import Fault, FaultKind
 from fivenines.config import Config
-from fivenines.embedded.fault_routing import FaultRefused, Plan, plan
+from fivenines.embedded.fault_routing import FaultPlan, FaultRefused, plan_fault
 
 CONFIG = Config()
 TOPOLOGY = build(CONFIG.cluster, single=False)
@@ -13,40 +13,43 @@ ZONES = ("zone-az1", "zone-az2", "zone-az3")
 CANARIES = ("canary-az1", "canary-az2", "canary-az3")
 
 
-def planned(**fault: object) -> Plan:
+def planned(**fault: object) -> FaultPlan:
     """The plan for a fault."""
-    return plan(Fault.model_validate(fault), CONFIG, TOPOLOGY)
+    return plan_fault(Fault.model_validate(fault), CONFIG, TOPOLOGY)
 
 
 @pytest.mark.parametrize(
     ("fault", "expected"),
     [
-        ({"kind": "power_off", "zone": "az1"}, Plan(kill=("zone-az1", "canary-az1"))),
-        ({"kind": "crash", "zone": "az2"}, Plan(kill=("zone-az2",))),
-        ({"kind": "pause", "zone": "az2"}, Plan(freeze=("zone-az2",))),
-        ({"kind": "restart", "zone": "az3"}, Plan(restart=("zone-az3",))),
-        ({"kind": "crash", "node": "az2-node-3"}, Plan(tell=("zone-az2",))),
-        ({"kind": "slow_disk", "zone": "az1", "factor": 20}, Plan(tell=("zone-az1",))),
-        ({"kind": "archive_stall", "zone": "az2"}, Plan(tell=("zone-az2",))),
-        ({"kind": "archive_stall", "node": "az3-node-1"}, Plan(tell=("zone-az3",))),
-        ({"kind": "error", "router": "az3-router-2", "status": 500}, Plan(tell=("zone-az3",))),
-        ({"kind": "error", "endpoint": "fips", "status": 503}, Plan(tell=ZONES)),
+        ({"kind": "power_off", "zone": "az1"}, FaultPlan(kill=("zone-az1", "canary-az1"))),
+        ({"kind": "crash", "zone": "az2"}, FaultPlan(kill=("zone-az2",))),
+        ({"kind": "pause", "zone": "az2"}, FaultPlan(freeze=("zone-az2",))),
+        ({"kind": "restart", "zone": "az3"}, FaultPlan(restart=("zone-az3",))),
+        ({"kind": "crash", "node": "az2-node-3"}, FaultPlan(tell=("zone-az2",))),
+        ({"kind": "slow_disk", "zone": "az1", "factor": 20}, FaultPlan(tell=("zone-az1",))),
+        ({"kind": "archive_stall", "zone": "az2"}, FaultPlan(tell=("zone-az2",))),
+        ({"kind": "archive_stall", "node": "az3-node-1"}, FaultPlan(tell=("zone-az3",))),
+        ({"kind": "error", "router": "az3-router-2", "status": 500}, FaultPlan(tell=("zone-az3",))),
+        ({"kind": "error", "endpoint": "fips", "status": 503}, FaultPlan(tell=ZONES)),
         (
             {"kind": "partition", "from": {"zone": "az1", "role": "router"}, "to": "az2-node-1"},
-            Plan(tell=ZONES + CANARIES),
+            FaultPlan(tell=ZONES + CANARIES),
         ),
-        ({"kind": "dns", "endpoint": "any", "answer": "servfail"}, Plan(tell=("dns",))),
-        ({"kind": "tls", "endpoint": "fips", "problem": "expired"}, Plan(tell=ZONES)),
-        ({"kind": "load", "table": "orders", "key": "a", "rate": 10}, Plan(tell=("traffic",))),
-        ({"kind": "canary_sick", "canary": "az2-canary-1"}, Plan(tell=("canary-az2",))),
-        ({"kind": "skew", "canary": "az1-canary-2", "seconds": 1200}, Plan(tell=("canary-az1",))),
-        ({"kind": "collector_down"}, Plan(kill=("collector",))),
-        ({"kind": "crash", "router": "az3-router-1"}, Plan(tell=("zone-az3",))),
-        ({"kind": "version", "router": "az3-router-1", "version": "2"}, Plan(tell=("zone-az3",))),
-        ({"kind": "replica_down", "node": "az2-node-1", "table": "canary", "partition": "4"}, Plan(tell=("zone-az2",))),
+        ({"kind": "dns", "endpoint": "any", "answer": "servfail"}, FaultPlan(tell=("dns",))),
+        ({"kind": "tls", "endpoint": "fips", "problem": "expired"}, FaultPlan(tell=ZONES)),
+        ({"kind": "load", "table": "orders", "key": "a", "rate": 10}, FaultPlan(tell=("traffic",))),
+        ({"kind": "canary_sick", "canary": "az2-canary-1"}, FaultPlan(tell=("canary-az2",))),
+        ({"kind": "skew", "canary": "az1-canary-2", "seconds": 1200}, FaultPlan(tell=("canary-az1",))),
+        ({"kind": "collector_down"}, FaultPlan(kill=("collector",))),
+        ({"kind": "crash", "router": "az3-router-1"}, FaultPlan(tell=("zone-az3",))),
+        ({"kind": "version", "router": "az3-router-1", "version": "2"}, FaultPlan(tell=("zone-az3",))),
+        (
+            {"kind": "replica_down", "node": "az2-node-1", "table": "canary", "partition": "4"},
+            FaultPlan(tell=("zone-az2",)),
+        ),
     ],
 )
-def test_each_fault_goes_to_those_who_can_carry_it_out(fault: dict[str, object], expected: Plan) -> None:
+def test_each_fault_goes_to_those_who_can_carry_it_out(fault: dict[str, object], expected: FaultPlan) -> None:
     """A zone's power is the supervisor's to cut, a certificate the routers', a name the DNS server's."""
     assert planned(**fault) == expected
 
@@ -86,4 +89,4 @@ def test_every_kind_of_fault_is_planned_or_says_that_it_is_not_built() -> None:
                 with pytest.raises(FaultRefused):
                     planned(**fault)
             else:
-                assert planned(**fault) != Plan()
+                assert planned(**fault) != FaultPlan()

@@ -3,7 +3,7 @@
 import msgspec
 
 from cluster.api.seen import SeenRequests
-from collector.ingest.request_fate import Fate, decode, fate_of
+from collector.ingest.server_outcome import ServerOutcome, classify_request, decode
 from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome
 
 
@@ -16,7 +16,7 @@ def test_the_collector_reads_a_router_s_own_words() -> None:
     said = decode(msgspec.json.encode(seen.find(["failed", "waits", "lost"], 103.0)))
     assert said is not None
 
-    def fate(name: str) -> Fate:
+    def fate(name: str) -> ServerOutcome:
         one = Observation(
             at=100.0,
             endpoint="standard",
@@ -28,10 +28,10 @@ def test_the_collector_reads_a_router_s_own_words() -> None:
             request_id=name,
             total_ms=2000.0,
         )
-        return fate_of(one, said)[0]
+        return classify_request(one, said)[0]
 
     assert [fate(name) for name in ("failed", "waits", "lost")] == [
-        Fate.SEEN_AND_FAILED,
-        Fate.SEEN_AND_FAILED,
-        Fate.NOT_SEEN,
+        ServerOutcome.SEEN_AND_FAILED,
+        ServerOutcome.SEEN_AND_FAILED,
+        ServerOutcome.NOT_SEEN,
     ]

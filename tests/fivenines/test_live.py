@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from fivenines.commands.views import percent, render
+from fivenines.commands.views import format_percent, render_status
 
 
 @pytest.mark.parametrize(
@@ -22,7 +22,7 @@ from fivenines.commands.views import percent, render
 )
 def test_a_ratio_is_never_rounded_up(ratio: float | None, shown: str) -> None:
     """What is not 100 % never reads 100 %, and nothing measured is a dash."""
-    assert percent(ratio) == shown
+    assert format_percent(ratio) == shown
 
 
 def status(**changes: Any) -> dict[str, Any]:
@@ -40,7 +40,7 @@ def status(**changes: Any) -> dict[str, Any]:
 def text_of(body: dict[str, Any], incidents: list[dict[str, Any]], width: int = 200) -> str:
     """What a terminal would show."""
     console = Console(file=io.StringIO(), width=width)
-    console.print(render(body, incidents))
+    console.print(render_status(body, incidents))
     output = console.file
     assert isinstance(output, io.StringIO)
     return output.getvalue()

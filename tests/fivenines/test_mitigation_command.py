@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from fivenines.commands.mitigation import _line
+from fivenines.commands.mitigation import _format_action
 
 ACTION: dict[str, Any] = {
     "hook": "shift-zone", "incident": "i-1", "decided_at": 1764000000.0, "dry_run": False, "error": None,
@@ -24,6 +24,6 @@ ACTION: dict[str, Any] = {
 )
 def test_what_came_of_an_action_is_said_in_words(changes: dict[str, Any], end: str) -> None:
     """When it was, which hook, for which incident, and how it ended."""
-    line = _line(ACTION | changes)
+    line = _format_action(ACTION | changes)
     assert line.startswith("2025-11-24 16:00:00  shift-zone")
     assert line.endswith(f"i-1  {end}")

@@ -8,7 +8,7 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from fivenines.commands.times import duration, from_until, moment_of
+from fivenines.commands.times import format_time_range, parse_duration_option, parse_time
 
 NINE = datetime(2026, 2, 3, 9, tzinfo=UTC).timestamp()
 
@@ -18,19 +18,19 @@ NINE = datetime(2026, 2, 3, 9, tzinfo=UTC).timestamp()
 )
 def test_a_time_is_read_however_it_is_typed(text: str) -> None:
     """Without an offset it is UTC."""
-    assert moment_of(text) == NINE
+    assert parse_time(text) == NINE
 
 
 @pytest.mark.parametrize("text", ["03/02/2026", "2026-02-03 09:00 CST", "2026-02-03 9:00 PM", "9:00", "0001-01-01"])
 def test_a_time_is_never_guessed(text: str) -> None:
     """The refusal has an example."""
     with pytest.raises(ValueError, match="2026-11-24T12:00:00Z"):
-        moment_of(text)
+        parse_time(text)
 
 
 def test_a_bare_number_has_the_options_own_unit() -> None:
     """``--days 7`` is ``--days 1w``."""
-    assert duration("--days", "7", "d") == duration("--days", "1w", "d") == 604_800
+    assert parse_duration_option("--days", "7", "d") == parse_duration_option("--days", "1w", "d") == 604_800
 
 
 def test_a_span_is_repeated_in_utc_and_local_time() -> None:
@@ -38,7 +38,7 @@ def test_a_span_is_repeated_in_utc_and_local_time() -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("TZ", "CET-1")
         time.tzset()
-        said = from_until(NINE, NINE + 1800)
+        said = format_time_range(NINE, NINE + 1800)
     time.tzset()
     assert "from 2026-02-03 09:00:00 until 2026-02-03 09:30:00 UTC (local time: 2026-02-03 10:00:00 CET until" in said
 

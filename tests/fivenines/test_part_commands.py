@@ -7,7 +7,7 @@ import pytest
 from typer.testing import CliRunner
 
 from fivenines.cli import app
-from fivenines.commands.options import resolved
+from fivenines.commands.options import load_effective_config
 from fivenines.config import Config
 from fivenines.embedded.resolved import save
 
@@ -18,7 +18,8 @@ def test_a_part_runs_by_the_named_file_whatever_a_stack_has_left_there(
     """The configuration that an embedded stack resolved in the same folder is used without a file, and not instead of one."""
     served: list[int] = []
     monkeypatch.setattr(
-        "fivenines.commands.parts.serve", lambda _kind, reloader, *_place: served.append(reloader.config.collector.port)
+        "fivenines.commands.components.serve",
+        lambda _kind, reloader, *_place: served.append(reloader.config.collector.port),
     )
     monkeypatch.chdir(tmp_path)
     (tmp_path / ".fivenines").mkdir()
@@ -51,7 +52,7 @@ def test_the_settings_of_an_earlier_stack_never_replace_those_of_the_file(
     ):
         mine.write_text(text, encoding="utf-8")
         for path in (mine, None):
-            settings = resolved(path).cfa
+            settings = load_effective_config(path).cfa
             assert (settings.false_pages_per_year, settings.operator_token_file) == expected, text
 
 

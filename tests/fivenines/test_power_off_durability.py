@@ -4,16 +4,25 @@ from typing import Any
 
 import pytest
 
-from fivenines.drills.durability import SLOT, by_key, longest_gaps, lost_writes, never_written, unlinearizable
-from fivenines.drills.wholeness import not_whole
-from fivenines.simulation.checkers.history import Kind, Operation, Outcome
+from fivenines.drills.durability import (
+    SLOT,
+    find_lost_writes,
+    find_unlinearizable_keys,
+    find_unwritten_values,
+    group_by_key,
+    longest_gaps,
+)
+from fivenines.drills.replication_health import find_incomplete_groups
+from fivenines.simulation.checkers.history import Operation, OperationKind, OperationOutcome
 
 
 def op(
     kind: str, value: str | None, called: float, returned: float, outcome: str = "ok", *, seen: str | None = None
 ) -> Operation:
     """An operation on one key. ``seen``: what its answer showed."""
-    operation = Operation(0, "c", Kind(kind), "k", SLOT, called, value, returned_at=returned, outcome=Outcome(outcome))
+    operation = Operation(
+        0, "c", OperationKind(kind), "k", SLOT, called, value, returned_at=returned, outcome=OperationOutcome(outcome)
+    )
     if outcome in ("ok", "condition_false"):
         operation.seen = {SLOT: seen}
     return operation
@@ -48,34 +57,34 @@ LOST = {
 def test_a_lost_write_is_one_that_no_later_write_explains_away(name: str) -> None:
     """The last strong read of a key convicts exactly when no order ends with it."""
     operations, expected = LOST[name]
-    lost = lost_writes(operations, epoch=1000.0)
+    lost = find_lost_writes(operations, epoch=1000.0)
     assert [each.value or "(deleted)" for each in lost] == ([expected] if expected else [])
 
 
 def test_a_lost_write_says_when_it_was_acknowledged_and_what_was_read() -> None:
     """Key, value, acknowledged at, what was read instead: in UTC."""
-    [lost] = lost_writes([A, B, read("a")], epoch=1000.0)
+    [lost] = find_lost_writes([A, B, read("a")], epoch=1000.0)
     assert (lost.key, lost.value, lost.acknowledged_at, lost.read, lost.read_at) == ("k", "b", 1003.0, "a", 1010.0)
 
 
 def test_a_value_that_nobody_wrote_is_found_in_any_answer() -> None:
     """Strong or eventual reads, and writes that show what was there before: of nobody, refused, or from the future."""
-    assert never_written([A, B, GONE, read(None)]) == []
-    assert never_written([A, op("eventual_read", None, 5, 6, seen="x")]) == [
+    assert find_unwritten_values([A, B, GONE, read(None)]) == []
+    assert find_unwritten_values([A, op("eventual_read", None, 5, 6, seen="x")]) == [
         "k showed x to a eventual_read (never asked for)"
     ]
-    assert len(never_written([op("put", "r", 0, 1, "failed"), read("r")])) == 1
-    assert len(never_written([op("put_if", "r", 0, 1, "condition_false", seen="a"), A, read("r")])) == 1
-    assert len(never_written([read("late", at=1.0), op("put", "late", 9, 10)])) == 1
-    assert never_written([op("put", "u", 0, 1, "unknown"), op("eventual_read", None, 0.5, 0.7, seen="u")]) == []
+    assert len(find_unwritten_values([op("put", "r", 0, 1, "failed"), read("r")])) == 1
+    assert len(find_unwritten_values([op("put_if", "r", 0, 1, "condition_false", seen="a"), A, read("r")])) == 1
+    assert len(find_unwritten_values([read("late", at=1.0), op("put", "late", 9, 10)])) == 1
+    assert find_unwritten_values([op("put", "u", 0, 1, "unknown"), op("eventual_read", None, 0.5, 0.7, seen="u")]) == []
 
 
 def test_each_key_must_have_an_order() -> None:
     """A stale strong read is found though nothing is lost in the end."""
     stale = op("read", None, 3.5, 3.6, seen="a")
-    assert unlinearizable(by_key([A, B, read("b")])) == {}
-    assert list(unlinearizable(by_key([B, A, stale, read("b")]))) == ["k"]
-    assert lost_writes([A, B, stale, read("b")], 0.0) == []
+    assert find_unlinearizable_keys(group_by_key([A, B, read("b")])) == {}
+    assert list(find_unlinearizable_keys(group_by_key([B, A, stale, read("b")]))) == ["k"]
+    assert find_lost_writes([A, B, stale, read("b")], 0.0) == []
 
 
 def test_the_longest_gap_counts_from_the_beginning_to_the_end() -> None:
@@ -134,12 +143,12 @@ def test_a_group_is_whole_with_three_storage_replicas_that_are_up_to_date_and_on
     said: Any, why: dict[str, str]
 ) -> None:
     """What is missing is named by group."""
-    assert not_whole(said, zones=3) == why
+    assert find_incomplete_groups(said, zones=3) == why
 
 
 def test_a_zone_that_does_not_answer_and_a_node_that_is_down_are_not_whole() -> None:
     """Silence is not wholeness."""
-    assert "every group" in not_whole([*states(*WELL)[:2], None], zones=3)
+    assert "every group" in find_incomplete_groups([*states(*WELL)[:2], None], zones=3)
     down = states(*WELL)
     down[1]["nodes"]["az2-node-1"]["up"] = False
-    assert not_whole(down, zones=3) == {"groups on az2-node-1": "the storage node is down"}
+    assert find_incomplete_groups(down, zones=3) == {"groups on az2-node-1": "the storage node is down"}

@@ -5,27 +5,42 @@ import random
 import time
 
 from fivenines.drills.durability import SLOT
-from fivenines.simulation.checkers.history import UNRETURNED, WRITES, History, Kind, Operation, Outcome
-from fivenines.simulation.checkers.linearizable import explain
+from fivenines.simulation.checkers.history import (
+    UNRETURNED,
+    WRITES,
+    History,
+    Operation,
+    OperationKind,
+    OperationOutcome,
+)
+from fivenines.simulation.checkers.linearizable import check_linearizable
 
-KINDS = (Kind.PUT, Kind.PUT, Kind.PUT_IF, Kind.DELETE, Kind.DELETE, Kind.READ, Kind.READ)
+KINDS = (
+    OperationKind.PUT,
+    OperationKind.PUT,
+    OperationKind.PUT_IF,
+    OperationKind.DELETE,
+    OperationKind.DELETE,
+    OperationKind.READ,
+    OperationKind.READ,
+)
 
 
 def made(operation: Operation, state: str | None) -> tuple[bool, str | None]:
     """Whether the operation can take effect in ``state`` with the answer that it had, and the state after it."""
     if operation.seen and operation.seen[SLOT] != state:
         return False, state
-    if operation.kind is Kind.READ or operation.outcome is Outcome.CONDITION_FALSE:
+    if operation.kind is OperationKind.READ or operation.outcome is OperationOutcome.CONDITION_FALSE:
         return True, state
-    if operation.kind is Kind.PUT_IF and operation.expected != state:
+    if operation.kind is OperationKind.PUT_IF and operation.expected != state:
         return False, state
     return True, operation.value
 
 
 def every_order(history: list[Operation]) -> bool:
     """Whether any order of any choice of the unknown operations explains the history."""
-    known = [o for o in history if o.outcome is not Outcome.UNKNOWN]
-    unknown = [o for o in history if o.outcome is Outcome.UNKNOWN and o.kind in WRITES]
+    known = [o for o in history if o.outcome is not OperationOutcome.UNKNOWN]
+    unknown = [o for o in history if o.outcome is OperationOutcome.UNKNOWN and o.kind in WRITES]
     choices = itertools.chain.from_iterable(itertools.combinations(unknown, n) for n in range(len(unknown) + 1))
     return any(follows(order) for some in choices for order in itertools.permutations([*known, *some]))
 
@@ -45,16 +60,16 @@ def some_history(chance: random.Random) -> list[Operation]:
     history = History()
     for number in range(5):
         called = chance.randrange(7)
-        operation = history.call("c", chance.choice(KINDS), pk="k", sk=SLOT, at=called)
-        if operation.kind in (Kind.PUT, Kind.PUT_IF):
+        operation = history.begin("c", chance.choice(KINDS), pk="k", sk=SLOT, at=called)
+        if operation.kind in (OperationKind.PUT, OperationKind.PUT_IF):
             operation.value = f"v{number}"
-        operation.expected = chance.choice([None, "v0", "v1"]) if operation.kind is Kind.PUT_IF else None
-        operation.outcome = chance.choice([Outcome.OK, Outcome.OK, Outcome.UNKNOWN])
-        if operation.outcome is Outcome.OK:
+        operation.expected = chance.choice([None, "v0", "v1"]) if operation.kind is OperationKind.PUT_IF else None
+        operation.outcome = chance.choice([OperationOutcome.OK, OperationOutcome.OK, OperationOutcome.UNKNOWN])
+        if operation.outcome is OperationOutcome.OK:
             operation.returned_at = called + 1 + chance.randrange(4)
             operation.seen = {
                 SLOT: operation.expected
-                if operation.kind is Kind.PUT_IF
+                if operation.kind is OperationKind.PUT_IF
                 else chance.choice([None, None, "v0", "v1", "v2"])
             }
     return sorted(history.operations, key=lambda o: o.called_at)
@@ -68,7 +83,7 @@ def test_the_search_agrees_with_trying_every_order() -> None:
         history = some_history(chance)
         expected = every_order(history)
         fine += expected
-        assert (explain(history, (SLOT,)) is None) is expected, [str(o) for o in history]
+        assert (check_linearizable(history, (SLOT,)) is None) is expected, [str(o) for o in history]
     assert 100 < fine < 1100
 
 
@@ -77,18 +92,21 @@ def lived(chance: random.Random, count: int) -> list[Operation]:
     history, state = History(), None
     for number in range(count):
         at = float(number)
-        operation = history.call("c", chance.choice(KINDS), pk="k", sk=SLOT, at=at - chance.random() * 3)
-        if operation.kind in (Kind.PUT, Kind.PUT_IF):
+        operation = history.begin("c", chance.choice(KINDS), pk="k", sk=SLOT, at=at - chance.random() * 3)
+        if operation.kind in (OperationKind.PUT, OperationKind.PUT_IF):
             operation.value = f"v{number}"
-        operation.expected = chance.choice([state, "other"]) if operation.kind is Kind.PUT_IF else None
-        holds = operation.kind is not Kind.PUT_IF or operation.expected == state
+        operation.expected = chance.choice([state, "other"]) if operation.kind is OperationKind.PUT_IF else None
+        holds = operation.kind is not OperationKind.PUT_IF or operation.expected == state
         writes = operation.kind in WRITES and holds
         if chance.random() < 0.1:
-            operation.outcome = Outcome.UNKNOWN
+            operation.outcome = OperationOutcome.UNKNOWN
             state = operation.value if writes and chance.random() < 0.5 else state
             continue
         operation.returned_at = at + chance.random() * 3
-        operation.outcome, operation.seen = Outcome.OK if holds else Outcome.CONDITION_FALSE, {SLOT: state}
+        operation.outcome, operation.seen = (
+            OperationOutcome.OK if holds else OperationOutcome.CONDITION_FALSE,
+            {SLOT: state},
+        )
         state = operation.value if writes else state
     return sorted(history.operations, key=lambda o: o.called_at)
 
@@ -98,10 +116,18 @@ def test_a_long_life_is_judged_quickly_whether_it_is_right_or_wrong() -> None:
     started = time.thread_time()
     for seed in range(5):
         history = lived(random.Random(seed), 1000)
-        assert explain(history, (SLOT,)) is None
+        assert check_linearizable(history, (SLOT,)) is None
         stale = Operation(
-            1000, "c", Kind.READ, "k", SLOT, 1010.0, returned_at=1011.0, outcome=Outcome.OK, seen={SLOT: "v1"}
+            1000,
+            "c",
+            OperationKind.READ,
+            "k",
+            SLOT,
+            1010.0,
+            returned_at=1011.0,
+            outcome=OperationOutcome.OK,
+            seen={SLOT: "v1"},
         )
         assert stale.returned_at < UNRETURNED
-        assert explain([*history, stale], (SLOT,)) is not None
+        assert check_linearizable([*history, stale], (SLOT,)) is not None
     assert time.thread_time() - started < 30.0

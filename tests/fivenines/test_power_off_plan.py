@@ -5,10 +5,10 @@ import itertools
 import pytest
 
 from fivenines.drills.durability import Durability
-from fivenines.drills.power_off import RandomPowerOffs, Storm, plan
-from fivenines.drills.scenario import Scenario, ScenarioError, not_built, parse
-from fivenines.drills.start import named
-from fivenines.drills.verdict import Seen, judge
+from fivenines.drills.power_off import RandomPowerOffs, Storm, plan_storms
+from fivenines.drills.scenario import Scenario, ScenarioError, parse, unsupported_faults
+from fivenines.drills.start import load_builtin
+from fivenines.drills.verdict import DrillObservations, evaluate_drill
 
 ZONES = {zone: tuple(f"{zone}-node-{n}" for n in (1, 2, 3)) for zone in ("az1", "az2", "az3")}
 TEXT = """
@@ -22,7 +22,7 @@ expect: {incident: any, durable: true, whole: true, whole_within: 90s}
 
 def plans(seed: int, lasts: float = 600.0) -> tuple[Storm, ...]:
     """The plan of a seed on three zones."""
-    return plan(RandomPowerOffs(), ZONES, seed=seed, lasts=lasts)
+    return plan_storms(RandomPowerOffs(), ZONES, seed=seed, lasts=lasts)
 
 
 def test_the_plan_is_a_function_of_the_seed() -> None:
@@ -61,14 +61,14 @@ def test_ten_minutes_have_zones_nodes_several_nodes_and_pauses_too_short_for_com
 
 def test_the_shipped_scenario_says_all_of_this_as_data() -> None:
     """power-off-random lasts ten minutes, breaks zones and nodes, and promises durability and wholeness, not silence."""
-    scenario = named("power-off-random")
+    scenario = load_builtin("power-off-random")
     assert scenario.lasts == 600.0
     assert scenario.power_offs is not None
     assert scenario.power_offs.of == ("zone", "node")
     assert scenario.expect.durable
     assert scenario.expect.whole
     assert scenario.expect.incident == "any"
-    assert not_built(scenario) == []
+    assert unsupported_faults(scenario) == []
 
 
 @pytest.mark.parametrize(
@@ -103,12 +103,12 @@ def found(**changes: object) -> Durability:
     return Durability(**well | {"writes_refused": 0, "keys_read_back": 50} | changes)  # type: ignore[arg-type]
 
 
-def paged() -> Seen:
+def paged() -> DrillObservations:
     """A run in which somebody was paged."""
     incident = {"id": "i-1", "scope": {"zone": "az1"}, "operations": ["write"], "side": "both", "severity": "page"}
     times = {"opened_at": 102.0, "paged_at": 103.0, "closed_at": None, "state": "open", "summary": "az1 fails"}
     page = {"incident": "i-1", "event": "trigger", "created_at": 103.0, "destination": "log"}
-    return Seen(in_force_at=100.0, ended_at=200.0, incidents=(incident | times,), pages=(page,))
+    return DrillObservations(in_force_at=100.0, ended_at=200.0, incidents=(incident | times,), pages=(page,))
 
 
 def shaken() -> Scenario:
@@ -118,7 +118,7 @@ def shaken() -> Scenario:
 
 def test_pages_are_told_and_not_judged_where_any_incident_is_expected() -> None:
     """A zone without power is an honest page: the verdict counts it and passes."""
-    verdict = judge(shaken(), paged(), seed=7, durability=found())
+    verdict = evaluate_drill(shaken(), paged(), seed=7, durability=found())
     assert verdict.passed, verdict.reason
     assert verdict.pages == 1
     assert verdict.to_json()["durability"]["writes_acknowledged"] == 400
@@ -139,6 +139,6 @@ def test_pages_are_told_and_not_judged_where_any_incident_is_expected() -> None:
 )  # fmt: skip
 def test_each_way_of_losing_data_fails_the_drill_and_is_named(changes: dict[str, object], reason: str) -> None:
     """Whatever was promised and is not so is the verdict's reason."""
-    verdict = judge(shaken(), paged(), seed=7, durability=found(**changes))
+    verdict = evaluate_drill(shaken(), paged(), seed=7, durability=found(**changes))
     assert not verdict.passed
     assert reason in verdict.reason

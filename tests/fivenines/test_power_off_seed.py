@@ -7,7 +7,7 @@ from canary.client.faults import Fault as CanaryFault
 from canary.client.network import Network
 from cluster.faults.fault import Fault
 from cluster.faults.injection import FaultSet
-from fivenines.drills.run import seeded
+from fivenines.drills.run import with_seed
 from fivenines.drills.scenario import parse
 
 DROP = {"kind": "drop", "from": "az1-router-1", "to": "az2-node-1", "probability": 0.5}
@@ -78,7 +78,7 @@ def test_a_canarys_drop_has_its_seed_too() -> None:
             {"kind": "drop", "from": "az1-canary-1", "to": "az1-router-1", "probability": 0.5, "seed": seed}
         )
         network = Network(Component("az1-canary-1", "az1", "canary"), {"f": fault}, Paths())  # type: ignore[arg-type]
-        return [network._toll("x", outbound=True).lost for _ in range(50)]
+        return [network._effect("x", outbound=True).lost for _ in range(50)]
 
     assert lost(7) == lost(7)
     assert lost(7) != lost(8)
@@ -88,6 +88,6 @@ def test_a_canarys_drop_has_its_seed_too() -> None:
 def test_a_drill_gives_its_seed_to_faults_that_have_none(given: str, used: int) -> None:
     """Faults that are a matter of chance draw from `--seed`, unless the file says otherwise; others have no seed."""
     text = f"name: x\nfaults:\n  - {{kind: drop, from: a-router-1, to: b-node-1, probability: 0.1{given}}}\n  - {{kind: crash, zone: az1}}\n"
-    chance, certain = seeded(parse(text, "x.yaml"), 11).faults
+    chance, certain = with_seed(parse(text, "x.yaml"), 11).faults
     assert chance.fault.seed == used
     assert certain.fault.seed is None

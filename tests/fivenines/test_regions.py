@@ -10,22 +10,22 @@ from typer.testing import CliRunner
 
 from canary.config.tables import tables
 from canary.schedule.plan import cells
-from cfa.delivery.build import destinations
+from cfa.delivery.build import build_destinations
 from cfa.delivery.planning import alert_labels
 from cfa.incidents.notification import Notification
 from cluster.config.topology import build
 from cluster.faults.fault import Fault
 from fivenines.cli import app
 from fivenines.config import parse
-from fivenines.config.regions import regions
-from fivenines.drills.region_loss import RegionLoss, agreement
+from fivenines.config.regions import region_configs
+from fivenines.drills.region_loss import RegionLoss, summarize_scrub
 from fivenines.drills.scenario import for_region
-from fivenines.drills.start import named, names
-from fivenines.drills.verdict import Seen, judge
-from fivenines.embedded.fault_routing import plan
-from fivenines.embedded.parts import parts_of
+from fivenines.drills.start import builtin_names, load_builtin
+from fivenines.drills.verdict import DrillObservations, evaluate_drill
+from fivenines.embedded.component_specs import stack_components
+from fivenines.embedded.fault_routing import plan_fault
 from fivenines.embedded.wiring import resolve
-from fivenines.simulation.stack.drill import live
+from fivenines.simulation.stack.drill import simulate_drill
 from tests.cfa.shell_world import EPOCH, Receiver, incident, serving
 
 THREE = """
@@ -42,7 +42,7 @@ canary: {hosts_per_zone: 1, freshness_seconds: 3}
 
 def stacks(more: str = "", *, single: bool = False) -> list[Any]:
     """Each region's resolved configuration and topology."""
-    given = [(its, build(its.cluster, single=single)) for its in regions(parse(THREE + more, "three")).values()]
+    given = [(its, build(its.cluster, single=single)) for its in region_configs(parse(THREE + more, "three")).values()]
     return [(resolve(its, topology, its.state_dir), topology) for its, topology in given]
 
 
@@ -50,9 +50,9 @@ def stacks(more: str = "", *, single: bool = False) -> list[Any]:
 def test_regions_share_no_address_and_no_folder(single: bool) -> None:
     """Also where the user has chosen some. The witness runs only zones."""
     found = stacks("state_dir: /s\ncollector: {port: 9081, data_dir: /d/ledger}\nreport: {to: [/r]}", single=single)
-    addresses = [address for stack in found for part in parts_of(*stack) for address in part.listens]
+    addresses = [address for stack in found for part in stack_components(*stack) for address in part.listens]
     assert len(set(addresses)) == len(addresses)
-    assert {part.kind for part in parts_of(*found[2])} == {"zone"}
+    assert {part.kind for part in stack_components(*found[2])} == {"zone"}
     west = found[1][0]
     folders = (west.cluster.data_dir, west.collector.data_dir, west.cfa.report.to[0].folder)
     assert list(map(str, folders)) == ["/s/regions/west/cluster", "/d/regions/west/ledger", "/r/west"]
@@ -84,7 +84,7 @@ async def test_equal_incidents_of_two_regions_stay_two_at_the_receiver(tmp_path:
             page = Notification(
                 incident=incident(), notify="trigger", n=1, destination="", at=EPOCH, reason="", labels=labels
             )
-            for place in destinations(config.cfa)[1:]:
+            for place in build_destinations(config.cfa)[1:]:
                 await place.send(page, EPOCH)
                 await place.close()
     assert [one["dedup_key"] for one in pagerduty.got] == ["i-one", "west/i-one"]
@@ -111,7 +111,7 @@ def test_a_service_of_aws_knows_its_own_region_among_the_replicas() -> None:
 )
 def test_a_fault_strikes_the_whole_region_unless_it_names_a_place(number: int, fault: Any, killed: str) -> None:
     """A witness has no canaries to kill."""
-    assert " ".join(plan(Fault.model_validate(fault), *stacks()[number]).kill) == killed
+    assert " ".join(plan_fault(Fault.model_validate(fault), *stacks()[number]).kill) == killed
 
 
 def test_commands_choose_a_region_or_name_the_known_ones(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -135,9 +135,9 @@ def test_commands_choose_a_region_or_name_the_known_ones(tmp_path: Path, monkeyp
         {"noticed_seconds": 28},
         {"writes_failed": 1},
         {"converged_seconds": None},
-        {"scrub": agreement([], ["west"])},
+        {"scrub": summarize_scrub([], ["west"])},
         {
-            "scrub": agreement(
+            "scrub": summarize_scrub(
                 [
                     {
                         "table": "t",
@@ -168,23 +168,23 @@ def test_each_broken_promise_fails_the_drill(change: dict[str, Any]) -> None:
         scrub="clean",
     )
     for loss in (good, replace(good, **change)):
-        seen = Seen(in_force_at=0, ended_at=60, failed_probes=0, region_loss=loss)
-        assert judge(named("region-power-off"), seen, seed=0).passed == (loss is good)
+        seen = DrillObservations(in_force_at=0, ended_at=60, failed_probes=0, region_loss=loss)
+        assert evaluate_drill(load_builtin("region-power-off"), seen, seed=0).passed == (loss is good)
 
 
 def test_drills_expect_the_regions_real_name() -> None:
     """Nothing else in them changes."""
-    assert for_region(named("dns-servfail"), "east").expect.expected[0].scope == {"region": "east"}
-    assert {"region": "east"} in for_region(named("two-zones-dark"), "east").expect.expected[0].scopes
-    for scenario in map(named, names()):
+    assert for_region(load_builtin("dns-servfail"), "east").expect.expected[0].scope == {"region": "east"}
+    assert {"region": "east"} in for_region(load_builtin("two-zones-dark"), "east").expect.expected[0].scopes
+    for scenario in map(load_builtin, builtin_names()):
         assert for_region(scenario, "local").model_dump() == scenario.model_dump()
 
 
 @pytest.mark.proof
 def test_with_a_witness_the_survivor_serves_strong_tables_and_opens_a_ticket() -> None:
     """The whole way from heartbeat to ticket, without a failed probe."""
-    scenario = named("region-power-off")
-    verdict = live(scenario, parse(THREE, "three"), seed=1, progress=lambda _line: None).verdict
+    scenario = load_builtin("region-power-off")
+    verdict = simulate_drill(scenario, parse(THREE, "three"), seed=1, progress=lambda _line: None).verdict
     assert verdict.passed, verdict.reason
     assert verdict.detected_seconds is not None
     assert 15 < verdict.detected_seconds < 30
@@ -196,5 +196,5 @@ def test_what_carries_the_global_tables_fails_with_one_page(drill: str) -> None:
     """The service ``global`` fails with it, and is no second incident: neither as canaries see it, nor as servers count it."""
     two = "cluster: {regions: [east, west], nodes_per_zone: 1, endpoints: [standard, fips]}"
     config = parse(two + "\ncanary: {hosts_per_zone: 1}", "two")
-    verdict = live(named(drill), config, seed=1, progress=lambda _line: None).verdict
+    verdict = simulate_drill(load_builtin(drill), config, seed=1, progress=lambda _line: None).verdict
     assert verdict.passed, verdict.reason

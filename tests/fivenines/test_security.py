@@ -15,7 +15,7 @@ from cfa import process as cfa
 from cfa.config import CfaConfig
 from dashboards.config import ConsoleConfig
 from dashboards.console import app as console
-from fivenines.clients.alarm_engine import JudgementClient, Unreachable
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
 from fivenines.config import Config
 from fivenines.embedded import resolved
 from fivenines_core.io.data_folder import data_folder
@@ -47,9 +47,9 @@ async def test_closed_reading_works_for_commands_and_browsers(tmp_path: Path) ->
     async with alarm_engine(tmp_path, read_token_file=token) as config:
         url, port = f"http://127.0.0.1:{config.port}", free_port()
         assert [(await ask(config.port, path))[0] for path in ("/v1/actions", "/metrics", "/ready")] == [401, 401, 503]
-        assert await asyncio.to_thread(JudgementClient.of(config).incidents) == []
-        with pytest.raises(Unreachable, match="read_token_file"):
-            await asyncio.to_thread(JudgementClient(url).incidents)
+        assert await asyncio.to_thread(AlarmEngineClient.from_config(config).incidents) == []
+        with pytest.raises(EngineUnreachable, match="read_token_file"):
+            await asyncio.to_thread(AlarmEngineClient(url).incidents)
         async with running(
             console.run(ConsoleConfig(port=port, cfa=url, cfa_token_file=token, read_token_file=token), ready)
         ):

@@ -7,7 +7,7 @@ import pytest
 from cfa.delivery.routes import Routes
 from cfa.incidents.incident import BlastRadius
 from fivenines.config import Config, ConfigError, parse
-from fivenines.embedded.resolved import read, save
+from fivenines.embedded.resolved import read_resolved, save
 from tests.cfa.shell_world import incident
 
 SHOP = """
@@ -147,7 +147,7 @@ def test_what_followed_from_services_follows_once(tmp_path: Path) -> None:
     """The settings that a running stack has written down are read as they are."""
     given = parse(f"{SHOP}\nnotify: {{slack: slack_url}}\nstate_dir: {tmp_path}", "my.yaml")
     save(tmp_path, given, given)
-    found = read(given)
+    found = read_resolved(given)
     assert (found.canary, found.cfa) == (given.canary, given.cfa)
 
 
@@ -166,7 +166,9 @@ notify:
   - {pagerduty: routing_key}
 """
     slack, webhook, mail, local, pagerduty = parse(text, "my.yaml").cfa.destinations
-    assert {one.wants for one in (slack, webhook, mail, local, pagerduty)} == {frozenset({"page", "ticket"})}
+    assert {one.accepted_severities for one in (slack, webhook, mail, local, pagerduty)} == {
+        frozenset({"page", "ticket"})
+    }
     assert (slack.group_seconds, webhook.url, str(pagerduty.routing_key_file)) == (30, "http://127.0.0.1:9000/", "routing_key")  # fmt: skip
     assert (mail.smtp.host, mail.smtp.port, mail.smtp.security) == ("mail.example.org", 465, "tls")
     assert (mail.smtp.sender, mail.smtp.recipients) == ("fivenines@example.org", ("ops@example.org",))
@@ -222,10 +224,10 @@ notify: {webhook: "http://127.0.0.1:9000/"}
 """,
         "my.yaml",
     ).cfa
-    routes = Routes.of(cfa.destinations, cfa.routes)
+    routes = Routes.from_config(cfa.destinations, cfa.routes)
 
     def told(*tables: str) -> set[str]:
-        return set(routes.to(incident(scope={}, blast_radius=BlastRadius(tables=tables)), "page"))
+        return set(routes.destinations_for(incident(scope={}, blast_radius=BlastRadius(tables=tables)), "page"))
 
     assert told("shop") == told("shop/checkout") == {"log", "webhook", "shop-webhook"}
     assert told("carts/canary") == {"log", "webhook", "carts-webhook"}

@@ -58,7 +58,7 @@ async def test_slow_work_shows_on_the_terminal_and_not_in_the_output(capsys: pyt
         patch.setattr(progress, "QUIET_SECONDS", 0.0)
         patch.setenv("TTY_COMPATIBLE", "1")
         patch.setenv("TERM", "xterm")
-        with progress.working("reading [it]"):
+        with progress.spinner("reading [it]"):
             await eventually(lambda: "reading [it]" in terminal.getvalue(), 60)
             sys.stdout.write("{}")
     assert capsys.readouterr().out == "{}"

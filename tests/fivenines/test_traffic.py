@@ -43,8 +43,8 @@ async def test_an_application_is_heard_exactly(tmp_path: Path, index: int) -> No
             )
             sink = traffic.event_sink("orders", index, settings)
             assert sink is not None
-            one = traffic.Application("orders", settings, session, sink, seed=1)
-            await asyncio.gather(*(one.one() for _ in range(CALLS)))
+            one = traffic.SampleApplication("orders", settings, session, sink, seed=1)
+            await asyncio.gather(*(one.random_call() for _ in range(CALLS)))
             attempts = dict(endpoint.attempts["orders"])
         await asyncio.to_thread(sink.close)
         found = await ledger_of(client, at_least=CALLS + sum(attempts.values()))

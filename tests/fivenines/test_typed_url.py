@@ -2,7 +2,7 @@
 
 import pytest
 
-from fivenines.config.typed_url import candidates, name_of
+from fivenines.config.typed_url import candidate_urls, service_name_from_url
 
 
 @pytest.mark.parametrize(
@@ -20,7 +20,7 @@ from fivenines.config.typed_url import candidates, name_of
     ],
 )  # fmt: skip
 def test_an_address_is_understood_as_it_is_typed(typed: str, urls: list[str]) -> None:
-    assert list(candidates(typed)) == urls
+    assert list(candidate_urls(typed)) == urls
 
 
 @pytest.mark.parametrize(
@@ -28,7 +28,7 @@ def test_an_address_is_understood_as_it_is_typed(typed: str, urls: list[str]) ->
 )
 def test_what_is_no_address_is_refused_without_repeating_a_password(typed: str) -> None:
     with pytest.raises(ValueError, match=r".") as refused:
-        candidates(typed)
+        candidate_urls(typed)
     assert "secret" not in str(refused.value)
 
 
@@ -43,4 +43,4 @@ def test_what_is_no_address_is_refused_without_repeating_a_password(typed: str) 
     ],
 )
 def test_a_service_is_called_after_its_host(url: str, name: str) -> None:
-    assert name_of(url) == name
+    assert service_name_from_url(url) == name

@@ -7,22 +7,22 @@ import sys
 
 import pytest
 
-from canary.client.path import Map
+from canary.client.path import PathMap
 from cfa.statistics.cube import path_of
-from collector.scrape.parts import Parts
+from collector.scrape.parts import ServiceComponents
 from collector.scrape.service_server import ServiceServer
 from fivenines.config import ConfigError, parse
 from fivenines_core.wire.series import Series
-from fivenines_core.wire.versions import GATE_ONLY, VERSIONS_MAX
+from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VERSIONS_MAX
 
 
 def test_checks_read_the_header_that_their_service_names_and_keep_few_versions() -> None:
     text = "services: {shop: {version_header: X-Build, checks: ['http://127.0.0.1/', 'tcp://127.0.0.1:1']}}"
-    paths = Map(parse(text, "file").canary)
+    paths = PathMap(parse(text, "file").canary)
 
     def version(said: str, at: float = 0) -> str | None:
         version = paths.path_of_check("shop", None, {"x-build": said.encode().decode("latin-1")}, at).software_version
-        return version and version.removeprefix(GATE_ONLY)
+        return version and version.removeprefix(HEADER_VERSION_PREFIX)
 
     assert [version(one) for one in (" 1.10-β ", "a\x1b[2J", "")] == ["1.10-β", "a?[2J", None]
     assert sum(version(str(number)) is not None for number in range(100)) == VERSIONS_MAX - 2
@@ -35,7 +35,7 @@ def counted(settings: str, *pages: str) -> dict[str | None, int]:
     """What the last page adds, by version."""
     text = f"services: {{shop: {{counters: {{total: r_total, bad: 'code=\"500\"', {settings}}}}}}}"
     (counters,) = parse(text, "file").collector.service_counters
-    server = ServiceServer(counters, counters.targets[0], Parts(counters))
+    server = ServiceServer(counters, counters.targets[0], ServiceComponents(counters))
     for at, page in enumerate(pages):
         said = server.read(page, at)
         said.keep()
@@ -73,7 +73,7 @@ def test_a_build_label_cannot_break_a_header() -> None:
 
 @pytest.mark.parametrize(("setting", "named"), [("", True), ("version_header: X-Build,", False)])
 def test_pages_can_name_the_version_of_a_check_only_by_the_standard_header(setting, named) -> None:
-    paths = Map(parse(f"services: {{shop: {{{setting} checks: ['http://127.0.0.1/']}}}}", "file").canary)
+    paths = PathMap(parse(f"services: {{shop: {{{setting} checks: ['http://127.0.0.1/']}}}}", "file").canary)
     version = paths.path_of_check("shop", None, {"x-fivenines-version": "7", "x-build": "8"}, 0).software_version
     series = Series(vantage="canary", host="a", zone="z", operation="check", table="shop", software_version=version)
     assert path_of(series).version == ("7" if named else None)

@@ -8,8 +8,8 @@ import pytest
 from canary.schedule.plan import groups
 from cluster.config.topology import build
 from fivenines.config import Config, parse
-from fivenines.embedded.parts import parts_of
-from fivenines.embedded.wiring import joined, resolve
+from fivenines.embedded.component_specs import stack_components
+from fivenines.embedded.wiring import resolve, resolve_monitoring
 
 
 def resolved(text: str = "") -> Config:
@@ -83,14 +83,14 @@ def test_no_two_parts_listen_on_one_address() -> None:
     config = Config()
     for single in (False, True):
         topology = build(config.cluster, single=single)
-        parts = parts_of(resolve(config, topology, Path("/state")), topology)
+        parts = stack_components(resolve(config, topology, Path("/state")), topology)
         addresses = [str(address) for part in parts for address in part.listens]
         assert len(addresses) == len(set(addresses))
 
 
 def test_every_check_of_a_service_must_have_answered_before_all_is_well() -> None:
     config = parse("services: {shop: [https://shop.example/, tcp://shop.example:25]}", "fivenines.yaml")
-    assert joined(config, Path("/state")).cfa.matrix_cells == 2
+    assert resolve_monitoring(config, Path("/state")).cfa.matrix_cells == 2
 
 
 def test_the_stack_does_not_wait_for_endpoints_that_are_not_its_own() -> None:

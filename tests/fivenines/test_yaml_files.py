@@ -9,11 +9,11 @@ import pytest
 import yaml
 
 from cfa.config import CfaConfig, burn_rates, openslo
-from fivenines.commands.backtest_policy import policy_of
+from fivenines.commands.backtest_policy import apply_policy
 from fivenines.config import ConfigError, json_schema, load, parse
 from fivenines.drills import scenario
 from fivenines.drills.power_off import RandomPowerOffs
-from fivenines_core.io.quantities import seconds_of
+from fivenines_core.io.quantities import parse_duration
 from tests.fivenines.test_config import problem
 
 CLEAN = "cfa:\n  region: Zürich\n  zones: [süd, nord]\n  port: 9999\n"
@@ -75,7 +75,7 @@ cfa: {objectives: {default: 99.9 %, tables: {a: '99,95%'}, slow: {a: {limit_ms: 
     assert (check["min_days"], check["deadline_seconds"]) == (14, 0.5)
     assert (found.cfa.destinations[0].broken_after_seconds, found.canary.cadence_of("query")) == (300, 5400)
     assert (objectives.default, objectives.tables, objectives.slow["a"].limit_ms) == (0.999, {"a": 0.9995}, 500)
-    assert policy_of(CfaConfig(), "objectives: {default: 99 %}").objectives.default == 0.99
+    assert apply_policy(CfaConfig(), "objectives: {default: 99 %}").objectives.default == 0.99
     (rule,) = burn_rates.parse("rules: [{severity: page, burn_rate: 1, long: 1w, short: 5 min}]")
     assert (rule.long_seconds, rule.short_seconds) == (604_800, 300)
 
@@ -83,7 +83,7 @@ cfa: {objectives: {default: 99.9 %, tables: {a: '99,95%'}, slow: {a: {limit_ms: 
 @pytest.mark.parametrize("text", ["1M", "1,500 ms", "1 month", "1:30"])
 def test_a_duration_with_two_readings_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match="not a duration"):
-        seconds_of(text)
+        parse_duration(text)
 
 
 def test_a_span_may_be_a_list_of_two_durations() -> None:
@@ -104,8 +104,8 @@ def test_every_kind_of_file_refuses_a_key_that_is_written_twice() -> None:
         lambda: parse(text, "f"),
         lambda: scenario.parse(text, "f"),
         lambda: burn_rates.parse(text, "f"),
-        lambda: policy_of(CfaConfig(), text, "f"),
-        lambda: openslo.targets([("f", text)]),
+        lambda: apply_policy(CfaConfig(), text, "f"),
+        lambda: openslo.parse_objectives([("f", text)]),
     ):
         with pytest.raises((ValueError, ConfigError), match="f:4: 'b' is written twice, on line 2 and line 4"):
             read()

@@ -4,41 +4,41 @@ import asyncio
 import functools
 import itertools
 
-from fivenines.simulation.checkers.answers import judge
-from fivenines.simulation.checkers.history import History, Kind, Outcome
-from fivenines.simulation.checkers.verdict import Verdict
+from fivenines.simulation.checkers.consistency import check_history
+from fivenines.simulation.checkers.history import History, OperationKind, OperationOutcome
+from fivenines.simulation.checkers.verdict import RunVerdict
 from fivenines.simulation.store import convergence
-from fivenines.simulation.store.clients import SLOTS, Client, Habits
-from fivenines.simulation.store.faults import Striker
-from fivenines.simulation.store.nemesis import Strike, Trouble
-from fivenines.simulation.store.stage import Stage, act
+from fivenines.simulation.store.clients import SLOTS, SimulatedClient, TrafficProfile
+from fivenines.simulation.store.faults import FaultExecutor
+from fivenines.simulation.store.nemesis import PlannedFault, PlannedFaultKind
+from fivenines.simulation.store.runner import RunRecorder, run_recorded
 from fivenines.simulation.store.trace import Trace
-from fivenines.simulation.store.world import TABLE, Size, World
+from fivenines.simulation.store.world import TABLE, RegionOptions, World
 
 LONGEST_SECONDS = 600.0
-ANSWERED = (Outcome.OK, Outcome.CONDITION_FALSE)
+ANSWERED = (OperationOutcome.OK, OperationOutcome.CONDITION_FALSE)
 
 
 class Scene:
     """A region with a customer, and verbs."""
 
     def __init__(self, stage, **size):
-        self.world = World(0, Size(**size), stage)
+        self.world = World(0, RegionOptions(**size), stage)
         self.history = History()
-        self.striker = Striker(self.world)
+        self.striker = FaultExecutor(self.world)
         self._customer = self._new_customer("customer")
         self._busy = []
 
     def _new_customer(self, name):
-        habits = Habits(clients=1, keys=3, gap_seconds=1.0, weights=((Kind.READ, 1.0),))
-        return Client(
+        habits = TrafficProfile(clients=1, keys=3, gap_seconds=1.0, weights=((OperationKind.READ, 1.0),))
+        return SimulatedClient(
             name,
             region=self.world,
             zones=self.world.config.zones,
             table=TABLE,
-            habits=habits,
+            profile=habits,
             history=self.history,
-            draw=self.world.draw(name),
+            rng=self.world.rng_for(name),
             trace=self.world.trace,
         )
 
@@ -66,29 +66,29 @@ class Scene:
 
     async def strike(self, trouble, *places, amount=0.0):
         """Let one fault begin; the returned function ends it."""
-        return await self.striker.begin(Strike(self.now, trouble, places, 0.0, amount))
+        return await self.striker.begin(PlannedFault(self.now, trouble, places, 0.0, amount))
 
     async def crash(self, node):
         """Power-off of a node; the returned function starts it again."""
-        return await self.strike(Trouble.CRASH, node)
+        return await self.strike(PlannedFaultKind.CRASH, node)
 
     async def cut(self, sender, receiver, *, one_way=False):
         """Nothing passes; the returned function mends it."""
-        return await self.strike(Trouble.CUT_ONE_WAY if one_way else Trouble.CUT, sender, receiver)
+        return await self.strike(PlannedFaultKind.CUT_ONE_WAY if one_way else PlannedFaultKind.CUT, sender, receiver)
 
     # --- customers ------------------------------------------------------------------------------------------------------
 
     async def write(self, pk="k0", *, zone="az2"):
         """A put that succeeds, at the third attempt at the latest: a router learns whom not to ask by asking."""
-        return await self._insist(Kind.PUT, pk, zone)
+        return await self._insist(OperationKind.PUT, pk, zone)
 
-    async def read(self, pk="k0", *, zone="az2", kind=Kind.READ):
+    async def read(self, pk="k0", *, zone="az2", kind=OperationKind.READ):
         """A read that succeeds likewise; the value."""
         return (await self._insist(kind, pk, zone)).seen["a"]
 
     async def _insist(self, kind, pk, zone):
         for _ in range(3):
-            operation = await self._customer.ask(kind, pk, "a", zone)
+            operation = await self._customer.perform(kind, pk, "a", zone)
             if operation.outcome in ANSWERED:
                 return operation
         raise AssertionError(operation)
@@ -100,7 +100,7 @@ class Scene:
         async def work():
             customer = self._new_customer(f"{kind} in {zone}")
             while True:
-                found.append(await customer.ask(kind, pk, "a", zone))
+                found.append(await customer.perform(kind, pk, "a", zone))
                 await asyncio.sleep(every)
 
         self._busy.append(asyncio.create_task(work()))
@@ -132,8 +132,8 @@ class Scene:
         for task in self._busy:
             task.cancel()
         await asyncio.gather(*self._busy, return_exceptions=True)
-        await convergence.judge(self.world, self.history, self._customer, keys=2, calm_at=self.now)
-        judge(self.history, SLOTS, self.world.verdict, self.now)
+        await convergence.check_recovery(self.world, self.history, self._customer, keys=2, calm_at=self.now)
+        check_history(self.history, SLOTS, self.world.verdict, self.now)
         assert self.world.verdict.broken == []
 
 
@@ -144,7 +144,7 @@ def scene(story=None, **size):
 
     @functools.wraps(story)
     def test():
-        stage = Stage(Trace(keeps=True), Verdict())
+        stage = RunRecorder(Trace(keeps=True), RunVerdict())
 
         async def live():
             async with asyncio.timeout(LONGEST_SECONDS):
@@ -154,7 +154,7 @@ def scene(story=None, **size):
                 await told.end()
 
         try:
-            act(stage, live)
+            run_recorded(stage, live)
         except AssertionError as problem:
             raise AssertionError(f"{problem}\n" + "\n".join(stage.trace.lines[-40:])) from problem
 

@@ -9,7 +9,7 @@ from cfa.config import CfaConfig
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.engine.state.database import StateStore
 from cfa.process import Ports, build
-from fivenines.simulation.store.clockwork import exchanged
+from fivenines.simulation.store.clock_patching import patched_clocks
 from fivenines.simulation.store.loop import STARTS_AT
 from fivenines.simulation.store.networked_loop import NetworkedLoop
 from tests.cfa.shell_world import EPOCH, ScriptedJudgement, entry
@@ -86,7 +86,7 @@ def test_a_page_finds_its_second_route_and_its_escalation_in_virtual_time(tmp_pa
 
     async def nights() -> Any:
         loop = asyncio.get_running_loop()
-        with exchanged(loop.time, lambda: EPOCH + loop.time() - STARTS_AT):
+        with patched_clocks(loop.time, lambda: EPOCH + loop.time() - STARTS_AT):
             return await asyncio.gather(night(tmp_path / "one"), night(tmp_path / "other"))
 
     with asyncio.Runner(loop_factory=NetworkedLoop) as runner:

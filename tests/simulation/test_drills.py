@@ -10,10 +10,10 @@ from fivenines.cli import app
 from fivenines.config import Config
 from fivenines.config import parse as configuration
 from fivenines.drills.scenario import Scenario, parse
-from fivenines.drills.start import named, names
-from fivenines.simulation.stack.drill import Lived, live
-from fivenines.simulation.stack.series import Wanted, run
-from fivenines.simulation.stack.whole import prepared
+from fivenines.drills.start import builtin_names, load_builtin
+from fivenines.simulation.stack.drill import SimulatedDrillResult, simulate_drill
+from fivenines.simulation.stack.parallel import DrillJob, run
+from fivenines.simulation.stack.simulated_stack import prepare_config
 
 SOAK_SECONDS = float(os.environ.get("SOAK_SECONDS", "inf"))
 """Drills that would last longer are run for so long, with the same expectations."""
@@ -26,14 +26,14 @@ expect: {incident: any}
 """
 
 
-def lived(scenario: Scenario, seed: int = 1) -> Lived:
+def lived(scenario: Scenario, seed: int = 1) -> SimulatedDrillResult:
     """The drill, without a word."""
-    return live(scenario, Config(), seed=seed, progress=lambda _line: None)
+    return simulate_drill(scenario, Config(), seed=seed, progress=lambda _line: None)
 
 
 def test_a_scenario_is_judged_right_in_virtual_time() -> None:
     """What must page does, with its scope, in less than two simulated minutes."""
-    found = lived(named(SAMPLE))
+    found = lived(load_builtin(SAMPLE))
     assert found.verdict.passed, found.verdict.reason
     assert found.seconds < 120
 
@@ -41,7 +41,7 @@ def test_a_scenario_is_judged_right_in_virtual_time() -> None:
 def test_services_of_the_users_are_not_asked_in_virtual_time(tmp_path: Path) -> None:
     """They are not there, and would fail in every drill."""
     mine = "canary: {endpoints: [{name: mine, host: db.example}], checks: [{kind: tcp, name: mail, host: localhost, port: 25}]}"
-    canary = prepared(configuration(mine, "mine.yaml"), tmp_path)[0].canary
+    canary = prepare_config(configuration(mine, "mine.yaml"), tmp_path)[0].canary
     assert canary.checks == ()
     assert [endpoint.name for endpoint in canary.endpoints] == ["standard", "fips", "dualstack", "account"]
 
@@ -58,16 +58,16 @@ def test_a_wrong_expectation_fails_and_names_the_command_that_replays_it(tmp_pat
 @pytest.mark.proof
 def test_one_seed_is_one_history_in_every_process() -> None:
     """Two processes, whose sets and hashes are ordered differently, live through the same events at the same instants."""
-    short = Wanted(parse(SHORT, "short"), 1)
+    short = DrillJob(parse(SHORT, "short"), 1)
     one, other = (lived.digest for _, lived in run([short, short], Config(), processes=2))
     assert one == other
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize("name", [name for name in names() if name != SAMPLE])
+@pytest.mark.parametrize("name", [name for name in builtin_names() if name != SAMPLE])
 def test_every_scenario_is_judged_right_in_virtual_time(name: str) -> None:
     """All others that come with fivenines."""
-    scenario = named(name)
+    scenario = load_builtin(name)
     if scenario.lasts:
         scenario = scenario.model_copy(update={"lasts": min(scenario.lasts, SOAK_SECONDS)})
     found = lived(scenario)

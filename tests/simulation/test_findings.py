@@ -24,7 +24,7 @@ async def test_what_a_node_begins_with_is_on_its_disk(s):
         await s.write()
         group, leader = s.group(), s.leader()
         await s.world.take_down(leader, crash=False)
-        await s.world.let_up(leader)
+        await s.world.bring_up(leader)
         began_with = s.world.node(leader).items.applied(group)
         await s.world.take_down(leader, crash=True)
         disk = s.world.disks[leader]
@@ -32,5 +32,5 @@ async def test_what_a_node_begins_with_is_on_its_disk(s):
         assert table.applied(group) >= began_with
         table.close()
         disk.close()
-        await s.world.let_up(leader)
+        await s.world.bring_up(leader)
         await s.leader_after(10)

@@ -12,9 +12,9 @@ from cluster.control import catalogue
 from cluster.global_tables import rows
 from cluster.storage.records import Change, encode_changes
 from cluster.storage.system_rows import beside
-from fivenines.simulation.checkers.verdict import Verdict
-from fivenines.simulation.store.regions import Regions
-from fivenines.simulation.store.stage import Stage, act
+from fivenines.simulation.checkers.verdict import RunVerdict
+from fivenines.simulation.store.regions import SimulatedRegions
+from fivenines.simulation.store.runner import RunRecorder, run_recorded
 from fivenines.simulation.store.trace import Trace
 from fivenines.simulation.store.world import TABLE
 
@@ -42,7 +42,7 @@ def increment(pk):
     return key(pk), WriteRequest(operation="UpdateItem", parameters=parameters)
 
 
-class _Globe(Regions):
+class _Globe(SimulatedRegions):
     async def at(self, region):
         router = self.worlds[region].router("az1")
         return router, await router.table(TABLE)
@@ -76,7 +76,7 @@ class _Globe(Regions):
 def globe(mode, *, expects_errors=False, **size):
     def decorate(story):
         def test():
-            stage = Stage(Trace(keeps=False), Verdict())
+            stage = RunRecorder(Trace(keeps=False), RunVerdict())
             stage.expects_errors = expects_errors
 
             async def live():
@@ -88,7 +88,7 @@ def globe(mode, *, expects_errors=False, **size):
                 assert not stage.verdict.broken
                 regions.close()
 
-            act(stage, live)
+            run_recorded(stage, live)
 
         test.__doc__ = story.__doc__
         return test
@@ -105,12 +105,12 @@ async def test_one_region_of_two_loses_its_power(g):
     with g.cut("east", "west"):
         for pk in ("stranded", "deleted", "0"):
             await g.write("west", put(pk, v=-1))
-        async with g.dark("west"):
+        async with g.powered_off("west"):
             began = asyncio.get_running_loop().time()
             await g.write("east", delete("deleted"))
             await asyncio.gather(*(g.write("east", put(str(n), v=n)) for n in range(500)))
             assert [await g.read("east", str(n)) for n in range(500)] == list(range(500))
-            async with g.dark("east"):
+            async with g.powered_off("east"):
                 pass
             await asyncio.sleep(10)
             assert max(g.metric("east", LAG)) == pytest.approx(asyncio.get_running_loop().time() - began, abs=0.1)
@@ -177,7 +177,7 @@ async def test_a_witness_keeps_a_strong_table_going(g):
     """A region that missed a write reads it from the witness while the writer is dark; alone, it serves only eventual reads."""
     with g.cut("east", "west"):
         await g.write("east", put("n", v=1))
-        async with g.dark("east"):
+        async with g.powered_off("east"):
             assert await g.read("west", "n") == 1
             await g.write("west", increment("n"))
             with g.cut("west", "north"):

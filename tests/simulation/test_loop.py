@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from fivenines.simulation.store.loop import STARTS_AT, NothingWillHappen, VirtualLoop, run_virtually
+from fivenines.simulation.store.loop import STARTS_AT, DeadlockError, VirtualLoop, run_virtually
 
 
 def test_an_hour_costs_nothing():
@@ -45,7 +45,7 @@ def test_a_loop_that_nobody_can_wake_says_so():
     async def story():
         await asyncio.Event().wait()
 
-    with pytest.raises(NothingWillHappen):
+    with pytest.raises(DeadlockError):
         run_virtually(story)
 
 

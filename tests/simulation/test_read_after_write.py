@@ -7,7 +7,7 @@ import pytest
 
 from cluster.contract.store import Bounds, ItemKey
 from cluster.node.read_barrier import WAIT_SECONDS
-from fivenines.simulation.store.nemesis import Trouble
+from fivenines.simulation.store.nemesis import PlannedFaultKind
 from fivenines.simulation.store.world import TABLE
 from tests.simulation.scenes import scene
 
@@ -54,7 +54,7 @@ async def test_the_first_read_sees_the_write_through_every_router(s):
     assert sum(stale) == 0, f"{sum(stale)} of {len(stale)} reads were stale"
 
 
-@pytest.mark.parametrize("trouble", [Trouble.CRASH, Trouble.PAUSE, Trouble.CUT])
+@pytest.mark.parametrize("trouble", [PlannedFaultKind.CRASH, PlannedFaultKind.PAUSE, PlannedFaultKind.CUT])
 def test_a_lost_leader_delays_one_read_at_most(trouble):
     """When the leader goes before a follower hears of a commit, only the first read of that key waits, and only briefly."""
 
@@ -66,7 +66,7 @@ def test_a_lost_leader_delays_one_read_at_most(trouble):
         table = await router.table(TABLE)
         _, follower = await get(router, table)
         await s.write(zone=s.world.zone_of[leader])
-        mend = await s.strike(trouble, *((leader, follower) if trouble is Trouble.CUT else (leader,)))
+        mend = await s.strike(trouble, *((leader, follower) if trouble is PlannedFaultKind.CUT else (leader,)))
         assert s.world.node(follower).groups[s.group()].replica.unapplied()
         for pk, patience in ((b"another", 0.0), (b"k0", WAIT_SECONDS), (b"k0", 0.0), (b"k0", 0.0)):
             began = s.now

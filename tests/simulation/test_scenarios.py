@@ -7,8 +7,8 @@ import pytest
 from cluster.contract.messages import Refused, Routes, WhatRoutes
 from cluster.control import catalogue
 from cluster.replication.roles import Kept
-from fivenines.simulation.checkers.history import Kind, Outcome
-from fivenines.simulation.store.nemesis import Trouble
+from fivenines.simulation.checkers.history import OperationKind, OperationOutcome
+from fivenines.simulation.store.nemesis import PlannedFaultKind
 from tests.simulation.scenes import ANSWERED, gap, scene
 
 
@@ -22,7 +22,7 @@ async def test_one_way_loss_to_a_follower_is_not_noticed(s):
     """When nothing from the leader reaches one follower, nobody is elected, and no operation fails (ATC 2022, §5: gray failures)."""
     elections, leader = s.elections, s.leader()
     follower = next(n for n in ("az3-node-1", "az2-node-1") if n != leader)
-    writes, reads = s.keep(Kind.PUT), s.keep(Kind.READ, zone="az1")
+    writes, reads = s.keep(OperationKind.PUT), s.keep(OperationKind.READ, zone="az1")
     mend = await s.cut(leader, follower, one_way=True)
     await s.seconds(2.5)
     assert s.elections == elections
@@ -38,7 +38,7 @@ async def test_a_dead_leader_costs_writes_a_lease(s):
     """After the leader's power-off writes are back within the lease and a second; eventual reads notice nothing."""
     leader = s.leader()
     zone = next(z for z in s.world.config.zones if z != s.world.zone_of[leader])
-    writes, reads = s.keep(Kind.PUT, zone=zone), s.keep(Kind.EVENTUAL_READ, zone=zone)
+    writes, reads = s.keep(OperationKind.PUT, zone=zone), s.keep(OperationKind.EVENTUAL_READ, zone=zone)
     await s.seconds(1)
     back = await s.crash(leader)
     await s.seconds(8)
@@ -53,9 +53,9 @@ async def test_a_planned_stop_waits_for_no_lease(s):
     """A leader that is stopped as planned hands over first: customers notice a fraction of a second, and no operation fails."""
     leader = s.leader()
     zone = next(z for z in s.world.config.zones if z != s.world.zone_of[leader])
-    writes = s.keep(Kind.PUT, zone=zone, every=0.05)
+    writes = s.keep(OperationKind.PUT, zone=zone, every=0.05)
     await s.seconds(1)
-    back = await s.strike(Trouble.STOP, leader)
+    back = await s.strike(PlannedFaultKind.STOP, leader)
     await s.seconds(3)
     assert s.leader() not in (leader, None)
     assert gap(writes) < 1.0
@@ -69,7 +69,7 @@ async def test_a_zone_without_power(s):
     """While a zone is away the other two serve; when it is back its replicas have everything."""
     value = (await s.write()).value
     dead = s.world.zone_of[s.leader()]
-    on = await s.strike(Trouble.ZONE_OFF, dead)
+    on = await s.strike(PlannedFaultKind.ZONE_OFF, dead)
     zone = next(z for z in s.world.config.zones if z != dead)
     await s.leader_after(s.world.config.timing.lease_seconds + 2.0)
     assert await s.read(zone=zone) == value
@@ -83,7 +83,7 @@ async def test_a_zone_without_power(s):
 async def test_the_whole_region_without_power(s):
     """After the power was away everywhere at one instant, every acknowledged write is there."""
     values = {pk: (await s.write(pk)).value for pk in ("k0", "k1")}
-    on = await s.strike(Trouble.REGION_OFF, "region")
+    on = await s.strike(PlannedFaultKind.REGION_OFF, "region")
     await s.seconds(2)
     await on()
     await s.leader_after(10)
@@ -95,29 +95,29 @@ async def test_the_whole_region_without_power(s):
 @scene
 async def test_torn_tails(s):
     """Power-offs in the middle of fsyncs, again and again, lose nothing that was acknowledged."""
-    writes = s.keep(Kind.PUT, every=0.02)
+    writes = s.keep(OperationKind.PUT, every=0.02)
     for turn in range(6):
         node = f"az{turn % 3 + 1}-node-1"
-        slow = await s.strike(Trouble.SLOW_DISK, node, amount=200.0)
+        slow = await s.strike(PlannedFaultKind.SLOW_DISK, node, amount=200.0)
         await s.seconds(0.7)
         back = await s.crash(node)
         await slow()
         await s.seconds(0.5)
         await back()
         await s.seconds(6)
-    assert sum(operation.outcome is Outcome.OK for operation in writes) > 100
+    assert sum(operation.outcome is OperationOutcome.OK for operation in writes) > 100
 
 
 @scene
 async def test_a_full_disk_of_the_leader(s):
     """While the leader's disk is full writes are refused or served by another, and never lost; afterwards all is well."""
     leader = s.leader()
-    free = await s.strike(Trouble.FULL_DISK, leader)
-    writes = s.keep(Kind.PUT)
+    free = await s.strike(PlannedFaultKind.FULL_DISK, leader)
+    writes = s.keep(OperationKind.PUT)
     await s.seconds(4)
     await free()
     await s.seconds(4)
-    assert writes[-1].outcome is Outcome.OK
+    assert writes[-1].outcome is OperationOutcome.OK
 
 
 @scene
@@ -125,7 +125,7 @@ async def test_a_paused_leader_serves_nothing_stale(s):
     """A leader that was frozen for longer than its lease does not answer from the past when it goes on."""
     leader = s.leader()
     zone = next(z for z in s.world.config.zones if z != s.world.zone_of[leader])
-    resume = await s.strike(Trouble.PAUSE, leader)
+    resume = await s.strike(PlannedFaultKind.PAUSE, leader)
     asking = asyncio.create_task(s.read(zone=s.world.zone_of[leader]))
     await s.seconds(s.world.config.timing.lease_seconds + 2.5)
     value = (await s.write(zone=zone)).value
@@ -155,9 +155,9 @@ async def test_a_log_replica_of_the_catalogue_does_not_say_that_there_are_no_tab
     """While a zone's catalogue is only logged, or its disk is new, its nodes keep what they host and its routers serve."""
     value = (await s.write()).value
     group = s.group()
-    reads = s.keep(Kind.READ, zone="az2", pk="k0", every=0.25)
+    reads = s.keep(OperationKind.READ, zone="az2", pk="k0", every=0.25)
     other = await s.crash("az2-node-2")
-    back = await s.strike(Trouble.WIPE, "az2-node-1")
+    back = await s.strike(PlannedFaultKind.WIPE, "az2-node-1")
     await s.seconds(5)
     await back()
     await s.seconds(8)

@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 import pytest
 
 import canary.worker
-from fivenines.simulation.store.clockwork import exchanged
+from fivenines.simulation.store.clock_patching import patched_clocks
 from fivenines.simulation.store.networked_loop import NetworkedLoop
 
 Story = Callable[[NetworkedLoop], Awaitable[None]]
@@ -87,7 +87,7 @@ def test_an_expired_certificate_is_refused_with_openssls_code() -> None:
     """The canary's outcome table reads the code."""
 
     class Expired:
-        def shown(self, server_name: str) -> tuple[str, str | None]:
+        def certificate_for(self, server_name: str) -> tuple[str, str | None]:
             return server_name, "expired"
 
     async def story(loop: NetworkedLoop) -> None:
@@ -103,7 +103,7 @@ def test_an_expired_certificate_is_refused_with_openssls_code() -> None:
 def test_clocks_are_virtual_inside_and_real_again_afterwards() -> None:
     """Those that modules have taken by name as well."""
     real = time.monotonic
-    with exchanged(lambda: 5.0, lambda: 7.0):
+    with patched_clocks(lambda: 5.0, lambda: 7.0):
         assert (time.monotonic(), time.time(), canary.worker.monotonic()) == (5.0, 7.0, 5.0)
     assert time.monotonic is real
     assert canary.worker.monotonic is real

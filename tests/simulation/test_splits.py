@@ -22,8 +22,8 @@ from cluster.node import autoadmin, copying, hosting, housekeeping, split_planne
 from cluster.replica.cutover import Stage
 from cluster.storage import snapshot
 from cluster.transactions import intents
-from fivenines.simulation.checkers.history import Kind, Outcome
-from fivenines.simulation.store.world import TABLE, Inline
+from fivenines.simulation.checkers.history import OperationKind, OperationOutcome
+from fivenines.simulation.store.world import TABLE, InlineWorker
 from tests.simulation.scenes import gap, scene
 
 
@@ -55,11 +55,11 @@ async def settled(s, *partitions):
 @scene(archived=True)
 async def test_no_request_fails_through_a_split(s):
     """Writes and reads on both sides of the cut all succeed, and none waits a fifth of a second."""
-    kinds = (Kind.PUT, Kind.READ, Kind.EVENTUAL_READ, Kind.RANGE)
+    kinds = (OperationKind.PUT, OperationKind.READ, OperationKind.EVENTUAL_READ, OperationKind.RANGE)
     traffic = [s.keep(kind, pk=pk, every=0.05) for kind in kinds for pk in ("k0", "k1")]
     await plan(s, point=max(key_hash(b"k0"), key_hash(b"k1")))
     await settled(s, "0a", "0b")
-    assert {operation.outcome for operations in traffic for operation in operations} == {Outcome.OK}
+    assert {operation.outcome for operations in traffic for operation in operations} == {OperationOutcome.OK}
     assert max(map(gap, traffic)) < 0.2
 
 
@@ -118,14 +118,14 @@ async def test_a_restore_is_right_before_during_and_after_a_split(s):
     await settled(s, "0a", "0b")
     await s.seconds(6)
     for value, at in moments:
-        items = (await read_table(archive, TABLE, Inline(), at=at)).items()
+        items = (await read_table(archive, TABLE, InlineWorker(), at=at)).items()
         assert [item["pk"]["S"] for item in items] == keys
         assert items[keys.index("k0")]["v"] == {"S": value}
     for group in await audit.archived_groups(archive):
-        assert (await audit.verify(archive, group, Inline())).findings == []
+        assert (await audit.verify(archive, group, InlineWorker())).findings == []
     behind = MemoryStore()
     behind.objects.update({name: data for name, data in archive.objects.items() if "/0b/" not in name})
-    assert [item["pk"]["S"] for item in (await read_table(behind, TABLE, Inline(), at=None)).items()] == keys
+    assert [item["pk"]["S"] for item in (await read_table(behind, TABLE, InlineWorker(), at=None)).items()] == keys
 
 
 @scene
@@ -138,7 +138,7 @@ async def test_a_copy_starts_again_when_the_parents_log_is_gone(s):
         node, child = leader_of(s, "0a")
         gone = next(key for key in keys if key != "k0")
         assert node.items.get(child.name, key_hash(gone.encode()), ItemKey(gone.encode(), b"a"))
-        s.keep(Kind.DELETE, pk=gone, every=600)
+        s.keep(OperationKind.DELETE, pk=gone, every=600)
         await s.seconds(0.1)
         parent = leader_of(s, "0")[1].replica
         parent.truncate(parent.applied_lsn)
@@ -210,10 +210,10 @@ async def test_no_request_fails_while_replicas_and_leaders_move(s):
     for back in backs:
         await back()
     await s.seconds(1)
-    kinds = itertools.cycle((Kind.PUT, Kind.READ, Kind.EVENTUAL_READ))
+    kinds = itertools.cycle((OperationKind.PUT, OperationKind.READ, OperationKind.EVENTUAL_READ))
     traffic = [s.keep(next(kinds), pk=f"key-{number}", every=0.5) for number in range(12)]
     await s.seconds(50)
-    assert [o for operations in traffic for o in operations if o.outcome is not Outcome.OK] == []
+    assert [o for operations in traffic for o in operations if o.outcome is not OperationOutcome.OK] == []
     partitions = (await routes(s)).partitions
     assert set(Counter(node for partition in partitions for node in partition.replicas).values()) == {3}
     leaders = [leader_of(s, partition.id)[0].name for partition in partitions]
@@ -225,7 +225,7 @@ async def test_no_request_fails_while_replicas_and_leaders_move(s):
 async def test_a_slow_move_needs_one_snapshot_while_the_log_is_compacted(s):
     """The copy takes several rounds of housekeeping, and the leader keeps what is written meanwhile."""
     await fill(s, 12)
-    writes, moves = s.keep(Kind.PUT), []
+    writes, moves = s.keep(OperationKind.PUT), []
     with (
         patch.object(autoadmin, "next_moves", lambda *_args: moves),
         patch.object(housekeeping.Housekeeping, "_worth_compacting", lambda *_args: True),
@@ -240,7 +240,7 @@ async def test_a_slow_move_needs_one_snapshot_while_the_log_is_compacted(s):
         await s.seconds(25)
     assert target in (await routes(s)).partitions[0].replicas
     assert s.world.node(target).metrics.registry.get_sample_value("store_snapshots_total") == 1
-    assert {operation.outcome for operation in writes} == {Outcome.OK}
+    assert {operation.outcome for operation in writes} == {OperationOutcome.OK}
 
 
 @scene

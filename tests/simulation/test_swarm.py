@@ -11,11 +11,11 @@ import sys
 import pytest
 
 from fivenines.simulation.__main__ import main
-from fivenines.simulation.store.mutations import MUTATIONS, planted
-from fivenines.simulation.store.nemesis import Trouble
-from fivenines.simulation.store.run import RUN_SECONDS, options, run
-from fivenines.simulation.store.swarm import reports
-from fivenines.simulation.store.tally import Tally, told
+from fivenines.simulation.store.mutations import MUTATIONS, apply_mutation
+from fivenines.simulation.store.nemesis import PlannedFaultKind
+from fivenines.simulation.store.results import RunTotals, format_failure
+from fivenines.simulation.store.run import RUN_SECONDS, draw_options, run
+from fivenines.simulation.store.swarm import run_seeds
 
 SEEDS = range(1, 1 + int(os.environ.get("SIMULATION_SEEDS", "6")))
 FOUND_WITHIN_SEEDS = 200
@@ -23,10 +23,10 @@ FOUND_WITHIN_SEEDS = 200
 
 def test_no_seed_breaks_a_promise():
     """Whatever the seed brings: nothing acknowledged is lost, strong operations are linearizable, everything comes back."""
-    tally = Tally()
-    for report in reports(SEEDS, processes=1, repeats=False):
+    tally = RunTotals()
+    for report in run_seeds(SEEDS, processes=1, repeats=False):
         tally.add(report)
-        assert not tally.failures, told(report.seed, report.broken)
+        assert not tally.failures, format_failure(report.seed, report.broken)
         assert report.seconds >= 60.0
     assert tally.operations["ok"] > 50 * tally.worlds
 
@@ -37,10 +37,10 @@ def test_no_seed_breaks_a_promise():
 )
 def test_planted_bugs_are_found(mutation):
     """A store with a known bug does not survive two hundred seeds; what is found names the bug."""
-    with planted(mutation):
+    with apply_mutation(mutation):
         for seed in sorted(range(1, FOUND_WITHIN_SEEDS + 1), key=lambda seed: -promising(seed, mutation)):
             if broken := run(seed).broken:
-                assert broken[0].promise in FOUND_BY[mutation], told(seed, broken, mutation)
+                assert broken[0].promise in FOUND_BY[mutation], format_failure(seed, broken, mutation)
                 print(f"{mutation}: found by seed {seed}")
                 return
     pytest.fail(f"{mutation} is not found within {FOUND_WITHIN_SEEDS} seeds")
@@ -50,7 +50,7 @@ def promising(seed, mutation):
     """How many strikes of a seed could show the bug: the test looks there first, among the same two hundred seeds."""
     if seed == KNOWN_SEED.get(mutation):
         return float("inf")
-    return sum(strike.trouble in SHOWN_BY.get(mutation, ()) for strike in options(seed).strikes)
+    return sum(strike.trouble in SHOWN_BY.get(mutation, ()) for strike in draw_options(seed).strikes)
 
 
 KNOWN_SEED = {
@@ -69,7 +69,10 @@ KNOWN_SEED = {
     "stale_index": 5,
     "early_index": 5,
 }
-SHOWN_BY = {"lease_ignored": {Trouble.PAUSE, Trouble.CUT}, "torn_tail": {Trouble.CRASH_IN_FSYNC, Trouble.CRASH}}
+SHOWN_BY = {
+    "lease_ignored": {PlannedFaultKind.PAUSE, PlannedFaultKind.CUT},
+    "torn_tail": {PlannedFaultKind.CRASH_IN_FSYNC, PlannedFaultKind.CRASH},
+}
 FOUND_BY = {
     "move_loses_rows": {"replicas_equal", "linearizable", "no_errors_in_the_log"},
     "gate_ignores_failures": {"gate_is_right"},
@@ -92,8 +95,8 @@ FOUND_BY = {
 
 def test_a_seed_is_the_same_history_every_time():
     """Two runs of a seed in one process have the same trace."""
-    tally = Tally()
-    for report in reports(range(3, 6), processes=1):
+    tally = RunTotals()
+    for report in run_seeds(range(3, 6), processes=1):
         tally.add(report)
     assert not tally.failures
     assert (tally.worlds, tally.runs) == (3, 6)
@@ -139,6 +142,6 @@ def test_the_command_says_what_it_did(capsys):
 def test_options_are_drawn_before_anything_happens():
     """A seed's options are values: the same each time, and over before the calm."""
     for seed in range(50):
-        chosen = options(seed)
-        assert chosen == options(seed)
+        chosen = draw_options(seed)
+        assert chosen == draw_options(seed)
         assert all(strike.at + strike.seconds < RUN_SECONDS for strike in chosen.strikes)

@@ -13,9 +13,9 @@ from cluster.control.catalogue import catalogue_table
 from cluster.routing.coordinator import Coordinator
 from cluster.routing.leaders import Leaders
 from cluster.transactions import intents, records
-from fivenines.simulation.store.bank import Bank, account, account_in, booking
-from fivenines.simulation.store.nemesis import Trouble
-from fivenines.simulation.store.world import Inline
+from fivenines.simulation.store.bank import BankWorkload, build_balance_update, locate_account, parse_account
+from fivenines.simulation.store.nemesis import PlannedFaultKind
+from fivenines.simulation.store.world import InlineWorker
 from tests.simulation.scenes import scene
 
 
@@ -25,16 +25,19 @@ class Transfer:
     def __init__(self, s, stops):
         self.world, self.router, self.stops = s.world, s.world.router("az1"), stops
         self.leaders = Leaders(self.router.name, hub=s.world.zones["az1"].process.hub, patience=1.5)
-        self.coordinator = Coordinator(self.ask, self.router.table, catalogue_table(s.world.config))
+        self.coordinator = Coordinator(self.request, self.router.table, catalogue_table(s.world.config))
         self.stopped, self.go_on, self.asked = asyncio.Event(), asyncio.Event(), []
 
     async def open(self):
         """Create all tables."""
-        await Bank(self.world).open(until=float("inf"))
-        await self.router.transact_write([await booking(self.router, 3, 0, "first")], "first", b"")
-        self.actions = [await booking(self.router, 0, -5, "t"), await booking(self.router, 1, 5, "t")]
+        await BankWorkload(self.world).create_tables(until=float("inf"))
+        await self.router.transact_write([await build_balance_update(self.router, 3, 0, "first")], "first", b"")
+        self.actions = [
+            await build_balance_update(self.router, 0, -5, "t"),
+            await build_balance_update(self.router, 1, 5, "t"),
+        ]
 
-    async def ask(self, table, partition, question):
+    async def request(self, table, partition, question):
         """Ask a leader, and remember the question."""
         self.asked.append((table, partition, question))
         if self.stops(question):
@@ -48,8 +51,8 @@ class Transfer:
 
     async def balances(self, numbers=(0, 1)):
         """By strong reads."""
-        found = [await self.router.read(*await account(self.router, number), strong=True) for number in numbers]
-        return [account_in(answer.item).balance for answer in found]
+        found = [await self.router.read(*await locate_account(self.router, number), strong=True) for number in numbers]
+        return [parse_account(answer.item).balance for answer in found]
 
     def rows(self, kind):
         """The system rows on any replica."""
@@ -85,7 +88,7 @@ async def test_an_undecided_transaction_locks_its_items_until_it_is_aborted(s):
     t.router.begin_put(locked.table, locked.key, {"pk": {"S": "1"}}, then=heard.set_result)
     assert (await heard).kind is ErrorKind.CONFLICT
     with pytest.raises(TransactionCancelled) as raised:
-        await t.router.transact_write([await booking(t.router, 2, 1, "other"), locked], "other", b"")
+        await t.router.transact_write([await build_balance_update(t.router, 2, 1, "other"), locked], "other", b"")
     assert raised.value.reasons == [NO_REASON, CONFLICT]
     assert (await t.router.scan(t.actions[0].table, strong=False, limit=None, after=None)).items == ()
     await s.seconds(2)
@@ -136,7 +139,7 @@ async def test_a_token_expires_by_elapsed_time(s):
     await t.open()
     with mock.patch.object(records, "TOKEN_SECONDS", 6.0):
         await t.again()
-        await s.strike(Trouble.SKEW, t.leader("transactions/0"), amount=86_400.0)
+        await s.strike(PlannedFaultKind.SKEW, t.leader("transactions/0"), amount=86_400.0)
         await s.seconds(5)
         assert (await t.again()).results is None
         await s.seconds(3)
@@ -165,7 +168,9 @@ async def test_a_throttled_partition_cancels_the_transaction(s):
     """Two items of 300 KB take 1,200 of a partition's 1,000 write units."""
     t = Transfer(s, None)
     await t.open()
-    await t.router.transact_write([await booking(t.router, n, 0, "x" * 307_200) for n in (2, 4)], "large", b"")
+    await t.router.transact_write(
+        [await build_balance_update(t.router, n, 0, "x" * 307_200) for n in (2, 4)], "large", b""
+    )
     with pytest.raises(TransactionCancelled) as raised:
         await t.again()
     assert raised.value.reasons == [THROTTLED, NO_REASON]
@@ -179,6 +184,6 @@ async def test_a_restore_leaves_out_what_was_only_prepared(s):
     prepared_at = s.world.wall_clock()
     t.go_on.set()
     await s.seconds(10)
-    before, after = [await read_table(s.world.archive, "bank0", Inline(), at=at) for at in (prepared_at, None)]
+    before, after = [await read_table(s.world.archive, "bank0", InlineWorker(), at=at) for at in (prepared_at, None)]
     assert (len(before.references[0].rows), before.count, before.items()) == (1, 0, [])
-    assert [account_in(item).balance for item in after.items()] == [-5]
+    assert [parse_account(item).balance for item in after.items()] == [-5]

@@ -14,7 +14,7 @@ from cluster.contract.store import ErrorKind, ItemKey
 from cluster.transport.connections import Connections
 from cluster.transport.hub import Hub, NoAnswer, Unreachable
 from fivenines.simulation.store.loop import run_virtually
-from fivenines.simulation.store.network import Network
+from fivenines.simulation.store.network import SimulatedNetwork
 from fivenines.simulation.store.trace import Trace
 from tests.cluster.small_region import WORKER
 from tests.timing import stopwatch
@@ -97,7 +97,7 @@ def simulated(story, number):
     topology = build(ClusterConfig(zones=("az1", "az2")), single=False)
 
     def hubs():
-        network = Network(("az1", "az2"), random.Random(number), Trace())
+        network = SimulatedNetwork(("az1", "az2"), random.Random(number), Trace())
         return lambda zone: Hub(topology, zone, carrier=network.carrier(zone))
 
     run_virtually(lambda: _lived(story, hubs))

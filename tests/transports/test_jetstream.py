@@ -9,8 +9,8 @@ import pytest
 
 from canary.config.transport import JetStreamConfig
 from canary.reporting.jetstream import JetStreamTransport, subject_of
-from canary.reporting.port import Answer
-from collector.api.jetstream import identity
+from canary.reporting.transport import SendResult
+from collector.api.jetstream import load_consumer_id
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
 from tests.collector.samples import make_batch, running
@@ -26,10 +26,10 @@ async def test_what_is_published_while_no_collector_runs_is_taken_by_the_next(tm
     async with way("jetstream", tmp_path) as one:
         assert one.nats is not None
         async with one.collector() as client:
-            assert await one.offer(make_batch(1)) is Answer.TAKEN
+            assert await one.offer(make_batch(1)) is SendResult.TAKEN
             await holds(client, 3)
         for sequence in range(2, 30):
-            assert await one.offer(make_batch(sequence)) is Answer.TAKEN
+            assert await one.offer(make_batch(sequence)) is SendResult.TAKEN
         await one.nats.kill()
         await one.nats.start()
         async with one.collector() as client:
@@ -52,7 +52,7 @@ async def test_a_server_that_is_killed_again_and_again_loses_and_doubles_nothing
 
 async def _send(one: Way, batches: int) -> None:
     for sequence in range(1, batches + 1):
-        assert await one.offer(make_batch(sequence)) is Answer.TAKEN
+        assert await one.offer(make_batch(sequence)) is SendResult.TAKEN
         await asyncio.sleep(0.002)
 
 
@@ -67,14 +67,14 @@ async def test_each_shard_belongs_to_one_ledger(tmp_path: Path) -> None:
         async with running(configs[0]) as first, running(configs[1]) as second:
             one = Way("jetstream", configs[0], transport, server)
             for host in hosts:
-                assert await one.offer(make_batch(1, host=host)) is Answer.TAKEN
+                assert await one.offer(make_batch(1, host=host)) is SendResult.TAKEN
             in_first = 3 * sum(subject_of(host, 2).endswith(".0") for host in hosts)
             assert 0 < in_first < 30
             await holds(first, in_first)
             await holds(second, 30 - in_first)
             async with running(_config(server, tmp_path / "third", 0)) as third:
                 for sequence in range(2, 20):
-                    assert await one.offer(make_batch(sequence, host=hosts[0])) is Answer.TAKEN
+                    assert await one.offer(make_batch(sequence, host=hosts[0])) is SendResult.TAKEN
                 await asyncio.sleep(0.5)
                 assert await counted(third) == 0
     finally:
@@ -91,10 +91,10 @@ async def test_the_server_knows_a_second_offer(tmp_path: Path) -> None:
     """The message id is the batch's identity: within the window the stream itself holds it once."""
     async with way("jetstream", tmp_path) as one:
         async with one.collector() as client:
-            assert await one.offer(make_batch(1)) is Answer.TAKEN
+            assert await one.offer(make_batch(1)) is SendResult.TAKEN
             await holds(client, 3)
         for _ in range(3):
-            assert await one.offer(make_batch(2)) is Answer.TAKEN
+            assert await one.offer(make_batch(2)) is SendResult.TAKEN
         assert one.nats is not None
         connection = await nats.connect(one.nats.url)
         try:
@@ -106,8 +106,8 @@ async def test_the_server_knows_a_second_offer(tmp_path: Path) -> None:
 
 def test_a_ledger_keeps_its_name(tmp_path: Path) -> None:
     """A new ledger has a new one, so that it does not go on where a lost one has stopped."""
-    assert identity(tmp_path / "a") == identity(tmp_path / "a")
-    assert identity(tmp_path / "a") != identity(tmp_path / "b")
+    assert load_consumer_id(tmp_path / "a") == load_consumer_id(tmp_path / "a")
+    assert load_consumer_id(tmp_path / "a") != load_consumer_id(tmp_path / "b")
 
 
 async def test_without_a_server_the_collector_serves_http(tmp_path: Path) -> None:

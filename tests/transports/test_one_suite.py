@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from canary.reporting.backlog import Bound
-from canary.reporting.port import Answer
+from canary.reporting.backlog import BoundBatch
+from canary.reporting.transport import SendResult
 from fivenines_core.wire.codec import Batch, encode
 from fivenines_core.wire.observation import Outcome
 from tests.collector.samples import Client, make_batch
@@ -48,7 +48,7 @@ async def holds(client: Client, wanted: int) -> None:
 async def test_an_offer_that_is_taken_is_in_the_ledger(one: Way) -> None:
     """Three attempts are three attempts, whole failures included."""
     async with one.collector() as client:
-        assert await one.offer(make_batch(1)) is Answer.TAKEN
+        assert await one.offer(make_batch(1)) is SendResult.TAKEN
         await holds(client, 3)
         (row,) = await client.rows()
         assert row.counts == {Outcome.SUCCESS: 2, Outcome.UNREACHABLE: 1}
@@ -59,11 +59,11 @@ async def test_the_same_batch_offered_again_is_taken_and_changes_nothing(one: Wa
     batch = make_batch(1)
     async with one.collector() as client:
         for _ in range(3):
-            assert await one.offer(batch) is Answer.TAKEN
+            assert await one.offer(batch) is SendResult.TAKEN
         await holds(client, 3)
     async with one.collector() as client:
-        assert await one.offer(batch) is Answer.TAKEN
-        assert await one.offer(make_batch(2)) is Answer.TAKEN
+        assert await one.offer(batch) is SendResult.TAKEN
+        assert await one.offer(make_batch(2)) is SendResult.TAKEN
         await holds(client, 6)
 
 
@@ -71,7 +71,7 @@ async def test_numbers_may_come_in_any_order(one: Way) -> None:
     """A batch that waited for long is still counted."""
     async with one.collector() as client:
         for sequence in (3, 1, 2):
-            assert await one.offer(make_batch(sequence)) is Answer.TAKEN
+            assert await one.offer(make_batch(sequence)) is SendResult.TAKEN
         await holds(client, 9)
 
 
@@ -79,7 +79,7 @@ async def test_two_boots_of_a_host_have_their_own_numbers(one: Way) -> None:
     """The next life's batch 1 is not the last one's."""
     async with one.collector() as client:
         for boot in ("b1", "b2", "b2.1"):
-            assert await one.offer(make_batch(1, boot=boot)) is Answer.TAKEN
+            assert await one.offer(make_batch(1, boot=boot)) is SendResult.TAKEN
         await holds(client, 9)
 
 
@@ -88,13 +88,13 @@ async def test_with_nobody_there_an_offer_is_not_taken_and_later_is(one: Way) ->
     if one.nats is not None:
         await one.nats.kill()
     batch = make_batch(1)
-    bound = Bound(one.transport.name, batch, encode(batch))
-    assert await one.transport.offer(bound) is Answer.NOT_TAKEN
+    bound = BoundBatch(one.transport.name, batch, encode(batch))
+    assert await one.transport.offer(bound) is SendResult.NOT_TAKEN
     assert await one.transport.probe() is False
     if one.nats is not None:
         await one.nats.start()
     async with one.collector() as client:
-        assert await one.offer(batch) is Answer.TAKEN
+        assert await one.offer(batch) is SendResult.TAKEN
         assert await one.transport.probe() is True
         await holds(client, 3)
 
@@ -107,10 +107,10 @@ async def test_a_batch_that_may_not_be_believed_is_told_as_unobserved(one: Way) 
     future = make_batch(1, at=time.time() + 7 * 86400)
     async with one.collector() as client:
         if one.nats is None:
-            assert await one.offer(future) is Answer.REFUSED
+            assert await one.offer(future) is SendResult.REFUSED
             return
-        assert await one.offer(future) is Answer.TAKEN
-        assert await one.offer(make_batch(2)) is Answer.TAKEN
+        assert await one.offer(future) is SendResult.TAKEN
+        assert await one.offer(make_batch(2)) is SendResult.TAKEN
         await holds(client, 3)
         assert await unobserved(client) == [("refused_from_the_future", 3)]
 
@@ -118,14 +118,14 @@ async def test_a_batch_that_may_not_be_believed_is_told_as_unobserved(one: Way) 
 async def test_a_message_that_is_no_batch_stops_nothing(one: Way) -> None:
     """It is refused with a count; what comes after it is taken."""
 
-    async def post(body: bytes, sequence: int) -> Answer:
+    async def post(body: bytes, sequence: int) -> SendResult:
         batch: Batch = make_batch(sequence)
-        return await one.transport.offer(Bound(one.transport.name, batch, body))
+        return await one.transport.offer(BoundBatch(one.transport.name, batch, body))
 
     async with one.collector() as client:
-        assert await one.offer(make_batch(1)) is Answer.TAKEN
-        assert await post(b'{"host": 7}', 2) in (Answer.REFUSED, Answer.TAKEN)
-        assert await one.offer(make_batch(3)) is Answer.TAKEN
+        assert await one.offer(make_batch(1)) is SendResult.TAKEN
+        assert await post(b'{"host": 7}', 2) in (SendResult.REFUSED, SendResult.TAKEN)
+        assert await one.offer(make_batch(3)) is SendResult.TAKEN
         await holds(client, 6)
         _, page = await client.get("/metrics")
         assert 'collector_batches_total{result="refused"} 1.0' in page

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from cfa.feeds.feed import CollectorClient
-from cfa.feeds.several import MergedFeed
+from cfa.feeds.collector_client import CollectorClient
+from cfa.feeds.merged_feed import MergedFeed
 from collector.config import CollectorConfig
-from collector.ledger.writer import Writer
+from collector.ledger.writer import LedgerWriter
 from fivenines_core.wire.codec import decode_feed
 from fivenines_core.wire.series import FeedEntry
 from tests.collector.samples import Client, make_batch, running
@@ -66,7 +66,7 @@ async def test_two_collectors_one_of_which_goes_and_comes_back(tmp_path: Path) -
         assert times == sorted(times)
         hosts = [one.host for one in reading.entries]
         assert (hosts.count("az1-canary-1"), hosts.count("az2-canary-1")) == (12, 10)
-        _, runs = feed.journal()
+        _, runs = feed.drain_journal()
         assert runs[-1].index == 22
     finally:
         await feed.close()
@@ -78,12 +78,12 @@ async def test_a_reader_that_is_ahead_of_what_the_loop_knows_is_not_told_of_anot
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """An entry is in the file before the writer's thread has told the loop of it: whoever has read it may ask for the next."""
-    wake = Writer._wake
+    wake = LedgerWriter._wake
 
-    def late(writer: Writer, newest: int, received_at: float) -> None:
+    def late(writer: LedgerWriter, newest: int, received_at: float) -> None:
         writer._loop.call_later(1.0, wake, writer, newest, received_at)
 
-    monkeypatch.setattr(Writer, "_wake", late)
+    monkeypatch.setattr(LedgerWriter, "_wake", late)
     async with running(CollectorConfig(port=free_port(), data_dir=tmp_path)) as client:
         await post(client, "az1-canary-1", range(1, 3))
         async with client.session.get(f"{client.base}/v1/feed?after=0") as answer:

@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from canary.config.transport import JetStreamConfig
-from canary.reporting.backlog import Bound
+from canary.reporting.backlog import BoundBatch
 from canary.reporting.http import HttpTransport
 from canary.reporting.jetstream import JetStreamTransport
-from canary.reporting.port import Answer, Transport
+from canary.reporting.transport import SendResult, Transport
 from collector.config import CollectorConfig
 from collector.config.jetstream import JetStreamIntakeConfig
 from fivenines_core.wire.codec import Batch, encode
@@ -67,11 +67,11 @@ class Way:
         async with running(self.config) as client:
             yield client
 
-    async def offer(self, batch: Batch) -> Answer:
+    async def offer(self, batch: Batch) -> SendResult:
         """Until somebody answers: at the start, the stream is not there yet."""
-        bound = Bound(self.transport.name, batch, encode(batch))
+        bound = BoundBatch(self.transport.name, batch, encode(batch))
         async with asyncio.timeout(20):
-            while (answer := await self.transport.offer(bound)) in (Answer.NOT_TAKEN, Answer.IN_DOUBT):
+            while (answer := await self.transport.offer(bound)) in (SendResult.NOT_TAKEN, SendResult.IN_DOUBT):
                 await asyncio.sleep(0.05)
         return answer
 

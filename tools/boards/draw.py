@@ -18,7 +18,7 @@ from pathlib import Path
 from playwright.sync_api import sync_playwright
 
 from dashboards.boards.board import Json
-from dashboards.boards.queries import filled
+from dashboards.boards.queries import substitute_variables
 from dashboards.build import BOARDS
 from dashboards.prometheus import ScrapeTarget, prometheus_config
 from tests.dashboards.board_reader import Reader
@@ -39,7 +39,7 @@ def answered(name: str, reader: Reader, seconds: int) -> Json:
         times = range(end if query.get("instant") else end - seconds, end + 1, max(1, seconds // 300))
         if days := panel.get("timeFrom"):
             times = range((end // DAY - int(days.removesuffix("d"))) * DAY, end, DAY)
-        text = filled(query["expr"], service=reader.service, rate_interval="20s")
+        text = substitute_variables(query["expr"], service=reader.service, rate_interval="20s")
         query.update(
             reader.get("query_range", query=text, start=times[0], end=times[-1], step=times.step), times=list(times)
         )

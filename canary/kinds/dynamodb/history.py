@@ -20,7 +20,7 @@ from dataclasses import dataclass, field
 
 import msgspec
 
-from canary.kinds.dynamodb.items import ItemKey, Stored
+from canary.kinds.dynamodb.items import ItemKey, ItemValue
 
 SETTLE_SECONDS = 60.0
 """After this long, an unacknowledged write has been applied or lost, since no server holds a request so long."""
@@ -41,7 +41,7 @@ class Fact(msgspec.Struct, frozen=True, gc=False):
 
 
 @dataclass(slots=True)
-class _Item:
+class _ItemHistory:
     attempted: int = 0
     pending: dict[int, tuple[float, int, bool]] = field(default_factory=dict)
     """By version: the write's start time, its floor, and True if it is a delete."""
@@ -51,7 +51,7 @@ class _Item:
     facts: tuple[Fact, ...] = ()
 
 
-class Before(msgspec.Struct, frozen=True, gc=False):
+class ReadBaseline(msgspec.Struct, frozen=True, gc=False):
     """The facts known about an item when a read began."""
 
     at: float
@@ -59,14 +59,14 @@ class Before(msgspec.Struct, frozen=True, gc=False):
 
 
 @dataclass(frozen=True, slots=True)
-class Wrong:
+class WrongResponse:
     """The reason code and evidence for a response that cannot be right."""
 
     reason: str
     detail: str
 
 
-class History:
+class WriteHistory:
     """The writes of one host since its boot, and the versions it has read of other hosts' items.
 
     Versions keep increasing across boots if ``first_version`` is the boot time in milliseconds.
@@ -79,24 +79,24 @@ class History:
         self._began = began
         self._age = eventual_age_seconds
         self._next = first_version
-        self._items: dict[ItemKey, _Item] = {}
+        self._items: dict[ItemKey, _ItemHistory] = {}
 
     # --- writes of our own ------------------------------------------------------------------------------------------------
 
     def begin_write(
         self, *keys: ItemKey, at: float, written_ms: int = 0, brief: bool = False, deletes: bool = False
-    ) -> Stored:
+    ) -> ItemValue:
         """Register a pending write of these items (several mean a transaction), and return the value to write.
 
         ``brief`` marks items that are deleted periodically. Only those may be missing after they were written.
         """
         self._next += 1
-        items = [self._items.get(key) or self._items.setdefault(key, _Item(brief=brief)) for key in keys]
+        items = [self._items.get(key) or self._items.setdefault(key, _ItemHistory(brief=brief)) for key in keys]
         floors = [self._begin(item, at, deletes=deletes) for item in items]
-        return Stored(self._next, self._boot, min(floors), written_ms, self._settled(at))
+        return ItemValue(self._next, self._boot, min(floors), written_ms, self._settled(at))
 
-    def _begin(self, item: _Item, at: float, *, deletes: bool) -> int:
-        self._bury(item, at)
+    def _begin(self, item: _ItemHistory, at: float, *, deletes: bool) -> int:
+        self._expire_pending(item, at)
         floor = min(item.pending, default=self._next)
         item.attempted = self._next
         item.pending[self._next] = (at, floor, deletes)
@@ -111,18 +111,18 @@ class History:
             if not acknowledged or version not in item.pending:
                 continue
             began, floor, deletes = item.pending.pop(version)
-            self._know(item, Fact(version, floor, self._boot, at, deletes, self._settled(began)))
+            self._add_fact(item, Fact(version, floor, self._boot, at, deletes, self._settled(began)))
 
     def _settled(self, at: float) -> bool:
         """Return True if all writes of earlier boots have been applied or lost by ``at``."""
         return at - self._began > SETTLE_SECONDS
 
     @staticmethod
-    def _bury(item: _Item, at: float) -> None:
+    def _expire_pending(item: _ItemHistory, at: float) -> None:
         for version in [version for version, (began, _, _) in item.pending.items() if at - began > SETTLE_SECONDS]:
             del item.pending[version]
 
-    def _know(self, item: _Item, fact: Fact) -> None:
+    def _add_fact(self, item: _ItemHistory, fact: Fact) -> None:
         """Add a fact, keeping the newest and older ones an eighth of the age limit apart; more would add nothing."""
         facts = item.facts
         if facts and fact.version <= facts[-1].version:
@@ -136,32 +136,40 @@ class History:
 
     # --- reads ------------------------------------------------------------------------------------------------------------
 
-    def begin_read(self, key: ItemKey, at: float) -> Before:
+    def begin_read(self, key: ItemKey, at: float) -> ReadBaseline:
         """Return the facts that a read starting now must not contradict."""
         item = self._items.get(key)
-        return Before(at, item.facts if item else ())
+        return ReadBaseline(at, item.facts if item else ())
 
     def end_read(
-        self, key: ItemKey, before: Before, got: Stored | None, *, strong: bool, at: float, own: bool = True
-    ) -> Wrong | None:
+        self, key: ItemKey, before: ReadBaseline, got: ItemValue | None, *, strong: bool, at: float, own: bool = True
+    ) -> WrongResponse | None:
         """Check a read's result, and return None if it may be right. ``own`` means that this host writes the item."""
         item = self._items.get(key)
         if own and got is not None and got.boot == self._boot and got.version > (item.attempted if item else 0):
-            return Wrong("wrong_value", f"version {got.version} was never written, the last is {_last(item)}")
+            return WrongResponse(
+                "wrong_value", f"version {got.version} was never written, the last is {_last_attempted(item)}"
+            )
         wrong = None
         if got is None or (
             before.facts and got.version < before.facts[-1].floor
         ):  # floors only grow, so any other version satisfies all facts
             binding = [f for f in before.facts if strong or f.since + self._age < before.at]
-            wrong = self._missing(item, binding, before, strong=strong) if got is None else _old(got, binding, before)
+            wrong = (
+                self._check_missing(item, binding, before, strong=strong)
+                if got is None
+                else _check_stale(got, binding, before)
+            )
         if wrong is None and got is not None and not own:
-            self._know(
-                self._items.setdefault(key, _Item()),
+            self._add_fact(
+                self._items.setdefault(key, _ItemHistory()),
                 Fact(got.version, got.floor, got.boot, at, settled=got.settled),
             )
         return wrong
 
-    def _missing(self, item: _Item | None, binding: list[Fact], before: Before, *, strong: bool) -> Wrong | None:
+    def _check_missing(
+        self, item: _ItemHistory | None, binding: list[Fact], before: ReadBaseline, *, strong: bool
+    ) -> WrongResponse | None:
         """Check a read that found no item: valid if none is known to exist or the last write may be a delete."""
         if item is None or not binding:
             return None
@@ -169,31 +177,31 @@ class History:
         if newest.deletes or item.last_delete >= newest.floor > 0 or (item.brief and not newest.settled):
             return None
         reason = "lost_write" if strong else "stale_read"
-        return Wrong(reason, f"no item, {newest.version} was there {_ago(newest, before)} ms before")
+        return WrongResponse(reason, f"no item, {newest.version} was there {_age_ms(newest, before)} ms before")
 
 
-def _last(item: _Item | None) -> int:
+def _last_attempted(item: _ItemHistory | None) -> int:
     return item.attempted if item else 0
 
 
-def _ago(fact: Fact, before: Before) -> int:
+def _age_ms(fact: Fact, before: ReadBaseline) -> int:
     return round((before.at - fact.since) * 1000)
 
 
-def _old(got: Stored, binding: list[Fact], before: Before) -> Wrong | None:
-    newer = list(_above(got, binding))
+def _check_stale(got: ItemValue, binding: list[Fact], before: ReadBaseline) -> WrongResponse | None:
+    newer = list(_contradicting_facts(got, binding))
     if not newer:
         return None
     first, last = newer[0], newer[-1]
     if last.deletes:
-        return Wrong(
-            "resurrected_delete", f"version {got.version}, deleted by {last.version} {_ago(last, before)} ms ago"
+        return WrongResponse(
+            "resurrected_delete", f"version {got.version}, deleted by {last.version} {_age_ms(last, before)} ms ago"
         )
-    return Wrong(
-        "stale_read", f"stale by {_ago(first, before)} ms: version {got.version}, {last.version} was there before"
+    return WrongResponse(
+        "stale_read", f"stale by {_age_ms(first, before)} ms: version {got.version}, {last.version} was there before"
     )
 
 
-def _above(got: Stored, binding: list[Fact]) -> Iterator[Fact]:
+def _contradicting_facts(got: ItemValue, binding: list[Fact]) -> Iterator[Fact]:
     """Return the facts that rule out this version. Another boot's versions count only once its writes have settled."""
     return (f for f in binding if got.version < f.floor and (f.settled or got.boot == f.boot))

@@ -15,7 +15,7 @@ ItemKey = tuple[str, str]
 """Partition key and sort key."""
 
 
-class Stored(msgspec.Struct, frozen=True, gc=False):
+class ItemValue(msgspec.Struct, frozen=True, gc=False):
     """The contents of a test item, apart from its key.
 
     No version below ``floor`` from the same ``boot`` can appear any more. If ``settled``, none from an earlier boot can
@@ -42,30 +42,40 @@ def checksum(key: ItemKey, *values: str) -> int:
     return zlib.crc32("\n".join((*key, *values)).encode())
 
 
-def as_item(key: ItemKey, what: Stored) -> dict[str, Any]:
+def as_item(key: ItemKey, value: ItemValue) -> dict[str, Any]:
     """Return the item as a dict in DynamoDB's JSON format."""
-    version, floor, written, settled = str(what.version), str(what.floor), str(what.written_ms), str(int(what.settled))
+    version, floor, written, settled = (
+        str(value.version),
+        str(value.floor),
+        str(value.written_ms),
+        str(int(value.settled)),
+    )
     return {
         "pk": {"S": key[0]},
         "sk": {"S": key[1]},
         "version": {"N": version},
-        "boot": {"S": what.boot},
+        "boot": {"S": value.boot},
         "floor": {"N": floor},
         "written_ms": {"N": written},
         "settled": {"N": settled},
         "payload": {"S": PAYLOAD},
-        "checksum": {"N": str(checksum(key, version, what.boot, floor, written, settled, PAYLOAD))},
+        "checksum": {"N": str(checksum(key, version, value.boot, floor, written, settled, PAYLOAD))},
     }
 
 
-def item_text(key: ItemKey, what: Stored) -> bytes:
+def item_text(key: ItemKey, value: ItemValue) -> bytes:
     """Return the JSON of :func:`as_item` directly.
 
     Every second probe is a write, and building eighteen objects for each would cost as much as signing it.
     """
-    version, floor, written, settled = str(what.version), str(what.floor), str(what.written_ms), str(int(what.settled))
-    crc = checksum(key, version, what.boot, floor, written, settled, PAYLOAD)
-    pk, sk, boot = map(_encode, (*key, what.boot))
+    version, floor, written, settled = (
+        str(value.version),
+        str(value.floor),
+        str(value.written_ms),
+        str(int(value.settled)),
+    )
+    crc = checksum(key, version, value.boot, floor, written, settled, PAYLOAD)
+    pk, sk, boot = map(_encode, (*key, value.boot))
     return (
         f'{{"pk":{{"S":{pk}}},"sk":{{"S":{sk}}},"version":{{"N":"{version}"}},"boot":{{"S":{boot}}},"floor":{{"N":"{floor}"}},'
         f'"written_ms":{{"N":"{written}"}},"settled":{{"N":"{settled}"}},"payload":{{"S":"{PAYLOAD}"}},"checksum":{{"N":"{crc}"}}}}'
@@ -76,7 +86,7 @@ def _encode(text: str) -> str:
     return msgspec.json.encode(text).decode()
 
 
-def from_item(item: object) -> tuple[ItemKey, Stored]:
+def from_item(item: object) -> tuple[ItemKey, ItemValue]:
     """Return an item's key and contents. Raises :class:`BadItem` if it is malformed or its checksum is wrong."""
     if not isinstance(item, Mapping):
         raise BadItem("an item that is not an object")
@@ -85,7 +95,7 @@ def from_item(item: object) -> tuple[ItemKey, Stored]:
         version, boot, payload = item["version"]["N"], item["boot"]["S"], item["payload"]["S"]
         floor, written, settled = item["floor"]["N"], item["written_ms"]["N"], item["settled"]["N"]
         actual, expected = int(item["checksum"]["N"]), checksum(key, version, boot, floor, written, settled, payload)
-        stored = Stored(int(version), boot, int(floor), int(written), settled == "1")
+        stored = ItemValue(int(version), boot, int(floor), int(written), settled == "1")
     except (KeyError, TypeError, ValueError, AttributeError) as error:
         raise BadItem(f"item without {error}") from error
     if actual != expected:

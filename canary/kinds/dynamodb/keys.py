@@ -10,14 +10,14 @@ import re
 from collections.abc import Sequence
 from time import monotonic
 
-from canary.client.attempt import Asker, Request, new_call_id
-from canary.client.classify import SUCCESS, answered
+from canary.client.attempt import AttemptRequest, HttpClient, new_call_id
+from canary.client.classify import SUCCESS, classify_response
 from canary.client.clock import Clock
 from canary.client.signature import Signer
 from canary.config import CanaryConfig
 from canary.config.tables import Table
 from canary.kinds.dynamodb import requests
-from canary.schedule.plan import Key, candidate_key, goes_on
+from canary.schedule.plan import PartitionKey, candidate_key, should_keep_searching
 from fivenines_core.wire.observation import Connection
 from fivenines_core.wire.own_faults import OWN_FAULTS
 
@@ -29,22 +29,22 @@ COMPLAIN_SECONDS = 5.0
 RELEARN_GAP_SECONDS = 10.0
 INCOMPLETE_GAP_SECONDS = 60.0
 SEARCH_GAP_SECONDS = 600.0
-_CHILD = re.compile(r"[0-9]+[ab]+")
+_SPLIT_PARTITION = re.compile(r"[0-9]+[ab]+")
 """The name of a partition created by a split (docs/dynamodb/partitions.md), so there are more than configured."""
 
 
-class KeyBook:
+class KeyDiscovery:
     """Finds and holds the partition keys to probe in one table, for all hosts of the process.
 
     While the target does not respond, arbitrary keys are used, so that its failures are still probed and reported.
     """
 
     def __init__(
-        self, table: Table, config: CanaryConfig, clients: Sequence[Asker], signer: Signer, clock: Clock
+        self, table: Table, config: CanaryConfig, clients: Sequence[HttpClient], signer: Signer, clock: Clock
     ) -> None:
         self._table = table
         self._config = config
-        self._askers = clients
+        self._clients = clients
         self._signer = signer
         self._clock = clock
         self._turn = 0
@@ -53,13 +53,13 @@ class KeyBook:
         self._known: dict[str, str | None] = {}
         self.problem = "not asked yet"
         """The reason that no keys have been found yet."""
-        self.keys: tuple[Key, ...] = ()
+        self.keys: tuple[PartitionKey, ...] = ()
         self.planned = asyncio.Event()
         """Set once there are keys to probe, even arbitrary ones."""
         self.found = asyncio.Event()
         """Set once the target has responded and each discovered partition has a key."""
 
-    def heard(self, pk: str, partition: str | None) -> None:
+    def observe_partition(self, pk: str, partition: str | None) -> None:
         """Trigger rediscovery if a response places ``pk`` in a different partition than expected."""
         if partition is not None and self._known.get(pk, partition) != partition:
             self._split = True
@@ -69,23 +69,23 @@ class KeyBook:
         """Discover the keys, and repeat after a contradiction or a timeout, which is shorter if keys are missing."""
         while True:
             self._contradicted.clear()
-            self._adopt(await self._learn())
+            self._adopt(await self._discover())
             await asyncio.sleep(RELEARN_GAP_SECONDS)
-            missing = self._named and len(self.keys) < self._config.partitions and not self._split
+            missing = self._reports_partitions and len(self.keys) < self._config.partitions and not self._split
             try:
                 async with asyncio.timeout(INCOMPLETE_GAP_SECONDS if missing else SEARCH_GAP_SECONDS):
                     await self._contradicted.wait()
             except TimeoutError:
                 # A split that leaves our key under the old partition name causes no contradiction, so search for it.
-                self._split = self._named
+                self._split = self._reports_partitions
                 logger.debug("%d partitions have a key; looking again", len(self.keys))
 
     @property
-    def _named(self) -> bool:
+    def _reports_partitions(self) -> bool:
         """True if the target reports the partition of a key."""
         return self.keys[0].partition is not None
 
-    def _adopt(self, keys: tuple[Key, ...]) -> None:
+    def _adopt(self, keys: tuple[PartitionKey, ...]) -> None:
         if keys != self.keys:
             logger.info("keys for %d partitions of table %s", len(keys), self._table.label)
         self.keys = keys
@@ -93,30 +93,30 @@ class KeyBook:
         self.planned.set()
         self.found.set()
 
-    async def _learn(self) -> tuple[Key, ...]:
-        key_by_partition: dict[str, Key] = {}
+    async def _discover(self) -> tuple[PartitionKey, ...]:
+        key_by_partition: dict[str, PartitionKey] = {}
         number = fruitless = 0
-        while goes_on(
+        while should_keep_searching(
             len(key_by_partition), fruitless=fruitless, wanted=None if self._split else self._config.partitions
         ):
             pk = candidate_key(number)
             partition = await self._partition_of(pk)
             if partition is None:
-                return self._any_keys()
-            self._split = self._split or _CHILD.fullmatch(partition) is not None
+                return self._arbitrary_keys()
+            self._split = self._split or _SPLIT_PARTITION.fullmatch(partition) is not None
             fruitless = fruitless + 1 if partition in key_by_partition else 0
-            key_by_partition.setdefault(partition, Key(pk, partition))
+            key_by_partition.setdefault(partition, PartitionKey(pk, partition))
             number += 1
         return tuple(key_by_partition[partition] for partition in sorted(key_by_partition))
 
-    def _any_keys(self) -> tuple[Key, ...]:
-        return tuple(Key(candidate_key(n), None) for n in range(self._config.partitions))
+    def _arbitrary_keys(self) -> tuple[PartitionKey, ...]:
+        return tuple(PartitionKey(candidate_key(n), None) for n in range(self._config.partitions))
 
     async def _partition_of(self, pk: str) -> str | None:
         """Return the partition of ``pk``, retrying through all endpoints until one responds."""
         began = complained = monotonic()
         while True:
-            problem, headers = await self._ask(pk)
+            problem, headers = await self._read_key(pk)
             if problem is None:
                 return headers.get("x-partition")
             self._turn, self.problem = self._turn + 1, problem
@@ -124,19 +124,19 @@ class KeyBook:
                 complained = monotonic()
                 logger.warning("no keys of %s yet after %.0f s: %s", self._table.label, complained - began, problem)
                 if not self.keys:
-                    self.keys = self._any_keys()
+                    self.keys = self._arbitrary_keys()
                     self.planned.set()
             await asyncio.sleep(RETRY_SECONDS)
 
-    async def _ask(self, pk: str) -> tuple[str | None, dict[str, str]]:
+    async def _read_key(self, pk: str) -> tuple[str | None, dict[str, str]]:
         if not self._signer.has_key:
             return OWN_FAULTS["key_missing"], {}
         endpoints = self._table.endpoints
         endpoint = endpoints[self._turn % len(endpoints)]
-        client = self._askers[self._turn // len(endpoints) % len(self._askers)]
+        client = self._clients[self._turn // len(endpoints) % len(self._clients)]
         get_item = requests.get(self._table.name, (pk, "learn"), strong=False)
         trace = await client.attempt(
-            Request(
+            AttemptRequest(
                 endpoint,
                 Connection.POOLED,
                 self._turn,
@@ -144,7 +144,7 @@ class KeyBook:
                 monotonic() + self._config.deadline_seconds,
             )
         )
-        verdict = trace.verdict or answered(trace.status or 0, trace.headers, trace.body)
+        verdict = trace.verdict or classify_response(trace.status or 0, trace.headers, trace.body)
         if verdict is SUCCESS:
             return None, trace.headers
         return f"{endpoint.name}: {verdict.reason} {verdict.detail or ''}".strip(), trace.headers

@@ -4,37 +4,37 @@ import asyncio
 from time import time
 
 from canary.kinds.dynamodb import requests, responses
-from canary.kinds.dynamodb.host_parts import HostParts
+from canary.kinds.dynamodb.host_parts import HostComponents
 from canary.kinds.dynamodb.items import BadItem
-from canary.kinds.dynamodb.store import Store
-from canary.kinds.dynamodb.uncounted import ask
-from canary.schedule.plan import Key
+from canary.kinds.dynamodb.store import ProbedTable
+from canary.kinds.dynamodb.uncounted import send_uncounted
+from canary.schedule.plan import PartitionKey
 
 LOOK_SECONDS = 3600.0
 OLD_SECONDS = 7 * 86_400.0
 """An item unwritten for this long is no longer used by any older canary in another region or zone."""
 
 
-async def remove_old_items(parts: HostParts, store: Store) -> None:
+async def remove_old_items(parts: HostComponents, store: ProbedTable) -> None:
     """Delete this host's old items, checking hourly until none is left."""
     await store.keys.found.wait()
     left = True
     while left:
         await asyncio.sleep(LOOK_SECONDS)
-        left = any([await _is_left(parts, store, key) for key in store.keys.keys])
+        left = any([await _clean_partition_key(parts, store, key) for key in store.keys.keys])
 
 
-async def _is_left(parts: HostParts, store: Store, key: Key) -> bool:
+async def _clean_partition_key(parts: HostComponents, store: ProbedTable, key: PartitionKey) -> bool:
     """Delete the expired old items under this partition key. Return True if any were present or the query failed."""
     prefix = f"{parts.host.name}/"
-    body = await ask(parts, store, requests.query(store.table.name, key.pk, prefix))
+    body = await send_uncounted(parts, store, requests.query(store.table.name, key.pk, prefix))
     if body is None:
         return True
     try:
-        items, covered = responses.queried(body, key.pk, prefix)
+        items, covered = responses.parse_query(body, key.pk, prefix)
     except BadItem:
         return False  # not a canary's items
     old = [name for name, stored in items.items() if time() - stored.written_ms / 1000 > OLD_SECONDS]
     for name in old:
-        await ask(parts, store, requests.delete(store.table.name, (key.pk, name)))
+        await send_uncounted(parts, store, requests.delete(store.table.name, (key.pk, name)))
     return bool(items or covered)

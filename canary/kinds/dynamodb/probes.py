@@ -10,16 +10,27 @@ import msgspec
 
 from canary.config.tables import Table
 from canary.kinds.dynamodb import requests, responses
-from canary.kinds.dynamodb.history import Before, History, Wrong
+from canary.kinds.dynamodb.history import ReadBaseline, WriteHistory, WrongResponse
 from canary.kinds.dynamodb.items import BadItem, ItemKey
-from canary.kinds.dynamodb.requests import Question
-from canary.schedule.plan import SINGLE, Cell, Host, Key, Subject, is_second_turn, item_prefix, key_index, peer, subject
+from canary.kinds.dynamodb.requests import UnsignedRequest
+from canary.schedule.plan import (
+    SINGLE_ITEM_OPERATIONS,
+    Cell,
+    Host,
+    ItemKind,
+    PartitionKey,
+    is_second_turn,
+    item_kind,
+    item_prefix,
+    key_index,
+    peer,
+)
 from fivenines_core.wire.observation import OperationClass
 
 BATCH_KEYS = 4
 
 
-class Asked(msgspec.Struct, frozen=True):
+class PendingOperation(msgspec.Struct, frozen=True):
     """A request in flight (``question``), with the callbacks that handle its result.
 
     ``check`` takes a successful response's body and arrival time. It returns what is wrong, or raises
@@ -27,41 +38,41 @@ class Asked(msgspec.Struct, frozen=True):
     ``one_partition`` means that the response's node and partition are those of ``key``.
     """
 
-    question: Question
-    key: Key
-    check: Callable[[bytes, float], Wrong | None]
+    question: UnsignedRequest
+    key: PartitionKey
+    check: Callable[[bytes, float], WrongResponse | None]
     ended: Callable[[bool, float], None]
     one_partition: bool
 
 
-class Turn(msgspec.Struct, frozen=True):
+class ProbeTurn(msgspec.Struct, frozen=True):
     """The inputs for building one request: tick number, available keys, monotonic time ``at`` and wall clock.
 
     ``key`` overrides the key that the tick would select.
     """
 
     number: int
-    keys: Sequence[Key]
+    keys: Sequence[PartitionKey]
     at: float
     wall_ms: int
-    key: Key | None = None
+    key: PartitionKey | None = None
 
 
-def _nothing(_good: bool, _at: float) -> None:
+def _ignore_end(_good: bool, _at: float) -> None:
     """Do nothing, since the end of a read does not change the history."""
 
 
-class Questions:
+class OperationBuilder:
     """Builds one host's requests to one table."""
 
-    def __init__(self, table: Table, host: Host, everyone: Sequence[Host], history: History) -> None:
+    def __init__(self, table: Table, host: Host, all_hosts: Sequence[Host], history: WriteHistory) -> None:
         self._table, self._region = table.name, table.region
         self._host = host
-        self._everyone = tuple(everyone)
+        self._all_hosts = tuple(all_hosts)
         self._history = history
         self._prefixes: dict[int, str] = {}
         """The sort key prefixes of this host's items, by cell index."""
-        self._makers: dict[OperationClass, Callable[[Cell, Key, Turn], Asked]] = {
+        self._makers: dict[OperationClass, Callable[[Cell, PartitionKey, ProbeTurn], PendingOperation]] = {
             OperationClass.WRITE: self._write,
             OperationClass.STRONG_READ: self._read,
             OperationClass.EVENTUAL_READ: self._read,
@@ -71,13 +82,13 @@ class Questions:
             OperationClass.CONTROL: self._control,
         }
 
-    def ask(self, cell: Cell, turn: Turn) -> Asked:
+    def build(self, cell: Cell, turn: ProbeTurn) -> PendingOperation:
         """Return the cell's operation for this turn. A write is pending from now on."""
         key = turn.key or turn.keys[key_index(turn.number, cell.index, self._host.rank, len(turn.keys))]
         return self._makers[cell.operation](cell, key, turn)
 
-    def _subject(self, cell: Cell, turn: Turn) -> Subject:
-        return Subject.MAIN if turn.key else subject(cell.operation, turn.number, len(turn.keys))
+    def _subject(self, cell: Cell, turn: ProbeTurn) -> ItemKind:
+        return ItemKind.MAIN if turn.key else item_kind(cell.operation, turn.number, len(turn.keys))
 
     def _prefix(self, cell: Cell, host: Host | None = None) -> str:
         if host is not None:
@@ -87,13 +98,15 @@ class Questions:
             known = self._prefixes[cell.index] = self._prefix(cell, self._host)
         return known
 
-    def _write(self, cell: Cell, key: Key, turn: Turn) -> Asked:
+    def _write(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
         about = self._subject(cell, turn)
-        brief = about is Subject.BRIEF
+        brief = about is ItemKind.BRIEF
         deletes = brief and is_second_turn(turn.number, len(turn.keys))
         return self.write_item((key.pk, self._prefix(cell) + about), key, turn, brief=brief, deletes=deletes)
 
-    def write_item(self, item: ItemKey, key: Key, turn: Turn, *, brief: bool = False, deletes: bool = False) -> Asked:
+    def write_item(
+        self, item: ItemKey, key: PartitionKey, turn: ProbeTurn, *, brief: bool = False, deletes: bool = False
+    ) -> PendingOperation:
         """Build a PutItem or DeleteItem for one of this host's items."""
         history = self._history
         value = history.begin_write(item, at=turn.at, written_ms=turn.wall_ms, brief=brief, deletes=deletes)
@@ -102,32 +115,37 @@ class Questions:
         def ended(good: bool, at: float) -> None:
             history.end_write(item, version=value.version, acknowledged=good, at=at)
 
-        return Asked(request, key, _any_object, ended, one_partition=True)
+        return PendingOperation(request, key, _check_json_object, ended, one_partition=True)
 
-    def _read(self, cell: Cell, key: Key, turn: Turn) -> Asked:
+    def _read(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
         about = self._subject(cell, turn)
-        other = peer(self._everyone, self._host, turn.number, len(turn.keys)) if about is Subject.PEER else None
-        name = Subject.BRIEF if about is Subject.BRIEF else Subject.MAIN
+        other = peer(self._all_hosts, self._host, turn.number, len(turn.keys)) if about is ItemKind.PEER else None
+        name = ItemKind.BRIEF if about is ItemKind.BRIEF else ItemKind.MAIN
         strong = cell.operation is OperationClass.STRONG_READ
         return self.read_item((key.pk, self._prefix(cell, other) + name), key, turn, strong=strong, own=other is None)
 
-    def read_item(self, item: ItemKey, key: Key, turn: Turn, *, strong: bool, own: bool = True) -> Asked:
+    def read_item(
+        self, item: ItemKey, key: PartitionKey, turn: ProbeTurn, *, strong: bool, own: bool = True
+    ) -> PendingOperation:
         """Build a GetItem for an item of this host or of a host in another zone."""
         history, before = self._history, self._history.begin_read(item, turn.at)
 
-        def check(body: bytes, at: float) -> Wrong | None:
-            return history.end_read(item, before, responses.one(body, item), strong=strong, at=at, own=own)
+        def check(body: bytes, at: float) -> WrongResponse | None:
+            return history.end_read(item, before, responses.parse_get_item(body, item), strong=strong, at=at, own=own)
 
-        return Asked(requests.get(self._table, item, strong=strong), key, check, _nothing, one_partition=True)
+        return PendingOperation(
+            requests.get(self._table, item, strong=strong), key, check, _ignore_end, one_partition=True
+        )
 
-    def _query(self, cell: Cell, key: Key, turn: Turn) -> Asked:
+    def _query(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
         prefix = self._prefix(cell)
         expected = {
-            prefix + name: self._before((key.pk, prefix + name), turn) for name in (Subject.BRIEF, Subject.MAIN)
+            prefix + name: self._read_baseline((key.pk, prefix + name), turn)
+            for name in (ItemKind.BRIEF, ItemKind.MAIN)
         }
 
-        def check(body: bytes, at: float) -> Wrong | None:
-            items, covered = responses.queried(body, key.pk, prefix)
+        def check(body: bytes, at: float) -> WrongResponse | None:
+            items, covered = responses.parse_query(body, key.pk, prefix)
             for sort_key, before in expected.items():
                 if covered is None or sort_key <= covered:
                     got = items.get(sort_key)
@@ -136,24 +154,26 @@ class Questions:
                         return wrong
             return None
 
-        return Asked(requests.query(self._table, key.pk, prefix), key, check, _nothing, one_partition=True)
+        return PendingOperation(
+            requests.query(self._table, key.pk, prefix), key, check, _ignore_end, one_partition=True
+        )
 
-    def _batch(self, cell: Cell, key: Key, turn: Turn) -> Asked:
+    def _batch(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
         first = turn.keys.index(key) if key in turn.keys else 0
         chosen = [turn.keys[(first + i) % len(turn.keys)] for i in range(min(BATCH_KEYS, len(turn.keys)))]
-        items = tuple((chosen_key.pk, self._prefix(cell) + Subject.MAIN) for chosen_key in chosen)
-        befores = {item: self._before(item, turn) for item in items}
+        items = tuple((chosen_key.pk, self._prefix(cell) + ItemKind.MAIN) for chosen_key in chosen)
+        befores = {item: self._read_baseline(item, turn) for item in items}
 
-        def check(body: bytes, at: float) -> Wrong | None:
-            for item, got in responses.batch(body, self._table, items).items():
+        def check(body: bytes, at: float) -> WrongResponse | None:
+            for item, got in responses.parse_batch_get(body, self._table, items).items():
                 wrong = self._history.end_read(item, befores[item], got, strong=True, at=at)
                 if wrong is not None:
                     return wrong
             return None
 
-        return Asked(requests.batch_get(self._table, items), key, check, _nothing, one_partition=False)
+        return PendingOperation(requests.batch_get(self._table, items), key, check, _ignore_end, one_partition=False)
 
-    def _transaction(self, cell: Cell, key: Key, turn: Turn) -> Asked:
+    def _transaction(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
         """Build a transactional write or read, alternately, of two items, in different partitions if possible."""
         first = turn.keys.index(key) if key in turn.keys else 0
         other = turn.keys[(first + 1) % len(turn.keys)]
@@ -163,7 +183,7 @@ class Questions:
         reads = turn.number // len(turn.keys) % 2 == 1
         return self._transact_get(items, key, turn) if reads else self._transact_write(items, key, turn)
 
-    def _transact_write(self, items: tuple[ItemKey, ...], key: Key, turn: Turn) -> Asked:
+    def _transact_write(self, items: tuple[ItemKey, ...], key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
         history = self._history
         value = history.begin_write(*items, at=turn.at, written_ms=turn.wall_ms)
 
@@ -171,50 +191,50 @@ class Questions:
             history.end_write(*items, version=value.version, acknowledged=good, at=at)
 
         request = requests.transact_write(self._table, [(item, value) for item in items])
-        return Asked(request, key, _any_object, ended, one_partition=False)
+        return PendingOperation(request, key, _check_json_object, ended, one_partition=False)
 
-    def _transact_get(self, items: tuple[ItemKey, ...], key: Key, turn: Turn) -> Asked:
-        befores = [self._before(item, turn) for item in items]
+    def _transact_get(self, items: tuple[ItemKey, ...], key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
+        befores = [self._read_baseline(item, turn) for item in items]
 
-        def check(body: bytes, at: float) -> Wrong | None:
-            for item, before, got in zip(items, befores, responses.transaction(body, items), strict=True):
+        def check(body: bytes, at: float) -> WrongResponse | None:
+            for item, before, got in zip(items, befores, responses.parse_transact_get(body, items), strict=True):
                 wrong = self._history.end_read(item, before, got, strong=True, at=at)
                 if wrong is not None:
                     return wrong
             return None
 
-        return Asked(requests.transact_get(self._table, items), key, check, _nothing, one_partition=False)
+        return PendingOperation(requests.transact_get(self._table, items), key, check, _ignore_end, one_partition=False)
 
-    def _control(self, cell: Cell, key: Key, turn: Turn) -> Asked:
+    def _control(self, cell: Cell, key: PartitionKey, turn: ProbeTurn) -> PendingOperation:
         """Build a DescribeTable for two turns out of three, and a ListTables for the third."""
         lists = (turn.number + cell.index) % 3 == 2
 
-        def check(body: bytes, _at: float) -> Wrong | None:
+        def check(body: bytes, _at: float) -> WrongResponse | None:
             if lists:
-                responses.listed(body)
+                responses.check_list_tables(body)
             else:
-                responses.described(body, self._table)
+                responses.check_describe_table(body, self._table)
             return None
 
         request = requests.list_tables() if lists else requests.describe_table(self._table)
-        return Asked(request, key, check, _nothing, one_partition=False)
+        return PendingOperation(request, key, check, _ignore_end, one_partition=False)
 
-    def _before(self, item: ItemKey, turn: Turn) -> Before:
+    def _read_baseline(self, item: ItemKey, turn: ProbeTurn) -> ReadBaseline:
         return self._history.begin_read(item, turn.at)
 
 
-def _any_object(body: bytes, _at: float) -> Wrong | None:
-    responses.parsed(body)
+def _check_json_object(body: bytes, _at: float) -> WrongResponse | None:
+    responses.parse_object(body)
     return None
 
 
-def judged(asked: Asked, body: bytes, at: float) -> Wrong | None:
+def check_content(operation: PendingOperation, body: bytes, at: float) -> WrongResponse | None:
     """Check the body of a successful response. Return what is wrong with it, or None."""
     try:
-        return asked.check(body, at)
+        return operation.check(body, at)
     except BadItem as bad:
-        return Wrong(bad.reason, str(bad))
+        return WrongResponse(bad.reason, str(bad))
 
 
-KEYED = SINGLE | {OperationClass.QUERY}
+KEYED = SINGLE_ITEM_OPERATIONS | {OperationClass.QUERY}
 """Operations on a single partition. Only these are repeated by the quarantine after a failure."""

@@ -6,16 +6,16 @@ import itertools
 from time import monotonic
 
 from canary.kinds.dynamodb import requests, responses
-from canary.kinds.dynamodb.host_parts import HostParts
-from canary.kinds.dynamodb.items import BadItem, Stored
-from canary.kinds.dynamodb.store import Store
-from canary.kinds.dynamodb.uncounted import ask
+from canary.kinds.dynamodb.host_parts import HostComponents
+from canary.kinds.dynamodb.items import BadItem, ItemValue
+from canary.kinds.dynamodb.store import ProbedTable
+from canary.kinds.dynamodb.uncounted import send_uncounted
 
 PARTITION_KEY = "canary-heartbeat"
 """The sort key is the writer's region, so regions never write the same item."""
 
 
-async def exchange_heartbeats(parts: HostParts, store: Store) -> None:
+async def exchange_heartbeats(parts: HostComponents, store: ProbedTable) -> None:
     """Write and read heartbeats once per cadence, until cancelled. An untrusted host pauses: its clock may be wrong."""
     await store.keys.found.wait()
     table = store.table
@@ -24,19 +24,19 @@ async def exchange_heartbeats(parts: HostParts, store: Store) -> None:
             if parts.selfcheck.recused:
                 store.freshness.ages.clear()
             else:
-                beat = Stored(turn, parts.host.name, written_ms=int(parts.clock.wall() * 1000))
+                beat = ItemValue(turn, parts.host.name, written_ms=int(parts.clock.wall() * 1000))
                 write = requests.put(table.name, (PARTITION_KEY, table.key.region), beat)
-                group.create_task(ask(parts, store, write, turn))
+                group.create_task(send_uncounted(parts, store, write, turn))
                 for source in table.other_regions:
-                    group.create_task(_read(parts, store, source, turn))
+                    group.create_task(_read_heartbeat(parts, store, source, turn))
             await asyncio.sleep(parts.config.cadence_seconds)
 
 
-async def _read(parts: HostParts, store: Store, source: str, turn: int) -> None:
+async def _read_heartbeat(parts: HostComponents, store: ProbedTable, source: str, turn: int) -> None:
     key, wall, at = (PARTITION_KEY, source), parts.clock.wall(), monotonic()
-    if body := await ask(parts, store, requests.get(store.table.name, key, strong=False), turn):
+    if body := await send_uncounted(parts, store, requests.get(store.table.name, key, strong=False), turn):
         with contextlib.suppress(BadItem):
-            heartbeat = responses.one(body, key)
+            heartbeat = responses.parse_get_item(body, key)
             store.freshness.read(source, heartbeat.written_ms / 1000 if heartbeat else None, wall=wall, at=at)
             return
     store.freshness.unreadable(source)

@@ -11,12 +11,12 @@ from typing import Any
 import msgspec
 
 from canary.client.signature import CONTENT_TYPE, Signer
-from canary.kinds.dynamodb.items import ItemKey, Stored, as_item, item_text
+from canary.kinds.dynamodb.items import ItemKey, ItemValue, as_item, item_text
 
 _PREFIX = "DynamoDB_20120810."
 
 
-class Question(msgspec.Struct, frozen=True, gc=False):
+class UnsignedRequest(msgspec.Struct, frozen=True, gc=False):
     """A DynamoDB request before signing. ``target`` is the value of ``X-Amz-Target``."""
 
     target: str
@@ -24,33 +24,33 @@ class Question(msgspec.Struct, frozen=True, gc=False):
     body_sha256: str
 
 
-def put(table: str, key: ItemKey, what: Stored) -> Question:
+def put(table: str, key: ItemKey, value: ItemValue) -> UnsignedRequest:
     """Build a PutItem of this value."""
-    return _asked("PutItem", b'{"TableName":%b,"Item":%b}' % (_text(table), item_text(key, what)))
+    return _from_body("PutItem", b'{"TableName":%b,"Item":%b}' % (_json_string(table), item_text(key, value)))
 
 
 @lru_cache(maxsize=16)
-def _text(text: str) -> bytes:
+def _json_string(text: str) -> bytes:
     return msgspec.json.encode(text)
 
 
 @lru_cache(maxsize=4096)
-def delete(table: str, key: ItemKey) -> Question:
+def delete(table: str, key: ItemKey) -> UnsignedRequest:
     """Build an unconditional DeleteItem."""
-    return _question("DeleteItem", {"TableName": table, "Key": _key(key)})
+    return _from_parameters("DeleteItem", {"TableName": table, "Key": _key(key)})
 
 
-def get(table: str, key: ItemKey, *, strong: bool) -> Question:
+def get(table: str, key: ItemKey, *, strong: bool) -> UnsignedRequest:
     """Build a GetItem. Not cached: fetching one of ten thousand from cold memory takes as long as building it."""
     pk, sk = map(msgspec.json.encode, key)
     body = b'{"TableName":%b,"Key":{"pk":{"S":%b},"sk":{"S":%b}},"ConsistentRead":%b}'
-    return _asked("GetItem", body % (_text(table), pk, sk, b"true" if strong else b"false"))
+    return _from_body("GetItem", body % (_json_string(table), pk, sk, b"true" if strong else b"false"))
 
 
 @lru_cache(maxsize=4096)
-def query(table: str, pk: str, prefix: str) -> Question:
+def query(table: str, pk: str, prefix: str) -> UnsignedRequest:
     """Build a strongly consistent, ascending Query for the items under ``pk`` whose sort key starts with ``prefix``."""
-    return _question(
+    return _from_parameters(
         "Query",
         {
             "TableName": table,
@@ -61,35 +61,35 @@ def query(table: str, pk: str, prefix: str) -> Question:
     )
 
 
-def transact_write(table: str, items: Sequence[tuple[ItemKey, Stored]]) -> Question:
+def transact_write(table: str, items: Sequence[tuple[ItemKey, ItemValue]]) -> UnsignedRequest:
     """Build a TransactWriteItems that puts all of ``items`` or none."""
     puts = [{"Put": {"TableName": table, "Item": as_item(key, value)}} for key, value in items]
-    return _question("TransactWriteItems", {"TransactItems": puts})
+    return _from_parameters("TransactWriteItems", {"TransactItems": puts})
 
 
 @lru_cache(maxsize=4096)
-def transact_get(table: str, keys: tuple[ItemKey, ...]) -> Question:
+def transact_get(table: str, keys: tuple[ItemKey, ...]) -> UnsignedRequest:
     """Build a TransactGetItems of ``keys``."""
     gets = [{"Get": {"TableName": table, "Key": _key(key)}} for key in keys]
-    return _question("TransactGetItems", {"TransactItems": gets})
+    return _from_parameters("TransactGetItems", {"TransactItems": gets})
 
 
 @lru_cache(maxsize=4096)
-def batch_get(table: str, keys: tuple[ItemKey, ...]) -> Question:
+def batch_get(table: str, keys: tuple[ItemKey, ...]) -> UnsignedRequest:
     """Build a strongly consistent BatchGetItem of ``keys``."""
     wanted = {"Keys": [_key(key) for key in keys], "ConsistentRead": True}
-    return _question("BatchGetItem", {"RequestItems": {table: wanted}})
+    return _from_parameters("BatchGetItem", {"RequestItems": {table: wanted}})
 
 
 @lru_cache(maxsize=16)
-def describe_table(table: str) -> Question:
+def describe_table(table: str) -> UnsignedRequest:
     """Build a DescribeTable."""
-    return _question("DescribeTable", {"TableName": table})
+    return _from_parameters("DescribeTable", {"TableName": table})
 
 
-def create_table(table: str) -> Question:
+def create_table(table: str) -> UnsignedRequest:
     """Build a CreateTable with the canaries' key schema and on-demand billing."""
-    return _question(
+    return _from_parameters(
         "CreateTable",
         {
             "TableName": table,
@@ -101,25 +101,32 @@ def create_table(table: str) -> Question:
 
 
 @lru_cache(maxsize=1)
-def list_tables() -> Question:
+def list_tables() -> UnsignedRequest:
     """Build a ListTables for one page of ten."""
-    return _question("ListTables", {"Limit": 10})
+    return _from_parameters("ListTables", {"Limit": 10})
 
 
 def _key(key: ItemKey) -> dict[str, Any]:
     return {"pk": {"S": key[0]}, "sk": {"S": key[1]}}
 
 
-def _question(operation: str, parameters: dict[str, Any]) -> Question:
-    return _asked(operation, msgspec.json.encode(parameters))
+def _from_parameters(operation: str, parameters: dict[str, Any]) -> UnsignedRequest:
+    return _from_body(operation, msgspec.json.encode(parameters))
 
 
-def _asked(operation: str, body: bytes) -> Question:
-    return Question(_PREFIX + operation, body, hashlib.sha256(body).hexdigest())
+def _from_body(operation: str, body: bytes) -> UnsignedRequest:
+    return UnsignedRequest(_PREFIX + operation, body, hashlib.sha256(body).hexdigest())
 
 
 def request(
-    asked: Question, host: str, signer: Signer, at: float, *, call_id: str, attempt: int = 1, attempts: int = 1
+    unsigned: UnsignedRequest,
+    host: str,
+    signer: Signer,
+    at: float,
+    *,
+    call_id: str,
+    attempt: int = 1,
+    attempts: int = 1,
 ) -> bytes:
     """Return the HTTP/1.1 request, signed at UTC time ``at``. ``host`` is the Host header's value.
 
@@ -127,11 +134,11 @@ def request(
     ``amz-sdk-invocation-id``. If no response provides a request id, a router that logs this one can still report
     whether the request arrived.
     """
-    date, authorization = signer.sign(host=host, target=asked.target, body_sha256=asked.body_sha256, at=at)
+    date, authorization = signer.sign(host=host, target=unsigned.target, body_sha256=unsigned.body_sha256, at=at)
     token = f"X-Amz-Security-Token: {signer.token}\r\n" if signer.token else ""
     head = (
         f"POST / HTTP/1.1\r\nHost: {host}\r\nUser-Agent: fivenines-canary\r\nAccept-Encoding: identity\r\nContent-Type: {CONTENT_TYPE}\r\n"
-        f"X-Amz-Date: {date}\r\nX-Amz-Target: {asked.target}\r\nAuthorization: {authorization}\r\n{token}"
-        f"amz-sdk-invocation-id: {call_id}\r\namz-sdk-request: attempt={attempt}; max={attempts}\r\nContent-Length: {len(asked.body)}\r\n\r\n"
+        f"X-Amz-Date: {date}\r\nX-Amz-Target: {unsigned.target}\r\nAuthorization: {authorization}\r\n{token}"
+        f"amz-sdk-invocation-id: {call_id}\r\namz-sdk-request: attempt={attempt}; max={attempts}\r\nContent-Length: {len(unsigned.body)}\r\n\r\n"
     )
-    return head.encode() + asked.body
+    return head.encode() + unsigned.body

@@ -9,13 +9,13 @@ from typing import Any
 
 import msgspec
 
-from canary.kinds.dynamodb.items import BadItem, ItemKey, Stored, from_item
+from canary.kinds.dynamodb.items import BadItem, ItemKey, ItemValue, from_item
 
 _decoder = msgspec.json.Decoder()
-LIVING = frozenset({"ACTIVE", "UPDATING", "ARCHIVED"})
+IN_SERVICE_STATUSES = frozenset({"ACTIVE", "UPDATING", "ARCHIVED"})
 
 
-def parsed(body: bytes) -> dict[str, Any]:
+def parse_object(body: bytes) -> dict[str, Any]:
     """Return the response's JSON object. For writes, any object is a valid response."""
     try:
         response = _decoder.decode(body)
@@ -26,12 +26,12 @@ def parsed(body: bytes) -> dict[str, Any]:
     return response
 
 
-def one(body: bytes, key: ItemKey) -> Stored | None:
+def parse_get_item(body: bytes, key: ItemKey) -> ItemValue | None:
     """Return the item in a GetItem response, or None if there is none."""
-    return _optional(parsed(body).get("Item"), key)
+    return _parse_optional_item(parse_object(body).get("Item"), key)
 
 
-def _optional(item: object, key: ItemKey) -> Stored | None:
+def _parse_optional_item(item: object, key: ItemKey) -> ItemValue | None:
     if item is None:
         return None
     actual_key, stored = from_item(item)
@@ -40,12 +40,12 @@ def _optional(item: object, key: ItemKey) -> Stored | None:
     return stored
 
 
-def queried(body: bytes, pk: str, prefix: str) -> tuple[dict[str, Stored], str | None]:
+def parse_query(body: bytes, pk: str, prefix: str) -> tuple[dict[str, ItemValue], str | None]:
     """Return a Query's items by sort key, and the last sort key that the page covers (None if it is the last page).
 
     Items that are out of order, duplicated or outside the query are errors.
     """
-    response = parsed(body)
+    response = parse_object(body)
     items = response.get("Items")
     if not isinstance(items, list):
         raise BadItem("a Query without Items", "malformed_answer")
@@ -59,11 +59,11 @@ def queried(body: bytes, pk: str, prefix: str) -> tuple[dict[str, Stored], str |
             raise BadItem(f"{after[1]} twice in one answer", "duplicate")
         if before[1].encode() > after[1].encode():
             raise BadItem(f"{after[1]} after {before[1]}", "wrong_order")
-    return {key[1]: stored for key, stored in decoded}, _covered(response)
+    return {key[1]: stored for key, stored in decoded}, _last_evaluated_key(response)
 
 
-def _covered(answer: dict[str, Any]) -> str | None:
-    last = answer.get("LastEvaluatedKey")
+def _last_evaluated_key(response: dict[str, Any]) -> str | None:
+    last = response.get("LastEvaluatedKey")
     if not last:
         return None
     try:
@@ -72,14 +72,16 @@ def _covered(answer: dict[str, Any]) -> str | None:
         raise BadItem("a LastEvaluatedKey without sk", "malformed_answer") from error
 
 
-def batch(body: bytes, table: str, keys: Sequence[ItemKey]) -> dict[ItemKey, Stored | None]:
+def parse_batch_get(body: bytes, table: str, keys: Sequence[ItemKey]) -> dict[ItemKey, ItemValue | None]:
     """Return a BatchGetItem's items by key, with None for missing ones. Unprocessed keys are an error of their own."""
-    response = parsed(body)
+    response = parse_object(body)
     unprocessed = response.get("UnprocessedKeys")
     if unprocessed:
-        raise BadItem(f"unprocessed: {len(_listed(unprocessed, table, 'Keys'))} of {len(keys)}", "unprocessed_keys")
-    items: dict[ItemKey, Stored | None] = dict.fromkeys(keys)
-    for item in _listed(response.get("Responses"), table):
+        raise BadItem(
+            f"unprocessed: {len(_table_entries(unprocessed, table, 'Keys'))} of {len(keys)}", "unprocessed_keys"
+        )
+    items: dict[ItemKey, ItemValue | None] = dict.fromkeys(keys)
+    for item in _table_entries(response.get("Responses"), table):
         key, stored = from_item(item)
         if key not in items:
             raise BadItem(f"not asked for {key[0]} {key[1]}")
@@ -89,7 +91,7 @@ def batch(body: bytes, table: str, keys: Sequence[ItemKey]) -> dict[ItemKey, Sto
     return items
 
 
-def _listed(holder: object, table: str, field: str | None = None) -> list[Any]:
+def _table_entries(holder: object, table: str, field: str | None = None) -> list[Any]:
     try:
         entries = holder[table] if field is None else holder[table][field]  # type: ignore[index]  # checked by the except
     except (KeyError, TypeError, IndexError):
@@ -99,13 +101,13 @@ def _listed(holder: object, table: str, field: str | None = None) -> list[Any]:
     return entries
 
 
-def transaction(body: bytes, keys: Sequence[ItemKey]) -> tuple[Stored | None, ...]:
+def parse_transact_get(body: bytes, keys: Sequence[ItemKey]) -> tuple[ItemValue | None, ...]:
     """Return a TransactGetItems' items in the order of ``keys``. All must have the same version, or all be missing."""
-    responses = parsed(body).get("Responses")
+    responses = parse_object(body).get("Responses")
     if not isinstance(responses, list) or len(responses) != len(keys):
         raise BadItem("a TransactGetItems without as many Responses as keys", "malformed_answer")
     items = tuple(
-        _optional(response.get("Item") if isinstance(response, dict) else None, key)
+        _parse_optional_item(response.get("Item") if isinstance(response, dict) else None, key)
         for response, key in zip(responses, keys, strict=True)
     )
     versions = [stored.version if stored else None for stored in items]
@@ -114,17 +116,17 @@ def transaction(body: bytes, keys: Sequence[ItemKey]) -> tuple[Stored | None, ..
     return items
 
 
-def described(body: bytes, table: str) -> None:
+def check_describe_table(body: bytes, table: str) -> None:
     """Check that a DescribeTable response describes ``table``, and that it is in service."""
-    description = parsed(body).get("Table")
+    description = parse_object(body).get("Table")
     if not isinstance(description, dict) or description.get("TableName") != table:
         raise BadItem(f"not the description of {table}")
-    if description.get("TableStatus") not in LIVING:
+    if description.get("TableStatus") not in IN_SERVICE_STATUSES:
         raise BadItem(f"status {description.get('TableStatus')}", "table_not_active")
 
 
-def listed(body: bytes) -> None:
+def check_list_tables(body: bytes) -> None:
     """Check that a ListTables response holds a list of names."""
-    names = parsed(body).get("TableNames")
+    names = parse_object(body).get("TableNames")
     if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
         raise BadItem("a ListTables without TableNames", "malformed_answer")

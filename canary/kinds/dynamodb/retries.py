@@ -25,7 +25,7 @@ TRANSIENT_STATUSES = frozenset({500, 502, 503, 504})
 
 
 @dataclass(frozen=True, slots=True)
-class Tried:
+class FailedAttempt:
     """The facts about a failed attempt that an SDK bases its retry decision on."""
 
     outcome: Outcome
@@ -33,7 +33,7 @@ class Tried:
     status: int | None
 
 
-def is_retryable(mode: Mode, failure: Tried) -> bool:
+def is_retryable(mode: Mode, failure: FailedAttempt) -> bool:
     """Return True if an SDK would retry after this failure."""
     if failure.status is None:
         return not failure.reason.startswith("certificate_")
@@ -50,7 +50,7 @@ class RetryPolicy:
         self.max_attempts = max_attempts or ATTEMPTS[mode]
         self._quota = QUOTA
 
-    def pause(self, attempts: int, failure: Tried, chance: float) -> tuple[float, int] | None:
+    def pause(self, attempts: int, failure: FailedAttempt, chance: float) -> tuple[float, int] | None:
         """Return the seconds to wait before the next attempt and its quota cost, or None if the call has failed.
 
         ``attempts`` have failed so far, the last one with ``failure``. ``chance`` is random in [0, 1).

@@ -10,16 +10,16 @@ import logging
 import random
 from time import monotonic
 
-from canary.client.attempt import Request, new_call_id
+from canary.client.attempt import AttemptRequest, new_call_id
 from canary.client.classify import SUCCESS, Verdict
 from canary.client.trace import Trace
 from canary.kinds.dynamodb import requests
-from canary.kinds.dynamodb.host_parts import HostParts
-from canary.kinds.dynamodb.probes import Asked, Questions, Turn
-from canary.kinds.dynamodb.retries import RetryPolicy, Tried
-from canary.kinds.dynamodb.store import Store
+from canary.kinds.dynamodb.host_parts import HostComponents
+from canary.kinds.dynamodb.probes import OperationBuilder, PendingOperation, ProbeTurn
+from canary.kinds.dynamodb.retries import FailedAttempt, RetryPolicy
+from canary.kinds.dynamodb.store import ProbedTable
 from canary.kinds.dynamodb.table_probes import verdict_of
-from canary.reporting.recorder import Seen
+from canary.reporting.recorder import ProbeResult
 from canary.schedule.plan import Cell
 from fivenines_core.wire.observation import Connection, Level, OperationClass
 from fivenines_core.wire.own_faults import OWN_FAULTS
@@ -34,7 +34,7 @@ MAX_CALLS = 64
 class SdkStream:
     """One zone's stream of SDK-like calls, run by its first host."""
 
-    def __init__(self, parts: HostParts, seed: int | None = None) -> None:
+    def __init__(self, parts: HostComponents, seed: int | None = None) -> None:
         self._parts = parts
         config = parts.config.sdk
         self._policy = RetryPolicy(config.retry_mode, config.max_attempts)
@@ -42,7 +42,7 @@ class SdkStream:
         self._stores = {endpoint.name: store for store in parts.stores for endpoint in store.table.endpoints}
         self._random = random.Random(seed)
         self._turn = itertools.count(parts.host.rank)
-        self._free = MAX_CALLS
+        self._free_slots = MAX_CALLS
 
     async def run(self) -> None:
         """Start a call every cadence until cancelled. A slow call does not delay later ones."""
@@ -60,7 +60,7 @@ class SdkStream:
                 cell = self._cell(number := next(self._turn))
                 if not self._stores[cell.endpoint].signer.has_key:
                     self._parts.recorder.unobserved(cell, next_at, "key_missing")
-                elif late > cadence or not self._free:
+                elif late > cadence or not self._free_slots:
                     self._parts.recorder.unobserved(cell, next_at, "late")
                 else:
                     group.create_task(self._call(cell, number, next_at))
@@ -72,18 +72,18 @@ class SdkStream:
         return Cell(0, endpoint.name, OPERATIONS[number % len(OPERATIONS)], Connection.POOLED)
 
     async def _call(self, cell: Cell, number: int, intended: float) -> None:
-        self._free -= 1
+        self._free_slots -= 1
         try:
-            await self._attempts(cell, number, intended)
+            await self._run_attempts(cell, number, intended)
         except Exception:
             logger.exception("call of %s failed by our own fault", cell)
             self._parts.recorder.unobserved(cell, intended, "canary_fault")
         finally:
-            self._free += 1
+            self._free_slots += 1
 
-    async def _attempts(self, cell: Cell, number: int, intended: float) -> None:
+    async def _run_attempts(self, cell: Cell, number: int, intended: float) -> None:
         store = self._stores[cell.endpoint]
-        operation = self._asked(cell, number, store)
+        operation = self._build_operation(cell, number, store)
         attempts, cost, unsure, began = 0, 0, False, intended
         call_id = new_call_id()
         while True:
@@ -98,7 +98,7 @@ class SdkStream:
                 break
             unsure = True
             retry = self._policy.pause(
-                attempts, Tried(verdict.outcome, verdict.reason, trace.status), self._random.random()
+                attempts, FailedAttempt(verdict.outcome, verdict.reason, trace.status), self._random.random()
             )
             if retry is None:
                 break
@@ -109,27 +109,29 @@ class SdkStream:
         operation.ended(verdict is SUCCESS and not unsure, trace.ended)
         self._record(cell, operation, trace, verdict, began=intended, level=Level.CALL)
 
-    def _asked(self, cell: Cell, number: int, store: Store) -> Asked:
+    def _build_operation(self, cell: Cell, number: int, store: ProbedTable) -> PendingOperation:
         """Build the cell's operation on the stream's own item in the next partition."""
         parts, turn, keys = self._parts, number // len(OPERATIONS), store.keys.keys
         key = keys[turn // len(self._endpoints) % len(keys)]
-        builder = Questions(store.table, parts.host, parts.everyone, parts.history)
+        builder = OperationBuilder(store.table, parts.host, parts.everyone, parts.history)
         item = (key.pk, f"{store.table.region}/{parts.host.name}/{cell.endpoint}/sdk")
-        at = Turn(number, keys, monotonic(), int(parts.clock.wall() * 1000))
+        at = ProbeTurn(number, keys, monotonic(), int(parts.clock.wall() * 1000))
         if cell.operation is OperationClass.WRITE:
             return builder.write_item(item, key, at)
         return builder.read_item(item, key, at, strong=cell.operation is OperationClass.STRONG_READ)
 
-    def _request(self, cell: Cell, asked: Asked, number: int, attempt: int, *, began: float, call_id: str) -> Request:
+    def _request(
+        self, cell: Cell, operation: PendingOperation, number: int, attempt: int, *, began: float, call_id: str
+    ) -> AttemptRequest:
         parts, signer = self._parts, self._stores[cell.endpoint].signer
         endpoint = next(each for each in self._endpoints if each.name == cell.endpoint)
         max_attempts = self._policy.max_attempts
-        return Request(
+        return AttemptRequest(
             endpoint,
             Connection.POOLED,
             number + attempt - 1,
             lambda host: requests.request(
-                asked.question,
+                operation.question,
                 host,
                 signer,
                 parts.clock.wall(),
@@ -141,13 +143,15 @@ class SdkStream:
             call_id,
         )
 
-    def _record(self, cell: Cell, asked: Asked, trace: Trace, verdict: Verdict, *, began: float, level: Level) -> None:
+    def _record(
+        self, cell: Cell, operation: PendingOperation, trace: Trace, verdict: Verdict, *, began: float, level: Level
+    ) -> None:
         if verdict.reason in OWN_FAULTS:  # the scheduled probes determine whose fault this was
             if level is Level.ATTEMPT:
                 self._parts.recorder.unobserved(cell, began, verdict.reason)
             return
         self._parts.recorder.record(
-            Seen(
+            ProbeResult(
                 cell=cell,
                 table=self._stores[cell.endpoint].table.label,
                 intended=began,
@@ -155,7 +159,7 @@ class SdkStream:
                 at=self._parts.clock.wall(began),
                 trace=trace,
                 verdict=verdict,
-                partition=asked.key.partition,
+                partition=operation.key.partition,
                 level=level,
             )
         )

@@ -4,61 +4,61 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from canary.client.attempt import Asker
+from canary.client.attempt import HttpClient
 from canary.client.clock import Clock
-from canary.client.credentials import FileKey, SdkCredentials, in_environment
+from canary.client.credentials import FileCredentials, SdkCredentials, key_from_environment
 from canary.client.signature import Signer
 from canary.config import CanaryConfig
 from canary.config.tables import Table
 from canary.kinds.dynamodb.freshness import Freshness
-from canary.kinds.dynamodb.keys import KeyBook
-from fivenines_core.io.renewal import Renewed
-from fivenines_core.io.secret_file import token_in
+from canary.kinds.dynamodb.keys import KeyDiscovery
+from fivenines_core.io.reloading import ReloadingValue
+from fivenines_core.io.secret_file import read_token
 
 
 @dataclass(frozen=True, slots=True)
-class Store:
+class ProbedTable:
     """A probed table and its shared state. ``credentials`` keeps the signer's key current; None without a source."""
 
     table: Table
     signer: Signer
-    credentials: FileKey | SdkCredentials | None
-    keys: KeyBook
+    credentials: FileCredentials | SdkCredentials | None
+    keys: KeyDiscovery
     freshness: Freshness
 
 
-def open_store(table: Table, config: CanaryConfig, clients: Sequence[Asker]) -> Store:
+def open_store(table: Table, config: CanaryConfig, clients: Sequence[HttpClient]) -> ProbedTable:
     """Build a table's shared state. Raises ValueError or OSError if the access key is unavailable.
 
     Any of ``clients`` may be used to discover partition keys.
     """
     signer, credentials = signer_of(table)
     freshness = Freshness(config.freshness_seconds + config.cadence_seconds)
-    return Store(table, signer, credentials, KeyBook(table, config, clients, signer, Clock()), freshness)
+    return ProbedTable(table, signer, credentials, KeyDiscovery(table, config, clients, signer, Clock()), freshness)
 
 
-def signer_of(table: Table) -> tuple[Signer, FileKey | SdkCredentials | None]:
+def signer_of(table: Table) -> tuple[Signer, FileCredentials | SdkCredentials | None]:
     """Return the table's signer, which may have no key yet, and the source that supplies or renews its key."""
     key = table.key
     if key.as_sdks_do:
         return Signer("", "", key.region), SdkCredentials(key.profile)
-    if not key.is_named and (environment_key := in_environment()):
+    if not key.is_named and (environment_key := key_from_environment()):
         signer = Signer(environment_key.access_key_id, environment_key.secret, key.region)
         signer.use(*environment_key)
         return signer, None
     secret = renewed_secret(key.secret_access_key_file, "secret_access_key_file")
-    credentials = FileKey(key.access_key_id, secret) if key.secret_access_key_file else None
+    credentials = FileCredentials(key.access_key_id, secret) if key.secret_access_key_file else None
     return Signer(key.access_key_id, secret() or "", key.region), credentials
 
 
-def renewed_secret(path: Path | None, setting: str) -> Renewed[str | None]:
+def renewed_secret(path: Path | None, setting: str) -> ReloadingValue[str | None]:
     """Return a reloading reader of the file that ``canary.SETTING`` names. It yields None if ``path`` is None."""
-    return Renewed(lambda: _read(path, setting), path)
+    return ReloadingValue(lambda: _read(path, setting), path)
 
 
 def _read(path: Path | None, setting: str) -> str | None:
     try:
-        return token_in(path) if path else None
+        return read_token(path) if path else None
     except FileNotFoundError as error:
         raise FileNotFoundError(f"canary.{setting}: {path} not found") from error
     except (OSError, ValueError) as error:

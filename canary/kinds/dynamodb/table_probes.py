@@ -12,28 +12,28 @@ from time import monotonic
 
 import msgspec
 
-from canary.client.attempt import Request, new_call_id
-from canary.client.classify import SUCCESS, Verdict, answered, failed
+from canary.client.attempt import AttemptRequest, new_call_id
+from canary.client.classify import SUCCESS, Verdict, classify_response, failed
 from canary.client.pooled_attempt import PooledAttempt
 from canary.client.trace import Trace
 from canary.kinds.dynamodb import requests
-from canary.kinds.dynamodb.host_parts import HostParts
-from canary.kinds.dynamodb.probes import KEYED, Asked, Questions, Turn, judged
-from canary.kinds.dynamodb.refusals import WAIT_SECONDS, Refusals
-from canary.kinds.dynamodb.store import Store
-from canary.reporting.recorder import Seen
-from canary.schedule.extra_probes import Confirmation, Place
-from canary.schedule.plan import Key, address_index
+from canary.kinds.dynamodb.host_parts import HostComponents
+from canary.kinds.dynamodb.probes import KEYED, OperationBuilder, PendingOperation, ProbeTurn, check_content
+from canary.kinds.dynamodb.rejections import WAIT_SECONDS, RejectionTracker
+from canary.kinds.dynamodb.store import ProbedTable
+from canary.reporting.recorder import ProbeResult
+from canary.schedule.extra_probes import Confirmation, QuarantineTarget
+from canary.schedule.plan import PartitionKey, address_index
 from canary.schedule.schedule import Tick
 from fivenines_core.wire.observation import Level, Phase
 from fivenines_core.wire.own_faults import OWN_FAULTS
 
 logger = logging.getLogger("canary")
 
-JUDGE_SECONDS = 0.02
+EVALUATE_DELAY_SECONDS = 0.02
 
 
-class Probe(msgspec.Struct):
+class TableProbe(msgspec.Struct):
     """One probe of a table. ``asked`` is its operation, and ``at`` its intended start in UTC.
 
     ``place`` is set for a quarantine's extra probe, and ``extra`` for a confirmation of a reported failure. ``pooled``
@@ -41,16 +41,16 @@ class Probe(msgspec.Struct):
     """
 
     tick: Tick
-    asked: Asked
-    request: Request
+    asked: PendingOperation
+    request: AttemptRequest
     at: float
-    place: Place | None
+    place: QuarantineTarget | None
     extra: Confirmation | None
     pooled: PooledAttempt | None = None
     started: float = 0.0
 
 
-class StoreProbes:
+class TableProber:
     """Runs one host's probes of one table.
 
     ``spawn`` starts a task for an attempt with several steps. ``on_failure`` is called when a probe fails in a way that
@@ -59,113 +59,117 @@ class StoreProbes:
 
     def __init__(
         self,
-        parts: HostParts,
-        store: Store,
+        parts: HostComponents,
+        store: ProbedTable,
         spawn: Callable[[Coroutine[None, None, None]], object],
-        ill: Callable[[], None],
+        on_failure: Callable[[], None],
     ) -> None:
         self._parts = parts
         self._store = store
-        self._questions = Questions(store.table, parts.host, parts.everyone, parts.history)
+        self._operations = OperationBuilder(store.table, parts.host, parts.everyone, parts.history)
         self._spawn = spawn
-        self._ill = ill
+        self._on_failure = on_failure
         self._endpoints = {endpoint.name: endpoint for endpoint in store.table.endpoints}
-        self._answers: list[tuple[Probe, Trace | None]] = []
-        self._refusals: Refusals[tuple[Probe, Trace, Verdict]] = Refusals()
-        self._said = ""
+        self._finished: list[tuple[TableProbe, Trace | None]] = []
+        self._rejections: RejectionTracker[tuple[TableProbe, Trace, Verdict]] = RejectionTracker()
+        self._logged_reason = ""
 
     @property
-    def keys(self) -> tuple[Key, ...]:
+    def keys(self) -> tuple[PartitionKey, ...]:
         """The partition keys to probe."""
         return self._store.keys.keys
 
-    def prepare(self, tick: Tick, place: Place | None = None, extra: Confirmation | None = None) -> Probe | None:
+    def prepare(
+        self, tick: Tick, quarantined: QuarantineTarget | None = None, extra: Confirmation | None = None
+    ) -> TableProbe | None:
         """Build the probe for a tick, signed already if its address is known. Return None if it cannot be sent."""
-        keys, wanted = self.keys, extra or place
+        keys, wanted = self.keys, extra or quarantined
         if not keys:
             return None
         if not self._store.signer.has_key:
-            self._is_ours("key_missing", tick, place, extra)
+            self._record_setup_fault("key_missing", tick, quarantined, extra)
             return None
         try:
             at = self._parts.clock.wall(tick.intended)
-            turn = Turn(tick.number, keys, tick.intended, int(at * 1000), wanted.key if wanted else None)
-            operation = self._questions.ask(tick.cell, turn)
+            turn = ProbeTurn(tick.number, keys, tick.intended, int(at * 1000), wanted.key if wanted else None)
+            operation = self._operations.build(tick.cell, turn)
             request = self._request(tick, operation, len(keys), at, extra)
-            probe = Probe(tick, operation, request, at, place, extra)
-            probe.pooled = self._parts.asker.prepare(request, partial(self._landed, probe))
+            probe = TableProbe(tick, operation, request, at, quarantined, extra)
+            probe.pooled = self._parts.asker.prepare(request, partial(self._on_finished, probe))
         except Exception as error:  # noqa: BLE001 -- counted as unobserved; other probes continue
-            self._our_fault(error, tick, place, extra)
+            self._record_internal_error(error, tick, quarantined, extra)
             return None
         return probe
 
-    def _request(self, tick: Tick, asked: Asked, keys: int, at: float, extra: Confirmation | None) -> Request:
+    def _request(
+        self, tick: Tick, operation: PendingOperation, keys: int, at: float, extra: Confirmation | None
+    ) -> AttemptRequest:
         parts, signer, cell, call_id = self._parts, self._store.signer, tick.cell, new_call_id()
-        return Request(
+        return AttemptRequest(
             self._endpoints[cell.endpoint],
             cell.connection,
             address_index(tick.number, cell.index, parts.host.rank, keys),
-            lambda host: requests.request(asked.question, host, signer, at, call_id=call_id),
+            lambda host: requests.request(operation.question, host, signer, at, call_id=call_id),
             tick.intended + parts.config.deadline_seconds,
             call_id,
             extra.address if extra else None,
         )
 
-    def start(self, probe: Probe) -> None:
+    def start(self, probe: TableProbe) -> None:
         """Start the probe on an open pooled connection if there is one, else in a task that resolves and connects."""
         if probe.pooled is None or not probe.pooled.start():
             probe.pooled, probe.started = None, monotonic()
             self._spawn(self._attempt(probe))
 
-    async def _attempt(self, probe: Probe) -> None:
+    async def _attempt(self, probe: TableProbe) -> None:
         try:
-            self._landed(probe, await self._parts.asker.attempt(probe.request))
+            self._on_finished(probe, await self._parts.asker.attempt(probe.request))
         except Exception as error:  # noqa: BLE001
-            self._our_fault(error, probe.tick, probe.place, probe.extra)
+            self._record_internal_error(error, probe.tick, probe.place, probe.extra)
 
-    def _landed(self, probe: Probe, trace: Trace | None = None) -> None:
-        if not self._answers:
-            asyncio.get_running_loop().call_later(JUDGE_SECONDS, self.judge)
-        self._answers.append((probe, trace))
+    def _on_finished(self, probe: TableProbe, trace: Trace | None = None) -> None:
+        if not self._finished:
+            asyncio.get_running_loop().call_later(EVALUATE_DELAY_SECONDS, self.evaluate_finished)
+        self._finished.append((probe, trace))
 
-    def judge(self) -> None:
+    def evaluate_finished(self) -> None:
         """Evaluate and record all probes that have finished since the last call."""
-        finished, self._answers = self._answers, []
+        finished, self._finished = self._finished, []
         for probe, trace in finished:
             try:
-                self._judge(probe, trace or self._told(probe))
+                self._evaluate(probe, trace or self._pop_pooled_trace(probe))
             except Exception as error:  # noqa: BLE001
-                self._our_fault(error, probe.tick, probe.place, probe.extra)
+                self._record_internal_error(error, probe.tick, probe.place, probe.extra)
 
     @staticmethod
-    def _told(probe: Probe) -> Trace:
+    def _pop_pooled_trace(probe: TableProbe) -> Trace:
         """Return a pooled attempt's trace, and break its reference cycle with the probe to save GC work."""
         pooled, probe.pooled = probe.pooled, None
         assert pooled is not None
         probe.started = pooled.began
         return pooled.trace(probe.request.call_id)
 
-    def _judge(self, probe: Probe, trace: Trace) -> None:
+    def _evaluate(self, probe: TableProbe, trace: Trace) -> None:
         operation = probe.asked
         verdict = verdict_of(operation, trace)
         operation.ended(verdict is SUCCESS, trace.ended)
         if verdict is SUCCESS:
             trace.warning = self._store.freshness.warning(trace.ended)
-            for rejected in self._refusals.accepted(probe.started, operation.question.target):
+            for rejected in self._rejections.accepted(probe.started, operation.question.target):
                 self._record(*rejected)
-        elif self._refusals.refused((probe, trace, verdict), trace.ended, verdict.reason, operation.question.target):
-            asyncio.get_running_loop().call_later(WAIT_SECONDS + JUDGE_SECONDS, self._give_up)
+        elif self._rejections.hold((probe, trace, verdict), trace.ended, verdict.reason, operation.question.target):
+            asyncio.get_running_loop().call_later(WAIT_SECONDS + EVALUATE_DELAY_SECONDS, self._expire_rejections)
             return
         self._record(probe, trace, verdict)
 
-    def _give_up(self) -> None:
+    def _expire_rejections(self) -> None:
         """Record the rejected attempts that no success has followed as the canary's own fault."""
-        for reason, (probe, _, verdict) in self._refusals.overdue(monotonic()):
-            self._is_ours(reason, probe.tick, probe.place, probe.extra, verdict.detail or "")
+        for reason, (probe, _, verdict) in self._rejections.overdue(monotonic()):
+            self._record_setup_fault(reason, probe.tick, probe.place, probe.extra, verdict.detail or "")
 
-    def _record(self, probe: Probe, trace: Trace, verdict: Verdict) -> None:
+    def _record(self, probe: TableProbe, trace: Trace, verdict: Verdict) -> None:
         operation, intended = probe.asked, probe.tick.intended
-        result = Seen(
+        result = ProbeResult(
             cell=probe.tick.cell,
             table=self._store.table.label,
             intended=intended,
@@ -179,53 +183,62 @@ class StoreProbes:
         )
         trusted = self._parts.recorder.record(result)
         if operation.one_partition:
-            self._store.keys.heard(operation.key.pk, trace.headers.get("x-partition"))
+            self._store.keys.observe_partition(operation.key.pk, trace.headers.get("x-partition"))
         if (
             probe.extra is not None and trusted and verdict.outcome.is_bad
         ):  # scheduled probes' failures return as confirmation requests
             self._parts.close_watch.failed(probe.tick.cell, trace.address, monotonic())
         if probe.extra is None and probe.tick.cell.operation in KEYED:
-            self._quarantine(probe, verdict, believed=trusted)
+            self._update_quarantine(probe, verdict, trusted=trusted)
 
-    def _quarantine(self, probe: Probe, verdict: Verdict, *, believed: bool) -> None:
+    def _update_quarantine(self, probe: TableProbe, verdict: Verdict, *, trusted: bool) -> None:
         quarantine = self._parts.quarantine
         if verdict is SUCCESS and not len(quarantine):  # almost always
             return
-        target = Place(probe.tick.cell, probe.asked.key)
-        if not believed:
-            quarantine.gave_up(target)
+        target = QuarantineTarget(probe.tick.cell, probe.asked.key)
+        if not trusted:
+            quarantine.record_no_result(target)
             return
-        quarantine.answered(target, bad=verdict.outcome.is_bad, at=monotonic())
+        quarantine.record_result(target, bad=verdict.outcome.is_bad, at=monotonic())
         if verdict.outcome.is_bad:
-            self._ill()
+            self._on_failure()
 
-    def _our_fault(self, error: Exception, tick: Tick, place: Place | None, extra: Confirmation | None) -> None:
+    def _record_internal_error(
+        self, error: Exception, tick: Tick, quarantined: QuarantineTarget | None, extra: Confirmation | None
+    ) -> None:
         logger.error("probe of %s failed by our own fault", tick.cell, exc_info=error)
-        self._unobserved("canary_fault", tick, place, extra)
+        self._record_unobserved("canary_fault", tick, quarantined, extra)
 
-    def _is_ours(
-        self, reason: str, tick: Tick, place: Place | None, extra: Confirmation | None, detail: str = ""
+    def _record_setup_fault(
+        self,
+        reason: str,
+        tick: Tick,
+        quarantined: QuarantineTarget | None,
+        extra: Confirmation | None,
+        detail: str = "",
     ) -> None:
         """Count a probe that the canary's own setup prevented as unobserved, and log each new reason once."""
-        if reason != self._said:
-            self._said = reason
+        if reason != self._logged_reason:
+            self._logged_reason = reason
             logger.warning("%s is not watched: %s %s", self._store.table.label, OWN_FAULTS[reason], detail)
-        self._unobserved(reason, tick, place, extra)
+        self._record_unobserved(reason, tick, quarantined, extra)
 
-    def _unobserved(self, reason: str, tick: Tick, place: Place | None, extra: Confirmation | None) -> None:
+    def _record_unobserved(
+        self, reason: str, tick: Tick, quarantined: QuarantineTarget | None, extra: Confirmation | None
+    ) -> None:
         """Count the probe as unobserved unless it was a confirmation, and release its quarantine entry."""
         if extra is None:
             self._parts.recorder.unobserved(tick.cell, tick.intended, reason)
-        if place is not None:
-            self._parts.quarantine.gave_up(place)
+        if quarantined is not None:
+            self._parts.quarantine.record_no_result(quarantined)
 
 
-def verdict_of(asked: Asked, trace: Trace) -> Verdict:
+def verdict_of(operation: PendingOperation, trace: Trace) -> Verdict:
     """Return an attempt's verdict, checking the transport, the status, the checksum and the content in that order."""
     if trace.verdict is not None:
         return trace.verdict
-    verdict = answered(trace.status or 0, trace.headers, trace.body)
+    verdict = classify_response(trace.status or 0, trace.headers, trace.body)
     if verdict is not SUCCESS:
         return verdict
-    wrong = judged(asked, trace.body, trace.ended)
+    wrong = check_content(operation, trace.body, trace.ended)
     return SUCCESS if wrong is None else failed(wrong.reason, Phase.SEMANTIC, wrong.detail)

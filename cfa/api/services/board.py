@@ -2,7 +2,7 @@
 
 The result backs ``GET /v1/services`` and the per-service metrics. A service's counts come from canary probes if it has
 any, and otherwise from the request counters of servers or customers. Services are indexes into NumPy arrays, as
-numbered by :class:`cfa.api.services.catalogue.Catalogue`.
+numbered by :class:`cfa.api.services.catalogue.ServiceCatalogue`.
 """
 
 import fnmatch
@@ -12,11 +12,11 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.api.services.catalogue import Catalogue
+from cfa.api.services.catalogue import ServiceCatalogue
 from cfa.config.policy import BLIND_SECONDS, WINDOWS
-from cfa.detectors.counters.fleet import Fleet
-from cfa.detectors.counters.roster import VANTAGES
-from cfa.engine.evaluator import Judgement
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.table_index import VANTAGES
+from cfa.engine.evaluator import Evaluator
 from cfa.incidents.incident import SEVERITY_ORDER, Incident
 from cfa.statistics.objective import availability, budget_remaining, burn_rate
 from cfa.statistics.windows import BAD, GOOD, Counts
@@ -24,69 +24,75 @@ from fivenines_core.wire.observation import Vantage
 
 STATES = ("ok", "maintenance", "unknown", "degraded", "failing")
 OK, MAINTENANCE, UNKNOWN, DEGRADED, FAILING = range(len(STATES))
-SHOWN = {name: w for w, (name, _) in enumerate(WINDOWS) if name in ("5m", "1h", "1d", "30d")}
-SECONDS = [seconds for _, seconds in WINDOWS]
-NOW_SECONDS = 20
+SHOWN_WINDOWS = {name: w for w, (name, _) in enumerate(WINDOWS) if name in ("5m", "1h", "1d", "30d")}
+WINDOW_SECONDS = [seconds for _, seconds in WINDOWS]
+RECENT_SECONDS = 20
 """A service whose probes have all failed for this long is degraded, even before an incident opens."""
-USUAL_CADENCE_SECONDS = 20.0
+DEFAULT_CADENCE_SECONDS = 20.0
 """The probe interval assumed for a service that is not in the configuration."""
-_BRIEF = ("id", "severity", "category", "summary", "first_failure_at", "acknowledged_by", "muted_by")
+_INCIDENT_FIELDS = ("id", "severity", "category", "summary", "first_failure_at", "acknowledged_by", "muted_by")
 
 
-class Board:
+class ServiceBoard:
     """The state of all services at one time. It is a copy, and stays valid while the evaluator continues.
 
     ``counts[window, service]`` holds the good and the bad count.
     """
 
-    def __init__(self, evaluator: Judgement, catalogue: Catalogue, incidents: Iterable[Incident], at: float) -> None:
+    def __init__(
+        self, evaluator: Evaluator, catalogue: ServiceCatalogue, incidents: Iterable[Incident], at: float
+    ) -> None:
         self.at, self._config, self._store = at, evaluator.config, catalogue.store
         evaluator.intake.windows.advance(at)
-        catalogue.learn(evaluator.intake, evaluator.counters.fleet.roster)
-        self._incidents = _by_service(evaluator, catalogue, incidents)
+        catalogue.update(evaluator.intake, evaluator.counters.counter_set.table_index)
+        self._incidents = _incidents_by_service(evaluator, catalogue, incidents)
         self.names = list(catalogue.numbers)
         self._allowed = np.array([evaluator.intake.objective.allowed(name) for name in self.names])
-        probed = _probed(evaluator.intake.windows.sums, catalogue)
+        probed = _probe_counts(evaluator.intake.windows.sums, catalogue)
         self._is_probed = probed[-1].any(axis=1)
-        self.counts = np.where(self._is_probed[:, None], probed, _counted(evaluator.counters.fleet, catalogue))
-        self.state, self._since = self._by_data(evaluator, catalogue)
-        is_listed = self._listed(catalogue.numbers)
+        self.counts = np.where(
+            self._is_probed[:, None], probed, _counter_counts(evaluator.counters.counter_set, catalogue)
+        )
+        self.state, self._since = self._state_from_results(evaluator, catalogue)
+        is_listed = self._listed_mask(catalogue.numbers)
         self._mark_maintenance(evaluator, catalogue.numbers)
         for number in self._incidents:
             self._mark_incidents(number)
-            is_listed[number] |= bool(self._open(number))
+            is_listed[number] |= bool(self._open_incidents(number))
         budget_used = self.counts[-1, :, BAD] / np.maximum(self._allowed * self.counts[-1].sum(axis=1), 1e-12)
         order = np.lexsort((np.array(self.names, str), -budget_used, -self.state))
         self.order: list[int] = order[is_listed[order]].tolist()
 
-    def _by_data(self, evaluator: Judgement, catalogue: Catalogue) -> tuple[Counts, NDArray[np.float64]]:
+    def _state_from_results(
+        self, evaluator: Evaluator, catalogue: ServiceCatalogue
+    ) -> tuple[Counts, NDArray[np.float64]]:
         """Return each service's state from recent results alone, and the last result's time if the state is unknown."""
         size, config = len(self.names), self._config
         last = np.full(size, np.nan)
-        cells, owners = _columns(catalogue.of_cell)
+        cells, owners = _keys_and_values(catalogue.of_cell)
         np.fmax.at(last, owners, np.array(evaluator.intake.matrix.last_at, float)[cells])
-        default_cadence = max(USUAL_CADENCE_SECONDS, config.seldom_asked_seconds.get("check", 0.0))
+        default_cadence = max(DEFAULT_CADENCE_SECONDS, config.seldom_asked_seconds.get("check", 0.0))
         stale_after = BLIND_SECONDS + 2 * np.array([config.services.get(name, default_cadence) for name in self.names])
-        recent = self.counts[np.searchsorted(SECONDS[:-1], stale_after), np.arange(size)]
+        recent = self.counts[np.searchsorted(WINDOW_SECONDS[:-1], stale_after), np.arange(size)]
         is_probed_now = (self.at - last <= stale_after) & (self.at - (evaluator.canary_at or 0.0) <= BLIND_SECONDS)
-        is_counted_now = self.at - (evaluator.counters.fleet.at or 0) <= SECONDS[0]
+        is_counted_now = self.at - (evaluator.counters.counter_set.at or 0) <= WINDOW_SECONDS[0]
         is_known = np.where(self._is_probed, is_probed_now, is_counted_now) & recent.any(axis=1)
-        now = _probed(evaluator.intake.windows.over(NOW_SECONDS)[None], catalogue)[0]
+        now = _probe_counts(evaluator.intake.windows.counts_over(RECENT_SECONDS)[None], catalogue)[0]
         newest = np.where(now.any(axis=1)[:, None], now, recent)
         state = np.where(is_known, np.where(newest[:, GOOD] > 0, OK, DEGRADED), UNKNOWN)
         return state, np.where(is_known, np.nan, last)
 
-    def _listed(self, numbers: Mapping[str, int]) -> NDArray[np.bool_]:
+    def _listed_mask(self, numbers: Mapping[str, int]) -> NDArray[np.bool_]:
         """Select the services that are configured or had results in 30 days, except removed ones that are silent."""
-        is_listed: NDArray[np.bool_] = self.counts[-1].any(axis=1) | (self.at - self._since < SECONDS[-1])
+        is_listed: NDArray[np.bool_] = self.counts[-1].any(axis=1) | (self.at - self._since < WINDOW_SECONDS[-1])
         for kind, _, name in (key.partition("=") for key in self._config.removed):
             if kind == "service" and name in numbers:
                 is_listed[numbers[name]] = self.state[numbers[name]] != UNKNOWN
         is_listed[: len(self._config.services)] = True
         return is_listed
 
-    def _mark_maintenance(self, evaluator: Judgement, numbers: Mapping[str, int]) -> None:
-        for mute in evaluator.triage.in_force(self.at):
+    def _mark_maintenance(self, evaluator: Evaluator, numbers: Mapping[str, int]) -> None:
+        for mute in evaluator.triage.active_mutes(self.at):
             pattern = mute.scope.get("service")
             if pattern and mute.kind == "maintenance":
                 for name in [pattern] if pattern in numbers else fnmatch.filter(numbers, pattern):
@@ -96,16 +102,18 @@ class Board:
     def _mark_incidents(self, number: int) -> None:
         """Set a service's state from its incidents. Maintenance excuses an incident; a silence does not."""
         state = self.state[number]
-        if incidents := [incident for incident in self._open(number) if state != MAINTENANCE or not incident.muted_by]:
+        if incidents := [
+            incident for incident in self._open_incidents(number) if state != MAINTENANCE or not incident.muted_by
+        ]:
             self.state[number] = FAILING if incidents[0].severity == "page" else DEGRADED
             self._since[number] = incidents[0].first_failure_at
         elif state == OK:
             self._since[number] = max(incident.closed_at or 0.0 for incident in self._incidents[number])
 
-    def _open(self, number: int) -> list[Incident]:
+    def _open_incidents(self, number: int) -> list[Incident]:
         return [incident for incident in self._incidents.get(number, ()) if incident.state == "open"]
 
-    def by_state(self) -> dict[str, int]:
+    def count_by_state(self) -> dict[str, int]:
         """Return the number of services in each state, worst state first."""
         counts = np.bincount(self.state[self.order], minlength=len(STATES)).tolist()
         return dict(zip(STATES[::-1], counts[::-1], strict=True))
@@ -120,16 +128,18 @@ class Board:
     def row(self, number: int) -> dict[str, Any]:
         """Return one service as the SERVICE object of ``docs/reference/api.md``."""
         name, allowed, since = self.names[number], float(self._allowed[number]), float(self._since[number])
-        hour, (good, bad) = self.counts[SHOWN["1h"], number].tolist(), self.counts[-1, number].tolist()
+        hour, (good, bad) = self.counts[SHOWN_WINDOWS["1h"], number].tolist(), self.counts[-1, number].tolist()
         slow, left = self._config.objectives.slow.get(name), budget_remaining(good, bad, allowed)
         rate = burn_rate(hour[GOOD], hour[BAD], allowed)
-        lasts = _budget_lasts(left, rate, (good + bad) / max(1, sum(hour)))
+        lasts = _seconds_of_budget_left(left, rate, (good + bad) / max(1, sum(hour)))
         return {
             "name": name,
             "kind": "store" if name == self._store else "service",
             "state": STATES[self.state[number]],
             "since": None if np.isnan(since) else since,
-            "incidents": [{key: getattr(incident, key) for key in _BRIEF} for incident in self._open(number)],
+            "incidents": [
+                {key: getattr(incident, key) for key in _INCIDENT_FIELDS} for incident in self._open_incidents(number)
+            ],
             "source": "canaries" if self._is_probed[number] else "counters" if good + bad else None,
             "objective": round(1 - allowed, 15),
             "good": good,
@@ -142,7 +152,7 @@ class Board:
         }
 
 
-def _budget_lasts(left: float | None, rate: float | None, hours: float) -> float | None:
+def _seconds_of_budget_left(left: float | None, rate: float | None, hours: float) -> float | None:
     """Return the seconds until the error budget is spent at the current burn rate, or None.
 
     ``hours`` is the window's traffic as a multiple of the last hour's. A window that is not yet full earns budget with
@@ -150,8 +160,8 @@ def _budget_lasts(left: float | None, rate: float | None, hours: float) -> float
     """
     if left is None or rate is None or left <= 0 or rate <= 1:
         return None
-    is_full = hours * 3600 >= 0.99 * SECONDS[-1]
-    return min(SECONDS[-1], 3600 * hours * left / (rate - (1 - left if is_full else 1)))
+    is_full = hours * 3600 >= 0.99 * WINDOW_SECONDS[-1]
+    return min(WINDOW_SECONDS[-1], 3600 * hours * left / (rate - (1 - left if is_full else 1)))
 
 
 def worst_first(incidents: Iterable[Incident]) -> list[Incident]:
@@ -164,17 +174,21 @@ def worst_first(incidents: Iterable[Incident]) -> list[Incident]:
 
 def windows_view(counts: Counts) -> dict[str, dict[str, Any]]:
     """Return good, bad and availability for each shown window. ``counts[window]`` holds good and bad."""
-    pairs = zip(SHOWN, counts[list(SHOWN.values())].tolist(), strict=True)
+    pairs = zip(SHOWN_WINDOWS, counts[list(SHOWN_WINDOWS.values())].tolist(), strict=True)
     return {name: {"good": good, "bad": bad, "availability": availability(good, bad)} for name, (good, bad) in pairs}
 
 
-def subject_counts(fleet: Fleet) -> Counts:
+def subject_counts(counter_set: CounterSet) -> Counts:
     """Return good and bad by ``[window, subject]``, reads plus writes. A subject is one table from one source."""
-    rows = np.stack([fleet.tables.rings.sums[kind][:, : fleet.tables.rows] for kind in (GOOD, BAD)], axis=-1)
+    rows = np.stack(
+        [counter_set.tables.rings.sums[kind][:, : counter_set.tables.rows] for kind in (GOOD, BAD)], axis=-1
+    )
     return np.cumsum(rows[:, 0::2] + rows[:, 1::2], axis=0)
 
 
-def _by_service(evaluator: Judgement, catalogue: Catalogue, incidents: Iterable[Incident]) -> dict[int, list[Incident]]:
+def _incidents_by_service(
+    evaluator: Evaluator, catalogue: ServiceCatalogue, incidents: Iterable[Incident]
+) -> dict[int, list[Incident]]:
     """Group incidents by service. A counter incident names only its worst tables, so its alert supplies the rest."""
     subjects_by_incident = {
         alert.incident.id: alert.subjects().tolist() for alert in evaluator.counters.incidents.open if alert.incident
@@ -190,26 +204,26 @@ def _by_service(evaluator: Judgement, catalogue: Catalogue, incidents: Iterable[
     return by_service
 
 
-def _columns(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
+def _keys_and_values(owners: Mapping[int, int]) -> tuple[Counts, Counts]:
     return np.fromiter(owners, np.int64), np.fromiter(owners.values(), np.int64)
 
 
-def _added(counts: Counts, owners: Counts, size: int) -> Counts:
+def _sum_by_service(counts: Counts, owners: Counts, size: int) -> Counts:
     sums = np.zeros((len(counts), size, 2), np.int64)
     np.add.at(sums.swapaxes(0, 1), owners, counts.swapaxes(0, 1))
     return np.maximum(sums, 0)
 
 
-def _probed(sums: Counts, catalogue: Catalogue) -> Counts:
-    nodes, owners = _columns(catalogue.of_node)
-    return _added(sums[:, nodes, 0, :2] + sums[:, nodes, 1, :2], owners, len(catalogue.numbers))
+def _probe_counts(sums: Counts, catalogue: ServiceCatalogue) -> Counts:
+    nodes, owners = _keys_and_values(catalogue.of_node)
+    return _sum_by_service(sums[:, nodes, 0, :2] + sums[:, nodes, 1, :2], owners, len(catalogue.numbers))
 
 
-def _counted(fleet: Fleet, catalogue: Catalogue) -> Counts:
+def _counter_counts(counter_set: CounterSet, catalogue: ServiceCatalogue) -> Counts:
     """Return each service's request counts, from servers if any, else from customers: both count the same requests."""
-    counts, owners = subject_counts(fleet), np.array(catalogue.of_subject, np.int64)
-    is_server = fleet.roster.vantages == VANTAGES.index(Vantage.SERVER)
+    counts, owners = subject_counts(counter_set), np.array(catalogue.of_subject, np.int64)
+    is_server = counter_set.table_index.vantages == VANTAGES.index(Vantage.SERVER)
     servers, customers = (
-        _added(counts[:, mask], owners[mask], len(catalogue.numbers)) for mask in (is_server, ~is_server)
+        _sum_by_service(counts[:, mask], owners[mask], len(catalogue.numbers)) for mask in (is_server, ~is_server)
     )
     return np.where(servers[-1].any(axis=1)[:, None], servers, customers)

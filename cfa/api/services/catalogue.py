@@ -6,14 +6,14 @@ probed endpoint, operation, zone and connection) and the roster (one subject per
 
 from collections.abc import Collection
 
-from cfa.detectors.counters.roster import Roster
+from cfa.detectors.counters.table_index import TableIndex
 from cfa.incidents.incident import Incident
-from cfa.statistics.cube import NOWHERE
-from cfa.statistics.intake import Intake
+from cfa.statistics.cube import NO_NODE
+from cfa.statistics.intake import CanaryStatistics
 from fivenines_core.wire.series import service_of
 
 
-class Catalogue:
+class ServiceCatalogue:
     """An index of services by number, updated incrementally as the cube, the matrix and the roster grow."""
 
     def __init__(self, configured: Collection[str]) -> None:
@@ -22,22 +22,22 @@ class Catalogue:
         self.numbers = {name: number for number, name in enumerate(configured)}
         self.of_node: dict[int, int] = {}
         """The service number of each cube node whose counts add up to that service's total."""
-        self.of_place: list[int] = []
+        self.of_path: list[int] = []
         self.of_cell: dict[int, int] = {}
         self.of_subject: list[int] = []
         self.not_followed: set[int] = set()
         """The services that are not tracked because the cube is full."""
         self._of_endpoint: dict[str, int] = {}
 
-    def learn(self, intake: Intake, roster: Roster) -> None:
+    def update(self, intake: CanaryStatistics, roster: TableIndex) -> None:
         """Index the paths, cells and tables that were added since the last call."""
         cube, cells = intake.cube, intake.matrix.cells
-        for path in cube.paths[len(self.of_place) :]:
+        for path in cube.paths[len(self.of_path) :]:
             service = service_of(path.table, path.operation)
             number = self._of_endpoint[path.endpoint or ""] = self.number(service)
-            self.of_place.append(number)
-            node = cube.node(("service", (service,)) if service else ("table", (path.table,)))
-            if node == NOWHERE:
+            self.of_path.append(number)
+            node = cube.node_index(("service", (service,)) if service else ("table", (path.table,)))
+            if node == NO_NODE:
                 self.not_followed.add(number)
             else:
                 self.of_node[node] = number

@@ -8,18 +8,20 @@ from typing import Any
 
 import numpy as np
 
-from cfa.api.services.board import Board, subject_counts, windows_view
-from cfa.api.services.catalogue import Catalogue
-from cfa.detectors.counters.roster import VANTAGES
-from cfa.engine.evaluator import Judgement
-from cfa.statistics.cube import NOWHERE, scope_of
+from cfa.api.services.board import ServiceBoard, subject_counts, windows_view
+from cfa.api.services.catalogue import ServiceCatalogue
+from cfa.detectors.counters.table_index import VANTAGES
+from cfa.engine.evaluator import Evaluator
+from cfa.statistics.cube import NO_NODE, scope_of
 
 
-def detail(evaluator: Judgement, catalogue: Catalogue, board: Board, number: int) -> dict[str, Any]:
+def service_detail(
+    evaluator: Evaluator, catalogue: ServiceCatalogue, board: ServiceBoard, number: int
+) -> dict[str, Any]:
     """Return the body of ``GET /v1/services/NAME``."""
     row, cells = board.row(number), [cell for cell, owner in catalogue.of_cell.items() if owner == number]
     matrix = evaluator.intake.matrix.view(board.at, 1 - row["objective"], cells)
-    components = [*_probed(evaluator, catalogue, number), *_counted(evaluator, catalogue, number)]
+    components = [*_probed_components(evaluator, catalogue, number), *_counted_components(evaluator, catalogue, number)]
     removed = evaluator.config.removed
     return row | {
         "at": board.at,
@@ -31,12 +33,12 @@ def detail(evaluator: Judgement, catalogue: Catalogue, board: Board, number: int
     }
 
 
-def _probed(evaluator: Judgement, catalogue: Catalogue, number: int) -> Iterator[dict[str, Any]]:
+def _probed_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[dict[str, Any]]:
     """Yield the service's probed endpoints, addresses and zones, except those shared with another service."""
-    cube, is_own = evaluator.intake.cube, np.array(catalogue.of_place) == number
+    cube, is_own = evaluator.intake.cube, np.array(catalogue.of_path) == number
     members = cube.membership[: len(is_own)]
     nodes = np.unique(members[is_own])
-    nodes = nodes[~np.isin(nodes, members[~is_own]) & (nodes != NOWHERE)]
+    nodes = nodes[~np.isin(nodes, members[~is_own]) & (nodes != NO_NODE)]
     zones = "zone" if catalogue.numbers.get(catalogue.store) == number else "zone_service"
     for node in sorted(nodes.tolist(), key=cube.nodes.__getitem__):
         if cube.nodes[node][0] in ("endpoint", "router", zones):
@@ -45,8 +47,8 @@ def _probed(evaluator: Judgement, catalogue: Catalogue, number: int) -> Iterator
             yield {"scope": scope, "vantage": "canary", "windows": windows_view(counts)}
 
 
-def _counted(evaluator: Judgement, catalogue: Catalogue, number: int) -> Iterator[dict[str, Any]]:
-    roster, counts = evaluator.counters.fleet.roster, subject_counts(evaluator.counters.fleet)
+def _counted_components(evaluator: Evaluator, catalogue: ServiceCatalogue, number: int) -> Iterator[dict[str, Any]]:
+    roster, counts = evaluator.counters.counter_set.table_index, subject_counts(evaluator.counters.counter_set)
     subjects = [subject for subject, owner in enumerate(catalogue.of_subject) if owner == number]
     for subject in sorted(subjects, key=roster.tables.__getitem__):
         yield {

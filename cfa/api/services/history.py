@@ -14,14 +14,14 @@ RANGES = {"1h": (300, 12), "1d": (900, 96), "30d": (21_600, 120), "90d": (86_400
 """Each range's step in seconds, and its number of steps."""
 
 
-def starts_of(name: str, at: float) -> range:
+def step_starts(name: str, at: float) -> range:
     """Return the start times of a range's steps. The last step contains ``at``."""
     step, steps = RANGES[name]
     end = (int(at) // step + 1) * step
     return range(end - steps * step, end, step)
 
 
-def graph(starts: range, outcomes: Sequence[Point], latencies: Sequence[Point]) -> dict[str, Any]:
+def build_graph(starts: range, outcomes: Sequence[Point], latencies: Sequence[Point]) -> dict[str, Any]:
     """Return one service's good and bad counts and latency quantiles per step; None for steps without attempts."""
     source = min((point.source for point in outcomes), default=None)
 
@@ -41,7 +41,7 @@ def graph(starts: range, outcomes: Sequence[Point], latencies: Sequence[Point]) 
     }
 
 
-def spans(incidents: Iterable[Incident], since: float) -> list[dict[str, Any]]:
+def incident_spans(incidents: Iterable[Incident], since: float) -> list[dict[str, Any]]:
     """Return the time spans in which the incidents were open, oldest first. A reopened incident has several."""
     periods: list[dict[str, Any]] = []
     for incident in incidents:

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from prometheus_client.core import Metric
 
-from cfa.api.services.board import STATES, Board, windows_view
-from cfa.statistics.metric_families import gauge, pieces
+from cfa.api.services.board import STATES, ServiceBoard, windows_view
+from cfa.statistics.metric_families import chunk_rows, gauge
 
 _FIELDS = {
     "since": ("cfa_service_state_since_timestamp_seconds", "When the present state began"),
@@ -16,14 +16,14 @@ _FIELDS = {
 }
 
 
-def service_metrics(board: Board) -> Iterator[Metric]:
+def service_metrics(board: ServiceBoard) -> Iterator[Metric]:
     """Yield the service metrics in chunks. An unknown value has no sample."""
-    yield gauge("cfa_services", "Services by state", board.by_state(), "state")
-    for numbers in pieces(board.order):
+    yield gauge("cfa_services", "Services by state", board.count_by_state(), "state")
+    for numbers in chunk_rows(board.order):
         yield from _families(board, numbers)
 
 
-def _families(board: Board, numbers: list[int]) -> Iterator[Metric]:
+def _families(board: ServiceBoard, numbers: list[int]) -> Iterator[Metric]:
     rows = {board.names[number]: board.row(number) for number in numbers}
     states = {name: STATES.index(row["state"]) for name, row in rows.items()}
     yield gauge("cfa_service_state", "0 ok, 1 maintenance, 2 unknown, 3 degraded, 4 failing", states, "service")

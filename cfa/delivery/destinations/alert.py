@@ -37,7 +37,7 @@ def fingerprint(labels: dict[str, str]) -> str:
     return hashlib.sha256(text.encode()).hexdigest()[:16]
 
 
-def alert(notification: Notification, console_url: str, ends_at: float) -> dict[str, Any]:
+def build_alert(notification: Notification, console_url: str, ends_at: float) -> dict[str, Any]:
     """Build one element of ``POST /api/v2/alerts``. ``ends_at`` is in the future while the incident is open."""
     return {
         "labels": notification.labels,
@@ -52,7 +52,7 @@ def webhook_body(notification: Notification, console_url: str, dedup_prefix: str
     """Build Alertmanager's webhook body, version "4", so that existing receivers work, with ``incident`` added."""
     status = "resolved" if notification.is_end else "firing"
     ends_at = rfc3339(notification.incident.closed_at or notification.at) if notification.is_end else NEVER
-    entry = {**alert(notification, console_url, notification.at), "status": status, "endsAt": ends_at}
+    entry = {**build_alert(notification, console_url, notification.at), "status": status, "endsAt": ends_at}
     entry["fingerprint"] = fingerprint(notification.labels)
     group = {name: notification.labels[name] for name in ("alertname", "incident")}
     return {

@@ -12,10 +12,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from cfa.delivery.destinations.http import secret
+from cfa.delivery.destinations.http import read_secret
 from cfa.delivery.destinations.page_text import headline, page_text
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.destinations.slack_message import ordered, title_of
+from cfa.delivery.destinations.slack_message import sort_by_urgency, title_of
 from cfa.incidents.notification import Notification
 
 REMEDY = "kind: apprise needs its package: python -m pip install 'apprise>=1.9'"
@@ -26,7 +26,7 @@ class MissingPackage(RuntimeError):
     """An optional package is not installed. The message says how to install it."""
 
 
-def library() -> Any:
+def import_apprise() -> Any:
     """Import and return the Apprise package. Raises :class:`MissingPackage` if it is not installed."""
     try:
         import apprise  # noqa: PLC0415 -- an extra
@@ -45,25 +45,27 @@ class AppriseDestination:
         self.name = name
         self._url_file = url_file
         self._console_url = console_url
-        self._library = library()
+        self._library = import_apprise()
         logging.getLogger("apprise").setLevel(logging.CRITICAL)  # it logs addresses, which are secrets
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix="cfa-apprise")
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Send one message. Raises ``DeliveryFailed``."""
-        await self._notify(headline(notification), page_text(notification, self._console_url), _type(notification))
+        await self._notify(
+            headline(notification), page_text(notification, self._console_url), _notify_type(notification)
+        )
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
         """Send several notifications as one message. Raises ``DeliveryFailed``."""
-        rows = ordered(notifications)
+        rows = sort_by_urgency(notifications)
         lines = "\n".join(f"{headline(row)}\n  {row.incident.summary}" for row in rows)
-        await self._notify(title_of(*rows), lines, _type(rows[0]))
+        await self._notify(title_of(*rows), lines, _notify_type(rows[0]))
 
     async def _notify(self, title: str, body: str, kind: str) -> None:
-        address = secret(self._url_file)
+        address = read_secret(self._url_file)
         client = self._library.Apprise()
         if not client.add(address):
-            raise DeliveryFailed(f"{self._url_file} does not hold an address that Apprise knows", for_good=True)
+            raise DeliveryFailed(f"{self._url_file} does not hold an address that Apprise knows", permanent=True)
         work = asyncio.get_running_loop().run_in_executor(
             self._thread, lambda: bool(client.notify(title=title, body=body, notify_type=kind, body_format="text"))
         )
@@ -77,5 +79,5 @@ class AppriseDestination:
         self._thread.shutdown(wait=False, cancel_futures=True)
 
 
-def _type(notification: Notification) -> str:
+def _notify_type(notification: Notification) -> str:
     return "success" if notification.is_end else TYPES[notification.notify]

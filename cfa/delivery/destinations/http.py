@@ -14,21 +14,21 @@ import msgspec
 
 from cfa.config.destinations import Access, checked_url, is_loopback
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.feeds.feed import bearer
+from cfa.feeds.collector_client import bearer_header
+from fivenines_core.io import secret_file
 from fivenines_core.io.client_tls import client_tls
-from fivenines_core.io.secret_file import secret_in
 
-CONNECT_SECONDS, ANSWER_SECONDS = 5.0, 30.0
+CONNECT_SECONDS, RESPONSE_SECONDS = 5.0, 30.0
 """Timeouts. Giving up on connecting is safe, but a receiver that responds slowly may already have the message."""
-ANSWER_BYTES_MOST = 200
-AGAIN = frozenset({408, 425, 429})
+MAX_RESPONSE_BYTES = 200
+RETRYABLE_STATUSES = frozenset({408, 425, 429})
 """Client errors that may be gone at the next attempt."""
 
 
-def secret(path: Path) -> str:
+def read_secret(path: Path) -> str:
     """Read a secret from its file on every use, so that it can be rotated. Raises :class:`DeliveryFailed`."""
     try:
-        return secret_in(path).strip()
+        return secret_file.read_secret(path).strip()
     except (OSError, ValueError) as error:
         raise DeliveryFailed(str(error)) from None
 
@@ -52,7 +52,7 @@ class JsonPoster:
         """
         self._url, self._path = url, path
         self._access = access
-        timeout = aiohttp.ClientTimeout(total=ANSWER_SECONDS, connect=CONNECT_SECONDS)
+        timeout = aiohttp.ClientTimeout(total=RESPONSE_SECONDS, connect=CONNECT_SECONDS)
         files = (access.ca_file, access.certificate_file, access.key_file)
         connector = aiohttp.TCPConnector(ssl=client_tls(*files) if any(files) else True)
         self._session = aiohttp.ClientSession(
@@ -68,41 +68,41 @@ class JsonPoster:
 
     async def post_bytes(self, body: bytes, headers: dict[str, str] | None = None) -> str:
         """Post encoded JSON once and return the start of the response. Raises :class:`DeliveryFailed` unless 2xx."""
-        url = self._address()
+        url = self._resolve_url()
         try:
-            all_headers = {"Content-Type": "application/json", **self._login(), **(headers or {})}
+            all_headers = {"Content-Type": "application/json", **self._auth_headers(), **(headers or {})}
             proxy = proxy_of(url)
             async with self._session.post(
                 url, data=body, headers=all_headers, allow_redirects=False, proxy=proxy
             ) as response:
-                text = await _beginning(response)
+                text = await _read_start(response)
                 if not 200 <= response.status < 300:
-                    raise _refusal(response, text)
+                    raise _failure_from(response, text)
                 return text
         except aiohttp.ConnectionTimeoutError as error:
             raise DeliveryFailed(f"no connection within {CONNECT_SECONDS:g} s") from error
         except TimeoutError as error:
-            raise DeliveryFailed(f"no answer within {ANSWER_SECONDS:g} s") from error
+            raise DeliveryFailed(f"no answer within {RESPONSE_SECONDS:g} s") from error
         except aiohttp.ClientResponseError as error:  # from a proxy, whose URL may hold a password
             raise DeliveryFailed(f"HTTP {error.status} {error.message}") from None
         except (aiohttp.ClientError, OSError, ValueError) as error:
-            raise DeliveryFailed(self._told(error)) from None
+            raise DeliveryFailed(self._describe_error(error)) from None
 
-    def _login(self) -> dict[str, str]:
+    def _auth_headers(self) -> dict[str, str]:
         access = self._access
         if access.username is None or access.password_file is None:
-            return bearer(access.token_file)
-        pair = f"{access.username}:{secret(access.password_file)}"
+            return bearer_header(access.token_file)
+        pair = f"{access.username}:{read_secret(access.password_file)}"
         return {"Authorization": f"Basic {b64encode(pair.encode()).decode()}"}
 
-    def _address(self) -> str:
+    def _resolve_url(self) -> str:
         try:
-            url = self._url if isinstance(self._url, str) else checked_url(secret(self._url))
+            url = self._url if isinstance(self._url, str) else checked_url(read_secret(self._url))
             return f"{url.rstrip('/').removesuffix(self._path)}{self._path}" if self._path else url
         except ValueError:
             raise DeliveryFailed(f"{self._url} does not hold an http:// or https:// address") from None
 
-    def _told(self, error: Exception) -> str:
+    def _describe_error(self, error: Exception) -> str:
         """Return the error's text, or only its type if the text could reveal a secret URL."""
         if isinstance(self._url, str):
             return str(error) or type(error).__name__
@@ -114,20 +114,20 @@ class JsonPoster:
         await self._session.close()
 
 
-async def _beginning(answer: aiohttp.ClientResponse) -> str:
+async def _read_start(response: aiohttp.ClientResponse) -> str:
     """Return the start of the response body. Read errors are ignored: the status has already decided the outcome."""
     with suppress(aiohttp.ClientError, OSError):
-        return (await answer.content.read(ANSWER_BYTES_MOST)).decode(errors="replace").strip()
+        return (await response.content.read(MAX_RESPONSE_BYTES)).decode(errors="replace").strip()
     return ""
 
 
-def _refusal(answer: aiohttp.ClientResponse, said: str) -> DeliveryFailed:
-    wait = seconds_of(answer.headers.get("Retry-After", ""), time.time())
-    for_good = 300 <= answer.status < 500 and answer.status not in AGAIN
-    return DeliveryFailed(f"HTTP {answer.status} {said}".strip(), wait_seconds=wait, for_good=for_good)
+def _failure_from(response: aiohttp.ClientResponse, text: str) -> DeliveryFailed:
+    wait = parse_retry_after(response.headers.get("Retry-After", ""), time.time())
+    for_good = 300 <= response.status < 500 and response.status not in RETRYABLE_STATUSES
+    return DeliveryFailed(f"HTTP {response.status} {text}".strip(), wait_seconds=wait, permanent=for_good)
 
 
-def seconds_of(retry_after: str, now: float) -> float:
+def parse_retry_after(retry_after: str, now: float) -> float:
     """Return the seconds in a ``Retry-After`` value, a number or a date (RFC 9110 §10.2.3); 0 if it is neither."""
     with suppress(ValueError):
         return float(retry_after)

@@ -22,17 +22,17 @@ from functools import cache
 import aiosmtplib
 
 from cfa.config.destinations import SmtpConfig
-from cfa.delivery.destinations.http import secret
-from cfa.delivery.destinations.page_text import heading, headline, page_text, where
+from cfa.delivery.destinations.http import read_secret
+from cfa.delivery.destinations.page_text import describe_scope, heading, headline, page_text
 from cfa.delivery.destinations.port import DeliveryFailed
-from cfa.delivery.destinations.slack_message import ordered, title_of
+from cfa.delivery.destinations.slack_message import sort_by_urgency, title_of
 from cfa.incidents.notification import Notification
 from fivenines_core.io.client_tls import client_tls
 
 logger = logging.getLogger("cfa.delivery.destinations.mail")
 
 PORTS = {"starttls": 587, "tls": 465, "plain": 25}
-CONNECT_SECONDS, ANSWER_SECONDS = 30.0, 600.0
+CONNECT_SECONDS, RESPONSE_SECONDS = 30.0, 600.0
 """Timeouts. A server may take minutes per command, and ten for a message that it already has (RFC 5321 §4.5.3.2)."""
 QUIT_SECONDS = 5.0
 
@@ -50,13 +50,13 @@ class SmtpDestination:
     async def send(self, notification: Notification, now: float) -> str | None:
         """Send one mail. Raises ``DeliveryFailed``."""
         config = self._config
-        message = mail(notification, self._console_url, config.sender, config.recipients, now)
+        message = build_mail(notification, self._console_url, config.sender, config.recipients, now)
         return await self._post(message, notification.only)
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> str | None:
         """Send several notifications as one mail. Raises ``DeliveryFailed``."""
         config = self._config
-        message = digest(notifications, self._console_url, config.sender, config.recipients, now)
+        message = build_digest(notifications, self._console_url, config.sender, config.recipients, now)
         return await self._post(message, notifications[0].only)
 
     async def _post(self, message: EmailMessage, only: tuple[str, ...]) -> str | None:
@@ -64,12 +64,12 @@ class SmtpDestination:
         recipients = [name for name in self._config.recipients if name in only or not only]
         if not recipients:  # the remaining recipients are no longer configured
             return None
-        refused = await transfer(self._config, message, recipients)
+        refused = await send_mail(self._config, message, recipients)
         text = "; ".join(f"refused for {name}: {code} {reply}" for name, (code, reply) in refused.items())
         deferred = tuple(name for name, (code, _) in refused.items() if code < 500)
         if deferred or (len(refused) == len(recipients) and not only):
             partly_delivered = only or len(refused) < len(recipients)
-            raise DeliveryFailed(text, for_good=not deferred, only=deferred if partly_delivered else ())
+            raise DeliveryFailed(text, permanent=not deferred, only=deferred if partly_delivered else ())
         if refused:
             logger.error("%s: %s; the others have it", self.name, text)
         return text or None
@@ -78,16 +78,16 @@ class SmtpDestination:
         """Do nothing: no connection is kept between mails."""
 
 
-async def transfer(config: SmtpConfig, message: EmailMessage, recipients: list[str]) -> dict[str, tuple[int, str]]:
+async def send_mail(config: SmtpConfig, message: EmailMessage, recipients: list[str]) -> dict[str, tuple[int, str]]:
     """Send one mail, and return the SMTP code and text of each rejected recipient. Raises ``DeliveryFailed``."""
-    password = None if config.password_file is None else secret(config.password_file)
+    password = None if config.password_file is None else read_secret(config.password_file)
     try:
         client = aiosmtplib.SMTP(
             hostname=config.host,
             port=config.port or PORTS[config.security],
             username=config.username,
             password=password,
-            local_hostname=await asyncio.to_thread(own_name),
+            local_hostname=await asyncio.to_thread(ehlo_name),
             timeout=CONNECT_SECONDS,
             use_tls=config.security == "tls",
             start_tls=config.security == "starttls",
@@ -96,7 +96,7 @@ async def transfer(config: SmtpConfig, message: EmailMessage, recipients: list[s
         try:
             await client.connect()
             refused, _ = await client.send_message(
-                message, sender=config.sender, recipients=recipients, timeout=ANSWER_SECONDS
+                message, sender=config.sender, recipients=recipients, timeout=RESPONSE_SECONDS
             )
             with contextlib.suppress(aiosmtplib.SMTPException, OSError):  # the server has the message by now
                 await client.quit(timeout=QUIT_SECONDS)
@@ -108,17 +108,17 @@ async def transfer(config: SmtpConfig, message: EmailMessage, recipients: list[s
         raise DeliveryFailed(f"the login was refused ({error.code})") from None  # its text may repeat what was sent
     except aiosmtplib.SMTPResponseException as error:
         text = f"SMTP {error.code} {error.message}"
-        raise DeliveryFailed(text, for_good=500 <= error.code < 600) from None
+        raise DeliveryFailed(text, permanent=500 <= error.code < 600) from None
     except (aiosmtplib.SMTPException, OSError) as error:
         raise DeliveryFailed(str(error) or type(error).__name__) from None
     return {name: (response.code, response.message) for name, response in refused.items()}
 
 
-SUBJECT_MOST = 200
+MAX_SUBJECT_CHARS = 200
 
 
 @cache
-def own_name() -> str:
+def ehlo_name() -> str:
     """Return this host's name for EHLO: its fully qualified name, or else an address literal (RFC 5321 §4.1.1.1)."""
     name = socket.getfqdn()
     if "." in name.strip("."):
@@ -134,7 +134,7 @@ def message_id(sender: str, key: str) -> str:
     return f"<{hashlib.sha256(key.encode()).hexdigest()[:32]}@{sender.rsplit('@', 1)[-1]}>"
 
 
-def mail(
+def build_mail(
     notification: Notification, console_url: str, sender: str, recipients: Sequence[str], now: float
 ) -> EmailMessage:
     """Build the mail for one notification.
@@ -142,10 +142,10 @@ def mail(
     The subject suits a phone's lock screen: severity, location and what fails. The body begins with what is new.
     """
     incident, labels = notification.incident, notification.labels
-    message = headed(sender, recipients, now)
+    message = new_message(sender, recipients, now)
     audience = ",".join((labels["region"], *recipients))  # two regions may give an incident the same id
     message["Message-ID"] = message_id(sender, f"{notification.key}@{audience}")
-    first = [message_id(sender, f"{key}@{audience}") for key in _beginnings(incident.id)]
+    first = [message_id(sender, f"{key}@{audience}") for key in _thread_root_keys(incident.id)]
     before = first[: first.index(message["Message-ID"])] if message["Message-ID"] in first else first
     if before:
         message["In-Reply-To"] = before[-1]
@@ -160,32 +160,34 @@ def mail(
     return message
 
 
-def _beginnings(incident: str) -> tuple[str, str]:
+def _thread_root_keys(incident: str) -> tuple[str, str]:
     """Return the keys of the notifications that can start an incident's mail thread."""
     return f"{incident}/ticket/1", f"{incident}/trigger/1"
 
 
-def digest(
+def build_digest(
     notifications: Sequence[Notification], console_url: str, sender: str, recipients: Sequence[str], now: float
 ) -> EmailMessage:
     """Build one mail with the full text of several notifications, pages first.
 
     It is not a reply to any earlier mail, because that would join the incidents' threads.
     """
-    rows = ordered(notifications)
+    rows = sort_by_urgency(notifications)
     region = rows[0].labels["region"]
-    message = headed(sender, recipients, now)
+    message = new_message(sender, recipients, now)
     message["Subject"] = one_line(f"[{region}] {title_of(*rows)}")
     message["Message-ID"] = message_id(sender, "\n".join((*sorted(row.key for row in rows), region, *recipients)))
     if any(row.notify == "trigger" for row in rows):
         message["Importance"] = "high"
-    overview = "\n".join(f"{headline(row)}\n  {where(row.incident.scope)}: {row.incident.summary}" for row in rows)
+    overview = "\n".join(
+        f"{headline(row)}\n  {describe_scope(row.incident.scope)}: {row.incident.summary}" for row in rows
+    )
     full_text = "\n\n".join(page_text(row, console_url) for row in rows)
     message.set_content(f"{overview}\n\n{full_text}\n")
     return message
 
 
-def headed(sender: str, recipients: Sequence[str], now: float) -> EmailMessage:
+def new_message(sender: str, recipients: Sequence[str], now: float) -> EmailMessage:
     """Return an empty mail with the common headers."""
     message = EmailMessage()
     message["From"] = sender
@@ -197,4 +199,4 @@ def headed(sender: str, recipients: Sequence[str], now: float) -> EmailMessage:
 
 def one_line(text: str) -> str:
     """Collapse text to one line of limited length, because a header must not contain a line break."""
-    return " ".join(text.split())[:SUBJECT_MOST]
+    return " ".join(text.split())[:MAX_SUBJECT_CHARS]

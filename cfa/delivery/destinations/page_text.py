@@ -5,15 +5,15 @@ All destinations use this text, and add their own framing.
 
 import datetime as dt
 
-from cfa.detectors.store.finding import WORDS
-from cfa.incidents.incident import Example, Incident, Recovery
+from cfa.detectors.store.finding import FINDING_TEXTS
+from cfa.incidents.formatting import percent
+from cfa.incidents.incident import FailureExample, Incident, RecoveryEvidence
 from cfa.incidents.notification import Notification
-from cfa.incidents.share import percent
 
-_WORDS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
+_HEADINGS = {"trigger": "PAGE", "update": "UPDATE", "resolve": "RESOLVED", "ticket": "TICKET"}
 _LABEL_WIDTH = 13
 
-MOST_YEARS = 1e9
+MAX_YEARS = 1e9
 """An event rarer than once in this many years is described without a number."""
 
 NEXT_STEPS: tuple[tuple[str, str], ...] = (
@@ -58,7 +58,7 @@ def utc(at: float) -> str:
 
 def rarity(years: float) -> str:
     """Format a frequency like ``once in 3,000 years``, with two significant digits and the most readable unit."""
-    if years >= MOST_YEARS:
+    if years >= MAX_YEARS:
         return "less often than once in a thousand million years"
     for unit, length in (("years", 1.0), ("days", 1 / 365.25), ("hours", 1 / 8766)):
         if years >= 2 * length or unit == "hours":
@@ -69,7 +69,7 @@ def rarity(years: float) -> str:
     return "often"
 
 
-def where(scope: dict[str, str]) -> str:
+def describe_scope(scope: dict[str, str]) -> str:
     """Format a scope like ``zone az1, endpoint fips``."""
     return ", ".join(f"{key.replace('_', ' ')} {value}" for key, value in scope.items()) or "scope unknown"
 
@@ -77,7 +77,7 @@ def where(scope: dict[str, str]) -> str:
 def heading(notification: Notification) -> str:
     """Return the label for the kind of message, such as ``PAGE``, ``RESOLVED`` or ``TICKET OVER``."""
     incident = notification.incident
-    label = "FOLDED" if incident.folded_into and notification.notify == "resolve" else _WORDS[notification.notify]
+    label = "FOLDED" if incident.folded_into and notification.notify == "resolve" else _HEADINGS[notification.notify]
     label = f"{label} OVER" if notification.notify == "ticket" and notification.is_end else label
     return f"TEST {label}" if incident.is_test else label
 
@@ -85,35 +85,38 @@ def heading(notification: Notification) -> str:
 def headline(notification: Notification) -> str:
     """Return the first line of the page, which is unique to this notification."""
     incident = notification.incident
-    uses_summary = incident.is_of_services or incident.finding == "slow"
-    subject = incident.summary.partition(";")[0] if uses_summary else where(incident.scope)
+    uses_summary = incident.is_about_services or incident.finding == "slow"
+    subject = incident.summary.partition(";")[0] if uses_summary else describe_scope(incident.scope)
     return f"{heading(notification)} {subject} · {utc(notification.at)} · {notification.key}"
 
 
 def page_text(notification: Notification, console_url: str) -> str:
-    """Return the full text: the headline, the lines of :func:`answers`, links, and details of the failures."""
+    """Return the full text: the headline, the lines of :func:`labelled_lines`, links, and details of the failures."""
     incident = notification.incident
     url = console_url.rstrip("/")
-    lines = (*answers(incident, notification.reason), ("Links", f"{url}/incidents/{incident.id}  {url}/"))
+    lines = (*labelled_lines(incident, notification.reason), ("Links", f"{url}/incidents/{incident.id}  {url}/"))
     body = [f"{label:<{_LABEL_WIDTH}}{text}" for label, text in lines]
-    return "\n".join([headline(notification), *body, *_details(incident, notification)])
+    return "\n".join([headline(notification), *body, *_detail_lines(incident, notification)])
 
 
-def answers(incident: Incident, reason: str) -> tuple[tuple[str, str], ...]:
+def labelled_lines(incident: Incident, reason: str) -> tuple[tuple[str, str], ...]:
     """Return the label and text of each main line of a page. ``reason`` explains the incident's last change."""
     return (
-        ("What", _what(incident)),
-        ("Since", _since(incident)),
-        ("How much", _how_much(incident)),
-        ("How sure", _how_sure(incident) if incident.recovery is None else _how_sure_it_is_over(incident.recovery)),
-        ("Where", _reach(incident)),
-        ("Witnesses", _witnesses(incident)),
+        ("What", _describe_failure(incident)),
+        ("Since", _describe_times(incident)),
+        ("How much", _describe_impact(incident)),
+        (
+            "How sure",
+            _describe_confidence(incident) if incident.recovery is None else _describe_recovery(incident.recovery),
+        ),
+        ("Where", _describe_blast_radius(incident)),
+        ("Witnesses", _describe_observers(incident)),
         ("Servers say", f"{incident.servers.verdict}: {incident.servers.detail or 'nothing more'}"),
-        ("Do next", _do_next(incident, reason)),
+        ("Do next", _describe_next_step(incident, reason)),
     )
 
 
-def _do_next(incident: Incident, reason: str) -> str:
+def _describe_next_step(incident: Incident, reason: str) -> str:
     if incident.folded_into:
         return f"it is NOT over: it is a part of {incident.folded_into}, which goes on; look there"
     if incident.state != "open":
@@ -130,19 +133,21 @@ def next_step(incident: Incident) -> str:
     for prefix, step in _REASON_STEPS:
         if top_reason.startswith(prefix):
             return step
-    first = WORDS[incident.finding].step
+    first = FINDING_TEXTS[incident.finding].step
     if first and not first.endswith("; "):
         return first
     scope_steps = (step for key, step in NEXT_STEPS if key in incident.scope)
     return first + next(scope_steps, "open the console and look at the matrix")
 
 
-def _what(incident: Incident) -> str:
+def _describe_failure(incident: Incident) -> str:
     if not incident.operations:
         return incident.summary
-    if incident.is_of_services:
-        return "; ".join([*dict.fromkeys(_came_back(example) for example in incident.examples[:3]), incident.summary])
-    wording = WORDS[incident.finding]
+    if incident.is_about_services:
+        return "; ".join(
+            [*dict.fromkeys(_describe_example(example) for example in incident.examples[:3]), incident.summary]
+        )
+    wording = FINDING_TEXTS[incident.finding]
     if not incident.evidence.attempts:
         return f"{wording.name}: {wording.means}. {incident.summary}"
     connection = f" on {incident.connection} connections only" if incident.connection else ""
@@ -152,20 +157,22 @@ def _what(incident: Incident) -> str:
     return f"{wording.name}: {affected}{wording.means}. {incident.summary}"
 
 
-def _came_back(one: Example) -> str:
+def _describe_example(example: FailureExample) -> str:
     """Describe a failed attempt: ``status 500, expected 200 from POST https://shop.example/orders at 10.0.1.5:443``."""
-    at = f" at {one.address}" if one.address else ""
-    return f"{one.detail or one.reason.replace('_', ' ')} from {one.asked or one.endpoint}{at}"
+    at = f" at {example.address}" if example.address else ""
+    return f"{example.detail or example.reason.replace('_', ' ')} from {example.asked or example.endpoint}{at}"
 
 
-def _since(incident: Incident) -> str:
-    since = f"{utc(incident.first_failure_at)} ({WORDS[incident.finding].begun}); judged {utc(incident.opened_at)}"
+def _describe_times(incident: Incident) -> str:
+    since = (
+        f"{utc(incident.first_failure_at)} ({FINDING_TEXTS[incident.finding].begun}); judged {utc(incident.opened_at)}"
+    )
     if incident.closed_at is None:
         return since
     return f"{since}; over {utc(incident.closed_at)} after {incident.closed_at - incident.first_failure_at:.0f} s"
 
 
-def _how_much(incident: Incident) -> str:
+def _describe_impact(incident: Incident) -> str:
     evidence = incident.evidence
     if not evidence.attempts:
         return "not counted"
@@ -177,7 +184,7 @@ def _how_much(incident: Incident) -> str:
     )
 
 
-def _how_sure(incident: Incident) -> str:
+def _describe_confidence(incident: Incident) -> str:
     evidence = incident.evidence
     if not evidence.log_threshold:
         return "certain: it is what was measured, not an estimate"
@@ -187,21 +194,21 @@ def _how_sure(incident: Incident) -> str:
     )
 
 
-def _how_sure_it_is_over(seen: Recovery) -> str:
+def _describe_recovery(recovery: RecoveryEvidence) -> str:
     return (
-        f"{seen.successes} successes by {len(seen.hosts)} witnesses in {seen.quiet_seconds:.0f} s and no failure since "
-        f"{utc(seen.last_failure_at)}; at most {seen.share_at_most * 100:.2g} % can still fail (95 %)"
+        f"{recovery.successes} successes by {len(recovery.hosts)} witnesses in {recovery.quiet_seconds:.0f} s and no failure since "
+        f"{utc(recovery.last_failure_at)}; at most {recovery.share_at_most * 100:.2g} % can still fail (95 %)"
     )
 
 
-def _reach(incident: Incident) -> str:
+def _describe_blast_radius(incident: Incident) -> str:
     radius = incident.blast_radius
-    if incident.is_of_services:
+    if incident.is_about_services:
         display_keys = {"endpoint": "check", "router": "address"}
-        scope = where({display_keys.get(key, key): value for key, value in incident.scope.items()})
-        return f"{scope}; checks {_listed(radius.endpoints)}; services {_listed(radius.tables)}"
+        scope = describe_scope({display_keys.get(key, key): value for key, value in incident.scope.items()})
+        return f"{scope}; checks {_join_names(radius.endpoints)}; services {_join_names(radius.tables)}"
     parts = [
-        f"{name} {_listed(values)}"
+        f"{name} {_join_names(values)}"
         for name, values in (
             ("endpoints", radius.endpoints),
             ("operations", radius.operations),
@@ -211,17 +218,17 @@ def _reach(incident: Incident) -> str:
     ]
     parts += [f"{radius.partitions} partitions"] if radius.partitions else []
     parts += [f"{percent(radius.share_of_region)} of what is asked of the region"] if radius.share_of_region else []
-    return "; ".join([where(incident.scope), *parts])
+    return "; ".join([describe_scope(incident.scope), *parts])
 
 
-def _witnesses(incident: Incident) -> str:
+def _describe_observers(incident: Incident) -> str:
     observers = incident.witnesses
     if not (observers.bad or observers.good or observers.recused):
         return "no canary tells of it"
-    return f"seen by {_listed(observers.bad)}; not seen by {_listed(observers.good)}; not believed: {_listed(observers.recused)}"
+    return f"seen by {_join_names(observers.bad)}; not seen by {_join_names(observers.good)}; not believed: {_join_names(observers.recused)}"
 
 
-def _details(incident: Incident, notification: Notification) -> list[str]:
+def _detail_lines(incident: Incident, notification: Notification) -> list[str]:
     reasons = sorted(incident.reasons.items(), key=lambda item: (-item[1], item[0]))[:8]
     reason_counts = ", ".join(f"{reason} ×{count}" for reason, count in reasons) or "-"
     examples = [
@@ -231,6 +238,6 @@ def _details(incident: Incident, notification: Notification) -> list[str]:
     return [f"{'How':<{_LABEL_WIDTH}}{reason_counts}", f"{'Why told':<{_LABEL_WIDTH}}{notification.reason}", *examples]
 
 
-def _listed(names: tuple[str, ...], most: int = 6) -> str:
-    shown = ", ".join(names[:most]) or "none"
-    return f"{shown} and {len(names) - most} more" if len(names) > most else shown
+def _join_names(names: tuple[str, ...], limit: int = 6) -> str:
+    shown = ", ".join(names[:limit]) or "none"
+    return f"{shown} and {len(names) - limit} more" if len(names) > limit else shown

@@ -8,9 +8,9 @@ API limits: 1,024 characters of summary, 255 of dedup_key, and 512 kB for the ev
 from pathlib import Path
 from typing import Any
 
-from cfa.config.destinations import OPEN, PAGERDUTY_URL, Access
+from cfa.config.destinations import NO_CREDENTIALS, PAGERDUTY_URL, Access
 from cfa.delivery.destinations.alert import incident_url, rfc3339
-from cfa.delivery.destinations.http import JsonPoster, secret
+from cfa.delivery.destinations.http import JsonPoster, read_secret
 from cfa.delivery.destinations.page_text import page_text
 from cfa.incidents.notification import Notification
 
@@ -26,7 +26,7 @@ class PagerDutyDestination:
         routing_key_file: Path,
         console_url: str,
         url: str = "",
-        access: Access = OPEN,
+        access: Access = NO_CREDENTIALS,
         *,
         dedup_prefix: str = "",
     ) -> None:
@@ -38,18 +38,20 @@ class PagerDutyDestination:
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Send one event. Raises ``DeliveryFailed``."""
-        await self._poster.post(event(notification, self._console_url, secret(self._key_file), self._dedup_prefix))
+        await self._poster.post(
+            build_event(notification, self._console_url, read_secret(self._key_file), self._dedup_prefix)
+        )
 
     async def close(self) -> None:
         """Close the HTTP connections."""
         await self._poster.close()
 
 
-SUMMARY_MOST, KEY_MOST, TEXT_MOST = 1024, 255, 20_000
+MAX_SUMMARY_CHARS, MAX_KEY_CHARS, MAX_TEXT_CHARS = 1024, 255, 20_000
 SEVERITIES = {"page": "critical", "ticket": "warning", "watch": "info"}
 
 
-def action(notification: Notification) -> str:
+def event_action(notification: Notification) -> str:
     """Return the PagerDuty action for a notification: ``trigger``, ``acknowledge`` or ``resolve``."""
     incident = notification.incident
     if notification.is_end:
@@ -59,19 +61,21 @@ def action(notification: Notification) -> str:
     return "trigger"
 
 
-def event(notification: Notification, console_url: str, routing_key: str, dedup_prefix: str = "") -> dict[str, Any]:
+def build_event(
+    notification: Notification, console_url: str, routing_key: str, dedup_prefix: str = ""
+) -> dict[str, Any]:
     """Build the body of ``POST /v2/enqueue``."""
     incident = notification.incident
     body: dict[str, Any] = {
         "routing_key": routing_key,
-        "event_action": action(notification),
-        "dedup_key": (dedup_prefix + incident.id)[:KEY_MOST],
+        "event_action": event_action(notification),
+        "dedup_key": (dedup_prefix + incident.id)[:MAX_KEY_CHARS],
         "client": "fivenines",
         "client_url": incident_url(console_url, incident),
     }
     if body["event_action"] == "trigger":
         body["payload"] = {
-            "summary": incident.summary[:SUMMARY_MOST],
+            "summary": incident.summary[:MAX_SUMMARY_CHARS],
             "source": ", ".join(f"{kind} {name}" for kind, name in incident.scope.items())
             or notification.labels["region"],
             "severity": SEVERITIES[incident.severity],
@@ -79,7 +83,7 @@ def event(notification: Notification, console_url: str, routing_key: str, dedup_
             "component": ", ".join(incident.operations) or incident.category,
             "group": notification.labels["region"],
             "class": notification.labels["alertname"],
-            "custom_details": {"page": page_text(notification, console_url)[:TEXT_MOST], **notification.labels},
+            "custom_details": {"page": page_text(notification, console_url)[:MAX_TEXT_CHARS], **notification.labels},
         }
         body["links"] = [{"href": incident_url(console_url, incident), "text": "the incident in the console"}]
     return body

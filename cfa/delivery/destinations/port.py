@@ -5,27 +5,27 @@ from typing import Protocol, runtime_checkable
 
 from cfa.incidents.notification import Notification
 
-WAIT_SECONDS_MOST = 300.0
+MAX_RETRY_AFTER_SECONDS = 300.0
 
 
 class DeliveryFailed(Exception):
     """The destination did not accept the notification. The message gives the reason, without secrets.
 
-    ``wait_seconds`` is the delay that it requested (``Retry-After``), capped at :data:`WAIT_SECONDS_MOST`.
+    ``wait_seconds`` is the delay that it requested (``Retry-After``), capped at :data:`MAX_RETRY_AFTER_SECONDS`.
     ``permanent`` means that retries will fail until the configuration changes; they continue, but the fallback is used
     at once. ``only`` lists the recipients not yet reached, if others were.
     """
 
     def __init__(
-        self, reason: str, *, wait_seconds: float = 0.0, for_good: bool = False, only: tuple[str, ...] = ()
+        self, reason: str, *, wait_seconds: float = 0.0, permanent: bool = False, only: tuple[str, ...] = ()
     ) -> None:
         super().__init__(reason)
-        self.wait_seconds = min(WAIT_SECONDS_MOST, max(0.0, wait_seconds))
-        self.for_good = for_good
+        self.wait_seconds = min(MAX_RETRY_AFTER_SECONDS, max(0.0, wait_seconds))
+        self.permanent = permanent
         self.only = only
 
 
-class Destination(Protocol):
+class DestinationClient(Protocol):
     """A client that delivers notifications to one destination."""
 
     @property
@@ -51,9 +51,9 @@ class Destination(Protocol):
 
 
 @runtime_checkable
-class Gathering(Protocol):
+class BatchingDestination(Protocol):
     """A destination that can send several notifications in one message."""
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> str | None:
-        """Make one attempt to deliver all notifications in one message, like :meth:`Destination.send`."""
+        """Make one attempt to deliver all notifications in one message, like :meth:`DestinationClient.send`."""
         ...

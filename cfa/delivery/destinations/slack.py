@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from cfa.config.destinations import OPEN, Access
+from cfa.config.destinations import NO_CREDENTIALS, Access
 from cfa.delivery.destinations.http import JsonPoster
-from cfa.delivery.destinations.slack_message import message, together
+from cfa.delivery.destinations.slack_message import build_digest, build_message
 from cfa.incidents.notification import Notification
 
 
@@ -14,18 +14,18 @@ class SlackDestination:
 
     refresh_seconds: float | None = None
 
-    def __init__(self, name: str, url_file: Path, console_url: str, access: Access = OPEN) -> None:
+    def __init__(self, name: str, url_file: Path, console_url: str, access: Access = NO_CREDENTIALS) -> None:
         self.name = name
         self._console_url = console_url
         self._poster = JsonPoster(url_file, access)
 
     async def send(self, notification: Notification, now: float) -> None:  # noqa: ARG002 -- the port's signature
         """Post one message. Raises ``DeliveryFailed``."""
-        await self._poster.post(message(notification, self._console_url))
+        await self._poster.post(build_message(notification, self._console_url))
 
     async def send_together(self, notifications: Sequence[Notification], now: float) -> None:  # noqa: ARG002
         """Post several notifications as one message. Raises ``DeliveryFailed``."""
-        await self._poster.post(together(notifications, self._console_url))
+        await self._poster.post(build_digest(notifications, self._console_url))
 
     async def close(self) -> None:
         """Close the HTTP connections."""

@@ -12,49 +12,49 @@ from cfa.delivery.destinations.alert import incident_url
 from cfa.delivery.destinations.page_text import headline, page_text
 from cfa.incidents.notification import Notification
 
-HEADER_MOST, SECTION_MOST, SUMMARY_MOST = 150, 2900, 200
-MARKS = {"trigger": ":red_circle:", "update": ":large_orange_circle:", "ticket": ":ticket:"}
+MAX_HEADER_CHARS, MAX_SECTION_CHARS, MAX_SUMMARY_CHARS = 150, 2900, 200
+EMOJI = {"trigger": ":red_circle:", "update": ":large_orange_circle:", "ticket": ":ticket:"}
 
 
-def escaped(text: str, most: int = SECTION_MOST) -> str:
+def escape(text: str, limit: int = MAX_SECTION_CHARS) -> str:
     """Escape the three characters that Slack treats as markup, and truncate without splitting an entity."""
     safe = text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
-    return re.sub(r"&\w*$", "", safe[:most])
+    return re.sub(r"&\w*$", "", safe[:limit])
 
 
-def _mark(notification: Notification) -> str:
-    return ":large_green_circle:" if notification.is_end else MARKS[notification.notify]
+def _emoji(notification: Notification) -> str:
+    return ":large_green_circle:" if notification.is_end else EMOJI[notification.notify]
 
 
-def message(notification: Notification, console_url: str) -> dict[str, Any]:
+def build_message(notification: Notification, console_url: str) -> dict[str, Any]:
     """Build the message for one notification: a headline, the page text and a button to the console."""
     first, *lines = page_text(notification, console_url).splitlines()
-    body = escaped("\n".join(lines))
+    body = escape("\n".join(lines))
     return {
-        "text": escaped(f"{headline(notification)}\n{notification.incident.summary}"),
+        "text": escape(f"{headline(notification)}\n{notification.incident.summary}"),
         "blocks": [
-            {"type": "header", "text": {"type": "plain_text", "text": first[:HEADER_MOST], "emoji": False}},
-            _section(f"{_mark(notification)} *{escaped(notification.incident.summary, 1000)}*"),
+            {"type": "header", "text": {"type": "plain_text", "text": first[:MAX_HEADER_CHARS], "emoji": False}},
+            _section(f"{_emoji(notification)} *{escape(notification.incident.summary, 1000)}*"),
             _section(f"```{body}```"),
             _button(notification, console_url),
         ],
     }
 
 
-def together(notifications: Sequence[Notification], console_url: str) -> dict[str, Any]:
+def build_digest(notifications: Sequence[Notification], console_url: str) -> dict[str, Any]:
     """Build one message for several notifications: a line for each, pages first."""
-    title = title_of(*ordered(notifications))[:HEADER_MOST]
+    title = title_of(*sort_by_urgency(notifications))[:MAX_HEADER_CHARS]
     lines = [
-        f"{_mark(notification)} <{incident_url(console_url, notification.incident)}|{escaped(notification.key)}> {escaped(notification.incident.summary, SUMMARY_MOST)}"
-        for notification in ordered(notifications)
+        f"{_emoji(notification)} <{incident_url(console_url, notification.incident)}|{escape(notification.key)}> {escape(notification.incident.summary, MAX_SUMMARY_CHARS)}"
+        for notification in sort_by_urgency(notifications)
     ]
     sections = [""]
     for line in lines:
-        if len(sections[-1]) + len(line) >= SECTION_MOST:
+        if len(sections[-1]) + len(line) >= MAX_SECTION_CHARS:
             sections.append("")
         sections[-1] += f"{line}\n"
     header = {"type": "header", "text": {"type": "plain_text", "text": title}}
-    return {"text": escaped(title), "blocks": [header, *map(_section, sections)]}
+    return {"text": escape(title), "blocks": [header, *map(_section, sections)]}
 
 
 def _section(text: str) -> dict[str, Any]:
@@ -69,7 +69,7 @@ def title_of(first: Notification, *more: Notification) -> str:
     return f"{'TEST ' if first.incident.is_test else ''}{urgency}{others} {first.title or first.incident.summary}"
 
 
-def ordered(notifications: Sequence[Notification]) -> list[Notification]:
+def sort_by_urgency(notifications: Sequence[Notification]) -> list[Notification]:
     """Sort notifications: new pages, then resolves, then updates and tickets, each group by time."""
     rank = {"trigger": 0, "resolve": 1, "update": 2, "ticket": 3}
     return sorted(notifications, key=lambda notification: (rank[notification.notify], notification.at))

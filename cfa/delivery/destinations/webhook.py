@@ -10,9 +10,9 @@ from pathlib import Path
 
 import msgspec
 
-from cfa.config.destinations import OPEN, Access
+from cfa.config.destinations import NO_CREDENTIALS, Access
 from cfa.delivery.destinations.alert import webhook_body
-from cfa.delivery.destinations.http import JsonPoster, secret
+from cfa.delivery.destinations.http import JsonPoster, read_secret
 from cfa.incidents.notification import Notification
 
 SIGNATURE = "X-Fivenines-Signature"
@@ -34,7 +34,7 @@ class WebhookDestination:
         name: str,
         url: str | Path,
         console_url: str,
-        access: Access = OPEN,
+        access: Access = NO_CREDENTIALS,
         *,
         secret_file: Path | None = None,
         dedup_prefix: str = "",
@@ -50,7 +50,7 @@ class WebhookDestination:
         payload = webhook_body(notification, self._console_url, self._dedup_prefix)
         body, headers = msgspec.json.encode(payload), {"Idempotency-Key": payload["notice"]}
         if self._secret_file is not None:
-            headers[SIGNATURE] = signature(secret(self._secret_file).encode(), body, now)
+            headers[SIGNATURE] = signature(read_secret(self._secret_file).encode(), body, now)
         await self._poster.post_bytes(body, headers)
 
     async def close(self) -> None:

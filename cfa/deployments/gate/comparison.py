@@ -12,9 +12,9 @@ from typing import Literal
 import numpy as np
 
 from cfa.config.slow import SlowObjective
-from cfa.deployments.gate.evidence import Events, above, worse
+from cfa.deployments.gate.evidence import Events, evidence_above, evidence_worse
 from cfa.deployments.gate.history import FAILED, UNNAMED, UNTIMED, Counts, no_counts
-from cfa.deployments.gate.rollout import Rollout, others_of
+from cfa.deployments.gate.rollout import Rollout, other_version_counts
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
 SUSPECT, WORSE, BREACH = log(20), log(200), log(1000)
@@ -23,11 +23,11 @@ BAD_SLOTS = 3
 TIMES_WORSE = 2
 """Minimum factor over the baseline, because under heavy traffic even a tiny difference is significant."""
 JUST_BEFORE_SLOTS = 3
-USUAL_SHARE, SLOW_LEAST_MS = 0.95, 100
+BASELINE_QUANTILE, MIN_SLOW_LIMIT_MS = 0.95, 100
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Finding:
+class GateFinding:
     """One source's result for errors, or for latency if ``limit_ms`` is set.
 
     ``bad`` of ``total`` requests failed or exceeded the limit; ``unnamed`` of the bad ones reported no version.
@@ -45,7 +45,7 @@ class Finding:
     result: Literal["ok", "over objective", "worse"]
 
 
-class Comparison:
+class VersionComparison:
     """One source's counts, split into the new version, unversioned requests, other versions and the time before."""
 
     def __init__(self, source: str, versions: Mapping[str, Counts], rollout: Rollout) -> None:
@@ -54,31 +54,31 @@ class Comparison:
         self._unnamed = np.zeros_like(self._named)
         if rollout.version != UNNAMED and UNNAMED in versions:
             self._unnamed[1:] = versions[UNNAMED][rollout.start + 1 :]  # the first slot holds the restart itself
-        self._others = others_of(versions, rollout.version)[rollout.start :]
+        self._others = other_version_counts(versions, rollout.version)[rollout.start :]
         earlier = (counts for name, counts in versions.items() if name in rollout.predecessors)
         self._before = sum(earlier, no_counts())[: rollout.before]
         self.saw_version = bool(self._named.any())
 
-    def usual_latency(self) -> SlowObjective | None:
+    def default_latency_objective(self) -> SlowObjective | None:
         """Derive a latency objective for a service that has none: slow is twice the baseline's 95th percentile."""
         within = (self._before if self._before.any() else self._others)[:, :UNTIMED].sum(axis=0).cumsum()
-        baseline_ms = (*LATENCY_BOUNDS_MS, np.inf)[int(np.searchsorted(within, USUAL_SHARE * within[-1]))]
-        limits = [bound for bound in LATENCY_BOUNDS_MS if bound >= max(2 * baseline_ms, SLOW_LEAST_MS)]
-        return SlowObjective(limit_ms=limits[0], objective=USUAL_SHARE) if limits and within[-1] else None
+        baseline_ms = (*LATENCY_BOUNDS_MS, np.inf)[int(np.searchsorted(within, BASELINE_QUANTILE * within[-1]))]
+        limits = [bound for bound in LATENCY_BOUNDS_MS if bound >= max(2 * baseline_ms, MIN_SLOW_LIMIT_MS)]
+        return SlowObjective(limit_ms=limits[0], objective=BASELINE_QUANTILE) if limits and within[-1] else None
 
-    def finding(self, allowed: float, limit_ms: float | None = None) -> Finding:
+    def evaluate(self, allowed: float, limit_ms: float | None = None) -> GateFinding:
         """Evaluate the version's errors, or its latency if ``limit_ms`` is given.
 
         Failures without a version count against it, because it may hang or crash. Successes without one do not count
         for it.
         """
         named, unnamed, others, before = (
-            _events(counts, limit_ms) for counts in (self._named, self._unnamed, self._others, self._before)
+            _bad_and_total(counts, limit_ms) for counts in (self._named, self._unnamed, self._others, self._before)
         )
         charged = unnamed[:, [0, 0]] * (limit_ms is None) if self.saw_version else unnamed
         bad, total = _sums(named + charged)
         baseline_bad, baseline_total = _sums(others if others[1:].any() else before)
-        finding = Finding(
+        finding = GateFinding(
             source=self._source,
             limit_ms=limit_ms,
             allowed=round(allowed, 12),
@@ -88,23 +88,23 @@ class Comparison:
             baseline="other versions" if others[1:].any() else "before",
             baseline_bad=baseline_bad,
             baseline_total=baseline_total,
-            result="over objective" if above(bad, total, allowed) >= SUSPECT else "ok",
+            result="over objective" if evidence_above(bad, total, allowed) >= SUSPECT else "ok",
         )
         # Failures are reported sooner than successes, so the present slot looks worse than it is.
-        if _breaches(named[:-1], allowed, others) and worse(named[:-1], others[:-1]) >= WORSE:
+        if _breaches(named[:-1], allowed, others) and evidence_worse(named[:-1], others[:-1]) >= WORSE:
             return replace(finding, result="worse")
         alone = (named + unnamed)[:-1][self._rollout.alone[self._rollout.start : -1]]
         just_before = before[before[:, 1] > 0][-JUST_BEFORE_SLOTS:]
         if _breaches(alone, allowed, before, just_before, others):
             earlier = _sums(before)
-            if worse(np.array([_sums(alone)]), np.array([earlier])) >= WORSE:
+            if evidence_worse(np.array([_sums(alone)]), np.array([earlier])) >= WORSE:
                 return replace(
                     finding, result="worse", baseline="before", baseline_bad=earlier[0], baseline_total=earlier[1]
                 )
         return finding
 
 
-def _events(counts: Counts, limit_ms: float | None) -> Events:
+def _bad_and_total(counts: Counts, limit_ms: float | None) -> Events:
     if limit_ms is None:
         return np.column_stack((counts[:, FAILED], counts.sum(axis=1)))
     slow = counts[:, LATENCY_BOUNDS_MS.index(limit_ms) + 1 : UNTIMED]
@@ -121,7 +121,7 @@ def _breaches(candidate: Events, allowed: float, *baselines: Events) -> bool:
     bad, total = _sums(candidate)
     return (
         int(np.count_nonzero(candidate[:, 0])) >= BAD_SLOTS
-        and above(bad, total, allowed) >= BREACH
+        and evidence_above(bad, total, allowed) >= BREACH
         and all(
             bad * baseline_total >= TIMES_WORSE * baseline_bad * total
             for baseline_bad, baseline_total in map(_sums, baselines)

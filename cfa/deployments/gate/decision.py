@@ -9,12 +9,12 @@ from typing import Literal
 import numpy as np
 
 from cfa.config.slow import SlowObjective
-from cfa.deployments.gate.comparison import Comparison, Finding
-from cfa.deployments.gate.evidence import CONFIDENCE, excluded_share
+from cfa.deployments.gate.comparison import GateFinding, VersionComparison
+from cfa.deployments.gate.evidence import CONFIDENCE, failure_ratio_bound
 from cfa.deployments.gate.history import CANARIES, SLOT_SECONDS, SLOTS, UNNAMED, no_counts, oldest_slot
-from cfa.deployments.gate.rollout import Rollout, Sources, rollout_of
+from cfa.deployments.gate.rollout import Rollout, Sources, infer_rollout
 
-BAKE_SECONDS, BAKE_MOST_SECONDS = 120.0, 1200.0
+BAKE_SECONDS, MAX_BAKE_SECONDS = 120.0, 1200.0
 TOLERANCE = 0.05
 STALE_SECONDS = 30.0
 
@@ -22,7 +22,7 @@ Decision = Literal["promote", "hold", "roll_back"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Question:
+class GateQuery:
     """The parameters of a gate request. Without ``version``, all requests after ``since`` are evaluated.
 
     ``bake`` is the minimum observation time in seconds, and ``tolerance`` the failure ratio that must be ruled out.
@@ -39,14 +39,14 @@ class Question:
             raise ValueError("give version, or since for a service that reports no version")
         if self.since is not None and not 0 <= self.since < 1e10:
             raise ValueError("since is a time in seconds since 1970")
-        if not 0 <= self.bake <= BAKE_MOST_SECONDS:
-            raise ValueError(f"bake is from 0 to {BAKE_MOST_SECONDS:.0f} seconds; to bake longer, ask several times")
+        if not 0 <= self.bake <= MAX_BAKE_SECONDS:
+            raise ValueError(f"bake is from 0 to {MAX_BAKE_SECONDS:.0f} seconds; to bake longer, ask several times")
         if not 0 < self.tolerance < 1:
             raise ValueError("tolerance is a share between 0 and 1, such as 0.05 for 5 %")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Situation:
+class GateInputs:
     """The engine's data on the service at ``at``. ``blind`` is the reason why its counts are incomplete, if any."""
 
     at: float
@@ -58,7 +58,7 @@ class Situation:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Answer:
+class GateResponse:
     """The body of ``GET /v1/gate``."""
 
     decision: Decision
@@ -69,10 +69,10 @@ class Answer:
     baked_seconds: float
     failure_share_below: float
     versions: list[str]
-    evidence: list[Finding]
+    evidence: list[GateFinding]
 
 
-def decide(query: Question, inputs: Situation) -> Answer:
+def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
     """Decide on a version. Any source can hold it or roll it back; only one that has seen it can promote it."""
     sources = inputs.sources
     versions = sorted({name for by_version in sources.values() for name in by_version} - {UNNAMED})
@@ -81,17 +81,17 @@ def decide(query: Question, inputs: Situation) -> Answer:
     since = None
     if query.since is not None:
         since = min(max(int(query.since // SLOT_SECONDS) - oldest_slot(inputs.at), -1), SLOTS - 1)
-    rollout = rollout_of(sources, query.version, since, query.bake / SLOT_SECONDS)
-    evidence, failure_bound = _evidence(sources, rollout, inputs)
+    rollout = infer_rollout(sources, query.version, since, query.bake / SLOT_SECONDS)
+    evidence, failure_bound = _collect_findings(sources, rollout, inputs)
     baked = float(np.minimum(np.diff(rollout.answered) * SLOT_SECONDS, inputs.stale_seconds).sum())
     decision: Decision = "hold"
     if worse := next((finding for finding in evidence if finding.result == "worse"), None):
         decision = "roll_back"
-        reason = f"{_counted(worse)}; {worse.baseline}: {worse.baseline_bad} of {worse.baseline_total}"
-    elif unseen := inputs.blind or _unseen(rollout, inputs, versions):
+        reason = f"{_describe_finding(worse)}; {worse.baseline}: {worse.baseline_bad} of {worse.baseline_total}"
+    elif unseen := inputs.blind or _missing_data_reason(rollout, inputs, versions):
         reason = unseen
     elif over := next((finding for finding in evidence if finding.result != "ok"), None):
-        reason = f"{_counted(over)}: over the objective, but not shown to be this deployment's fault"
+        reason = f"{_describe_finding(over)}: over the objective, but not shown to be this deployment's fault"
     elif baked < query.bake:
         reason = f"baking: watched for {baked:.0f} of {query.bake:g} s"
     elif failure_bound > query.tolerance:
@@ -101,7 +101,7 @@ def decide(query: Question, inputs: Situation) -> Answer:
         reason = f"less than {percent(failure_bound)} of its requests fail ({percent(CONFIDENCE)} confidence)"
         if failure_bound > inputs.allowed:
             reason += f"; that does not prove the objective, which allows {percent(inputs.allowed)}"
-    return Answer(
+    return GateResponse(
         decision=decision,
         reason=reason,
         service=query.service,
@@ -114,24 +114,24 @@ def decide(query: Question, inputs: Situation) -> Answer:
     )
 
 
-def _evidence(sources: Sources, rollout: Rollout, inputs: Situation) -> tuple[list[Finding], float]:
+def _collect_findings(sources: Sources, rollout: Rollout, inputs: GateInputs) -> tuple[list[GateFinding], float]:
     """Return the findings, and the failure ratio that the least favourable source rules out.
 
     Servers do not count what never reaches them, so their many requests cannot stand in for the canaries' few.
     """
     findings, bounds = [], {}
     for source, versions in sources.items():
-        comparison = Comparison(source, versions, rollout)
-        errors = comparison.finding(inputs.allowed)
+        comparison = VersionComparison(source, versions, rollout)
+        errors = comparison.evaluate(inputs.allowed)
         findings.append(errors)
         if comparison.saw_version or (source == CANARIES and errors.total):
-            bounds[source] = excluded_share(errors.bad, errors.total) if len(rollout.answered) else 1.0
-        if slow := inputs.slow or comparison.usual_latency():
-            findings.append(comparison.finding(1 - slow.objective, slow.limit_ms))
+            bounds[source] = failure_ratio_bound(errors.bad, errors.total) if len(rollout.answered) else 1.0
+        if slow := inputs.slow or comparison.default_latency_objective():
+            findings.append(comparison.evaluate(1 - slow.objective, slow.limit_ms))
     return [finding for finding in findings if finding.total], max(bounds.values(), default=1.0)
 
 
-def _unseen(rollout: Rollout, inputs: Situation, versions: list[str]) -> str | None:
+def _missing_data_reason(rollout: Rollout, inputs: GateInputs, versions: list[str]) -> str | None:
     """Return the reason why there is no current data on the version, or None if there is."""
     fresh = max(0, SLOTS - 1 - int(inputs.stale_seconds // SLOT_SECONDS))
     probed = inputs.sources.get(CANARIES)
@@ -147,12 +147,12 @@ def _unseen(rollout: Rollout, inputs: Situation, versions: list[str]) -> str | N
     return "the service reports no version: set its version_header, or ask with --since TIME alone (docs/reference/gate.md)"
 
 
-def _counted(one: Finding) -> str:
-    problem = "requests fail" if one.limit_ms is None else f"answers take over {one.limit_ms:g} ms"
-    unnamed = f" ({one.unnamed} named no version)" if one.unnamed else ""
-    return f"{one.source} saw {one.bad} of {one.total} {problem}{unnamed}"
+def _describe_finding(finding: GateFinding) -> str:
+    problem = "requests fail" if finding.limit_ms is None else f"answers take over {finding.limit_ms:g} ms"
+    unnamed = f" ({finding.unnamed} named no version)" if finding.unnamed else ""
+    return f"{finding.source} saw {finding.bad} of {finding.total} {problem}{unnamed}"
 
 
-def percent(share: float) -> str:
+def percent(ratio: float) -> str:
     """Format a ratio like ``4.31 %``."""
-    return f"{100 * share:.3g} %"
+    return f"{100 * ratio:.3g} %"

@@ -20,25 +20,27 @@ Events = NDArray[np.int64]
 """One row per time slot, with the number of bad requests and of all requests."""
 
 
-def above(bad: int, total: int, allowed: float) -> float:
+def evidence_above(bad: int, total: int, allowed: float) -> float:
     """Return the log evidence that the bad ratio exceeds ``allowed``, using the same alternatives as the alarms."""
     allowed = min(max(allowed, 1e-9), 0.99)
-    return _ratio(bad, total, allowed, alternatives(allowed))
+    return _log_likelihood_ratio(bad, total, allowed, alternatives(allowed))
 
 
-def excluded_share(bad: int, total: int) -> float:
+def failure_ratio_bound(bad: int, total: int) -> float:
     """Return the smallest bad ratio that the counts rule out with :data:`CONFIDENCE`, or 1 if they rule out none."""
     low, high = 0.0, 1.0
     for _ in range(30):
         middle = (low + high) / 2
-        if _ratio(bad, total, middle, [middle * times for times in _TIMES_BETTER]) >= -log(1 - CONFIDENCE):
+        if _log_likelihood_ratio(bad, total, middle, [middle * times for times in _TIMES_BETTER]) >= -log(
+            1 - CONFIDENCE
+        ):
             high = middle
         else:
             low = middle
     return high
 
 
-def worse(candidate: Events, baseline: Events) -> float:
+def evidence_worse(candidate: Events, baseline: Events) -> float:
     """Return the log evidence that the candidate has more of each slot's bad requests than its traffic explains.
 
     An outage that hits both alike is no evidence, whenever it comes and however the traffic shifts.
@@ -46,13 +48,18 @@ def worse(candidate: Events, baseline: Events) -> float:
     both = candidate + baseline
     traffic_fraction = candidate[:, 1] / np.maximum(both[:, 1], 1)
     by_slot = candidate[:, 0] * np.log(_TIMES_WORSE) - both[:, 0] * np.log1p(traffic_fraction * (_TIMES_WORSE - 1))
-    return _mean(by_slot.sum(axis=1).tolist())
+    return _log_mean_exp(by_slot.sum(axis=1).tolist())
 
 
-def _ratio(bad: int, total: int, share: float, others: Iterable[float]) -> float:
-    return _mean([bad * log(other / share) + (total - bad) * log((1 - other) / (1 - share)) for other in others])
+def _log_likelihood_ratio(bad: int, total: int, null_ratio: float, alternative_ratios: Iterable[float]) -> float:
+    return _log_mean_exp(
+        [
+            bad * log(other / null_ratio) + (total - bad) * log((1 - other) / (1 - null_ratio))
+            for other in alternative_ratios
+        ]
+    )
 
 
-def _mean(logarithms: list[float]) -> float:
+def _log_mean_exp(logarithms: list[float]) -> float:
     top = max(logarithms)
     return top + log(sum(exp(value - top) for value in logarithms) / len(logarithms))

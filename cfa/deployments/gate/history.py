@@ -16,7 +16,7 @@ from cfa.statistics.packing import pack, unpack
 from fivenines_core.wire.counts import BUCKETS
 from fivenines_core.wire.observation import BAD, Level, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, service_of
-from fivenines_core.wire.versions import GATE_ONLY, VERSIONS_MAX
+from fivenines_core.wire.versions import HEADER_VERSION_PREFIX, VERSIONS_MAX
 
 SLOT_SECONDS = 5
 SLOTS = 360
@@ -29,14 +29,14 @@ CANARIES, SERVERS, NODES = "canaries", "servers", "storage nodes"
 SAVED_SERVICES = 1000
 """Maximum services in a snapshot, which blocks the engine while it is taken: this many take a tenth of a second."""
 _COUNT_BITS = 30
-_COUNT_MOST = (1 << _COUNT_BITS) - 1
+_MAX_COUNT = (1 << _COUNT_BITS) - 1
 _SWEEP_SECONDS = 60
 
 Counts = NDArray[np.int64]
 """Slots × columns. The last slot holds the present."""
 
 
-class Witness(NamedTuple):
+class VersionObserver(NamedTuple):
     """The source and host that counted requests, and the version that served them."""
 
     source: str
@@ -62,11 +62,11 @@ class VersionHistory:
     """
 
     def __init__(self) -> None:
-        self.services: dict[str | None, dict[Witness, array[int]]] = {}
+        self.services: dict[str | None, dict[VersionObserver, array[int]]] = {}
         """The packed cells by service and observer. The service None is the store."""
         self._swept_at = 0.0
 
-    def take(self, entry: FeedEntry, at: float) -> None:
+    def ingest(self, entry: FeedEntry, at: float) -> None:
         """Count an entry's attempts, except customers' (no versions) and confirming probes (a biased sample)."""
         if at - self._swept_at >= _SWEEP_SECONDS:
             self._sweep(at)
@@ -79,7 +79,9 @@ class VersionHistory:
         series = reading.series
         source = CANARIES if series.vantage is Vantage.CANARY else NODES if series.node else SERVERS
         observers = self.services.setdefault(service_of(series.table, series.operation), {})
-        observer = Witness(source, series.host, (series.software_version or UNNAMED).removeprefix(GATE_ONLY))
+        observer = VersionObserver(
+            source, series.host, (series.software_version or UNNAMED).removeprefix(HEADER_VERSION_PREFIX)
+        )
         if (cells := observers.get(observer)) is None:
             if len({other.version for other in (*observers, observer)} - {UNNAMED}) > 2 * VERSIONS_MAX:
                 observer = observer._replace(version=UNNAMED)
@@ -117,7 +119,7 @@ class VersionHistory:
             if in_range := cells[_position(cells, oldest) : _position(cells, oldest + SLOTS)]:
                 packed = np.array(in_range)
                 counts = by_source.setdefault(observer.source, defaultdict(no_counts))[observer.version]
-                counts.ravel()[(packed >> _COUNT_BITS) - oldest * COLUMNS] += packed & _COUNT_MOST
+                counts.ravel()[(packed >> _COUNT_BITS) - oldest * COLUMNS] += packed & _MAX_COUNT
         return by_source
 
     def set_back(self, seconds: int) -> None:
@@ -147,7 +149,9 @@ class VersionHistory:
         if state:
             joined, self.services, self._swept_at = unpack(state["cells"]).cumsum(), {}, state["swept_at"]
             for service, *observer, length in state["witnesses"]:
-                self.services.setdefault(service, {})[Witness(*observer)] = array("q", joined[:length].tobytes())
+                self.services.setdefault(service, {})[VersionObserver(*observer)] = array(
+                    "q", joined[:length].tobytes()
+                )
                 joined = joined[length:]
 
 
@@ -162,4 +166,4 @@ def _add(cells: "array[int]", cell: int, count: int) -> None:
     index = bisect_left(cells, empty)
     if index == len(cells) or cells[index] >> _COUNT_BITS != cell:
         cells.insert(index, empty)
-    cells[index] = min(cells[index] + count, empty + _COUNT_MOST)
+    cells[index] = min(cells[index] + count, empty + _MAX_COUNT)

@@ -13,7 +13,7 @@ from cfa.deployments.gate.history import SLOTS, UNNAMED, Counts, no_counts
 
 SWITCH_SLOTS = 2
 """If the other versions stop within this many slots of its first response, a version has replaced them at once."""
-ALONE_ANSWERS = 50
+MIN_RESPONSES_ALONE = 50
 """Later on, this many consecutive responses show that it runs alone, since an outage also silences the others."""
 
 Sources = Mapping[str, Mapping[str, Counts]]
@@ -35,19 +35,19 @@ class Rollout:
     answered: NDArray[np.intp]
 
 
-def others_of(versions: Mapping[str, Counts], version: str) -> Counts:
+def other_version_counts(versions: Mapping[str, Counts], version: str) -> Counts:
     """Return the summed counts of all named versions except this one."""
     return sum((counts for name, counts in versions.items() if name not in (version, UNNAMED)), no_counts())
 
 
-def rollout_of(sources: Sources, version: str, since: int | None, start_up_slots: float) -> Rollout:
+def infer_rollout(sources: Sources, version: str, since: int | None, start_up_slots: float) -> Rollout:
     """Infer a version's rollout. ``since`` is the slot in which the deployment began, if known.
 
     A version that never responds counts as running alone once no other has responded for ``start_up_slots``.
     """
     totals = sum((versions[version] for versions in sources.values() if version in versions), no_counts()).sum(axis=1)
     others = np.flatnonzero(
-        sum((others_of(versions, version) for versions in sources.values()), no_counts()).any(axis=1)
+        sum((other_version_counts(versions, version) for versions in sources.values()), no_counts()).any(axis=1)
     )
     earliest = 0 if since is None else since + 1
     answered = np.flatnonzero(totals[earliest:]) + earliest
@@ -57,7 +57,7 @@ def rollout_of(sources: Sources, version: str, since: int | None, start_up_slots
     later = others[others >= start]
     for first, end in zip((start, *(later + 1)), (*later, SLOTS), strict=True):
         if len(answered):
-            alone[first:end] = first <= start + SWITCH_SLOTS or totals[first:end].sum() >= ALONE_ANSWERS
+            alone[first:end] = first <= start + SWITCH_SLOTS or totals[first:end].sum() >= MIN_RESPONSES_ALONE
         else:
             alone[first:end] = end - first >= start_up_slots
     last = others[others < before][-1:]

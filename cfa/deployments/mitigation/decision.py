@@ -12,12 +12,12 @@ from cfa.config.mitigation import Hook, MitigationConfig
 from cfa.incidents.incident import Incident
 
 HOUR_SECONDS = 3600.0
-WITNESSES_AT_LEAST = 2
+MIN_OBSERVERS = 2
 STEADY_SECONDS = 5.0
 """An action counts as effective once the canaries have seen no further failure for this long."""
 
 
-class Reason(StrEnum):
+class MitigationReason(StrEnum):
     """The outcome of a mitigation decision: act, or the reason for not acting.
 
     ``LONE_WITNESS``: too few trusted observers saw failures. ``REDUNDANCY``: too many zones are already out of service.
@@ -41,7 +41,7 @@ class Reason(StrEnum):
     YOUNG = "too_young"
 
 
-class Undo(StrEnum):
+class UndoReason(StrEnum):
     """The outcome of an undo decision: undo, or the reason for not undoing.
 
     ``HURT_AGAIN``: another page is open for the same scope. ``FINAL``: the hook is never undone.
@@ -56,7 +56,7 @@ class Undo(StrEnum):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Taken:
+class MitigationRecord:
     """The record of one mitigation action. Times are UTC epoch seconds.
 
     ``done_at`` is set if the hook succeeded and ``error`` if it failed. ``failures`` and ``steady_since`` track the
@@ -83,83 +83,87 @@ class Taken:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Situation:
+class MitigationInputs:
     """The inputs of a decision: the open and recently closed ``incidents``, and the actions already ``taken``."""
 
     at: float
     incidents: Sequence[Incident]
     blind: bool
     zone_of_router: dict[str, str]
-    taken: Sequence[Taken]
+    taken: Sequence[MitigationRecord]
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class MitigationDecision:
     """The decision for one incident. ``hook`` is None if no hook matches its scope."""
 
     hook: Hook | None
-    reason: Reason
+    reason: MitigationReason
 
 
-def kind_of(scope: dict[str, str]) -> str:
+def scope_kind(scope: dict[str, str]) -> str:
     """Return a scope's kind, such as ``zone``, ``zone_endpoint`` or ``partition``, or else its joined keys."""
     keys = "+".join(sorted(scope))
     return {"endpoint+zone": "zone_endpoint", "partition+table": "partition"}.get(keys, keys)
 
 
-def key_of(incident: Incident, hook: Hook) -> str:
+def idempotency_key(incident: Incident, hook: Hook) -> str:
     """Return a key that is the same for every attempt at an action, so that the hook can ignore repeats."""
     return f"{incident.id}/{hook.name}"
 
 
-def decide(config: MitigationConfig, incident: Incident, inputs: Situation) -> Choice:
+def decide(config: MitigationConfig, incident: Incident, inputs: MitigationInputs) -> MitigationDecision:
     """Decide what to do about ``incident`` now. The first objection that applies is the reason."""
-    hook = next((candidate for candidate in config.hooks if candidate.on == kind_of(incident.scope)), None)
+    hook = next((candidate for candidate in config.hooks if candidate.on == scope_kind(incident.scope)), None)
     if config.mode == "off":
-        return Choice(hook, Reason.OFF)
-    objection = _of_incident(incident) or (Reason.NO_HOOK if hook is None else None)
+        return MitigationDecision(hook, MitigationReason.OFF)
+    objection = _check_incident(incident) or (MitigationReason.NO_HOOK if hook is None else None)
     if objection is not None or hook is None:
-        return Choice(hook, objection or Reason.NO_HOOK)
-    if any(taken.key == key_of(incident, hook) for taken in inputs.taken):
-        return Choice(hook, Reason.TAKEN)
-    objection = _of_witnesses(incident, inputs) or _of_zones(config, hook, incident, inputs)
-    if objection is None and _acted_lately(inputs) >= config.most_per_hour:
-        objection = Reason.VELOCITY
+        return MitigationDecision(hook, objection or MitigationReason.NO_HOOK)
+    if any(taken.key == idempotency_key(incident, hook) for taken in inputs.taken):
+        return MitigationDecision(hook, MitigationReason.TAKEN)
+    objection = _check_observers(incident, inputs) or _check_zones(config, hook, incident, inputs)
+    if objection is None and _actions_in_last_hour(inputs) >= config.most_per_hour:
+        objection = MitigationReason.VELOCITY
     if objection is None and inputs.at - incident.opened_at < config.after_seconds:
-        objection = Reason.YOUNG
-    return Choice(hook, objection or (Reason.DRY_RUN if config.mode == "dry_run" else Reason.ACT))
+        objection = MitigationReason.YOUNG
+    return MitigationDecision(
+        hook, objection or (MitigationReason.DRY_RUN if config.mode == "dry_run" else MitigationReason.ACT)
+    )
 
 
-def _of_incident(incident: Incident) -> Reason | None:
+def _check_incident(incident: Incident) -> MitigationReason | None:
     if incident.state != "open":
-        return Reason.OVER
+        return MitigationReason.OVER
     if incident.severity != "page" or incident.paged_at is None:
-        return Reason.NOT_A_PAGE
-    return Reason.NOT_AVAILABILITY if incident.category != "availability" else None
+        return MitigationReason.NOT_A_PAGE
+    return MitigationReason.NOT_AVAILABILITY if incident.category != "availability" else None
 
 
-def _of_witnesses(incident: Incident, inputs: Situation) -> Reason | None:
+def _check_observers(incident: Incident, inputs: MitigationInputs) -> MitigationReason | None:
     if inputs.blind:
-        return Reason.BLIND
+        return MitigationReason.BLIND
     if incident.muted_by:
-        return Reason.MUTED
+        return MitigationReason.MUTED
     trusted = set(incident.witnesses.bad) - set(incident.witnesses.recused)
-    return Reason.LONE_WITNESS if len(trusted) < WITNESSES_AT_LEAST else None
+    return MitigationReason.LONE_WITNESS if len(trusted) < MIN_OBSERVERS else None
 
 
-def _of_zones(config: MitigationConfig, hook: Hook, incident: Incident, inputs: Situation) -> Reason | None:
+def _check_zones(
+    config: MitigationConfig, hook: Hook, incident: Incident, inputs: MitigationInputs
+) -> MitigationReason | None:
     """Object to removing capacity unless only one zone is suspect and few enough are out. Rollbacks always pass."""
     if hook.on == "version":
         return None
     suspects = suspect_zones(inputs)
     if suspects is None or len(suspects) > 1:
-        return Reason.MANY_ZONES
+        return MitigationReason.MANY_ZONES
     zone = zone_of(incident.scope, inputs.zone_of_router)
     out = {zone_of(t.scope, inputs.zone_of_router) for t in inputs.taken if t.in_force} - {None, zone}
-    return Reason.REDUNDANCY if zone is not None and len(out) >= config.zones_out_at_most else None
+    return MitigationReason.REDUNDANCY if zone is not None and len(out) >= config.zones_out_at_most else None
 
 
-def suspect_zones(inputs: Situation) -> set[str] | None:
+def suspect_zones(inputs: MitigationInputs) -> set[str] | None:
     """Return the zones named by open incidents, including those about observers; None if the whole region pages."""
     zones: set[str] = set()
     for incident in inputs.incidents:
@@ -178,36 +182,38 @@ def zone_of(scope: dict[str, str], zone_of_router: dict[str, str]) -> str | None
     return scope.get("zone") or zone_of_router.get(scope.get("router", ""))
 
 
-def _acted_lately(inputs: Situation) -> int:
+def _actions_in_last_hour(inputs: MitigationInputs) -> int:
     return sum(inputs.at - taken.decided_at < HOUR_SECONDS for taken in inputs.taken)
 
 
-def undo(config: MitigationConfig, taken: Taken, inputs: Situation, *, healthy: bool | None) -> Undo:
+def decide_undo(
+    config: MitigationConfig, action: MitigationRecord, inputs: MitigationInputs, *, healthy: bool | None
+) -> UndoReason:
     """Decide whether to undo an action. ``healthy`` is the result of the hook's check, or None if not yet run."""
-    hook = next((candidate for candidate in config.hooks if candidate.name == taken.hook), None)
+    hook = next((candidate for candidate in config.hooks if candidate.name == action.hook), None)
     if hook is None or not hook.undo:
-        return Undo.FINAL
-    incident = next((i for i in inputs.incidents if i.id == taken.incident), None)
+        return UndoReason.FINAL
+    incident = next((i for i in inputs.incidents if i.id == action.incident), None)
     if incident is not None and incident.state == "open":
-        return Undo.OPEN
+        return UndoReason.OPEN
     over_at = incident.closed_at if incident is not None else None
     if over_at is not None and inputs.at - over_at < config.undo_after_seconds:
-        return Undo.JUST_OVER
-    if any(i.state == "open" and i.severity == "page" and i.scope == taken.scope for i in inputs.incidents):
-        return Undo.HURT_AGAIN
-    return Undo.UNDO if healthy else Undo.UNHEALTHY
+        return UndoReason.JUST_OVER
+    if any(i.state == "open" and i.severity == "page" and i.scope == action.scope for i in inputs.incidents):
+        return UndoReason.HURT_AGAIN
+    return UndoReason.UNDO if healthy else UndoReason.UNHEALTHY
 
 
-def followed(taken: Taken, inputs: Situation) -> Taken:
+def track_recovery(action: MitigationRecord, inputs: MitigationInputs) -> MitigationRecord:
     """Return the updated action, marked as recovered once the incident's failures have stopped growing."""
-    if taken.done_at is None or taken.recovered_at is not None or taken.dry_run or inputs.blind:
-        return taken
-    incident = next((i for i in inputs.incidents if i.id == taken.incident), None)
+    if action.done_at is None or action.recovered_at is not None or action.dry_run or inputs.blind:
+        return action
+    incident = next((i for i in inputs.incidents if i.id == action.incident), None)
     if incident is None:
-        return taken
+        return action
     failures = incident.evidence.failures
-    if taken.steady_since is None or failures > taken.failures:
-        return replace(taken, failures=max(failures, taken.failures), steady_since=inputs.at)
-    if inputs.at - taken.steady_since >= STEADY_SECONDS or incident.state == "closed":
-        return replace(taken, recovered_at=max(taken.steady_since, taken.done_at))
-    return taken
+    if action.steady_since is None or failures > action.failures:
+        return replace(action, failures=max(failures, action.failures), steady_since=inputs.at)
+    if inputs.at - action.steady_since >= STEADY_SECONDS or incident.state == "closed":
+        return replace(action, recovered_at=max(action.steady_since, action.done_at))
+    return action

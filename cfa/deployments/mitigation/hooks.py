@@ -12,13 +12,13 @@ from typing import Any, Literal
 import aiohttp
 
 from cfa.config.mitigation import Hook
-from fivenines_core.io.secret_file import token_in
+from fivenines_core.io.secret_file import read_token
 
 Verb = Literal["do", "check", "undo"]
-OUTPUT_BYTES_MOST = 4096
+MAX_OUTPUT_BYTES = 4096
 NOT_YET_STATUS = 1
 """Exit status of a ``check`` that means "not healthy yet"; over HTTP it is 409. Other non-success is an error."""
-_PASSED_ON = ("PATH", "HOME", "LANG", "TZ", "TMPDIR")
+_INHERITED_VARIABLES = ("PATH", "HOME", "LANG", "TZ", "TMPDIR")
 
 
 class HookFailed(Exception):
@@ -30,16 +30,16 @@ async def call(hook: Hook, verb: Verb, body: dict[str, Any]) -> bool:
     payload = json.dumps({"verb": verb, "hook": hook.name, **body}).encode()
     try:
         async with asyncio.timeout(hook.timeout_seconds):
-            return await (_command(hook, verb, payload) if hook.command else _post(hook, verb, payload))
+            return await (_run_command(hook, verb, payload) if hook.command else _post(hook, verb, payload))
     except TimeoutError as error:
         raise HookFailed(f"{hook.name} did not {verb} within {hook.timeout_seconds:g} s") from error
     except OSError as error:
         raise HookFailed(f"{hook.name}: {error.strerror or error}") from error
 
 
-async def _command(hook: Hook, verb: Verb, payload: bytes) -> bool:
+async def _run_command(hook: Hook, verb: Verb, payload: bytes) -> bool:
     """Run the hook's command with a minimal environment, and kill it and its children on timeout."""
-    environment = {name: os.environ[name] for name in _PASSED_ON if name in os.environ}
+    environment = {name: os.environ[name] for name in _INHERITED_VARIABLES if name in os.environ}
     process = await asyncio.create_subprocess_exec(
         *hook.command,
         stdin=asyncio.subprocess.PIPE,
@@ -49,7 +49,7 @@ async def _command(hook: Hook, verb: Verb, payload: bytes) -> bool:
         start_new_session=True,
     )
     try:
-        stderr = await _talk(process, payload)
+        stderr = await _communicate(process, payload)
         status = await process.wait()
     finally:
         if process.returncode is None:
@@ -63,7 +63,7 @@ async def _command(hook: Hook, verb: Verb, payload: bytes) -> bool:
     raise HookFailed(f"{hook.name} ended with status {status}: {stderr.decode(errors='replace').strip()[:300]}")
 
 
-async def _talk(process: asyncio.subprocess.Process, payload: bytes) -> bytes:
+async def _communicate(process: asyncio.subprocess.Process, payload: bytes) -> bytes:
     """Write the payload to the process and drain its standard error, returning only the beginning."""
     assert process.stdin is not None
     assert process.stderr is not None
@@ -72,22 +72,22 @@ async def _talk(process: asyncio.subprocess.Process, payload: bytes) -> bytes:
         await process.stdin.drain()
     process.stdin.close()
     output = b""
-    while chunk := await process.stderr.read(OUTPUT_BYTES_MOST):
-        output = (output + chunk)[:OUTPUT_BYTES_MOST]
+    while chunk := await process.stderr.read(MAX_OUTPUT_BYTES):
+        output = (output + chunk)[:MAX_OUTPUT_BYTES]
     return output
 
 
 async def _post(hook: Hook, verb: Verb, payload: bytes) -> bool:
     headers = {"Content-Type": "application/json"}
     if hook.token_file is not None:
-        headers["Authorization"] = f"Bearer {token_in(hook.token_file)}"
+        headers["Authorization"] = f"Bearer {read_token(hook.token_file)}"
     connector = None if hook.socket is None else aiohttp.UnixConnector(str(hook.socket))
     try:
         async with (
             aiohttp.ClientSession(connector=connector, timeout=aiohttp.ClientTimeout(total=None)) as session,
             session.post(hook.url, data=payload, headers=headers, allow_redirects=False) as response,
         ):
-            text = (await response.content.read(OUTPUT_BYTES_MOST)).decode(errors="replace")
+            text = (await response.content.read(MAX_OUTPUT_BYTES)).decode(errors="replace")
             if response.status < 300:
                 return True
             if verb == "check" and response.status == 409:

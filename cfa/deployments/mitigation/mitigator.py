@@ -17,16 +17,26 @@ from aiohttp import web
 
 from cfa.config.mitigation import Hook, MitigationConfig
 from cfa.deployments.mitigation import hooks as mitigation_hooks
-from cfa.deployments.mitigation.decision import Choice, Reason, Situation, Taken, Undo, decide, followed, key_of, undo
+from cfa.deployments.mitigation.decision import (
+    MitigationDecision,
+    MitigationInputs,
+    MitigationReason,
+    MitigationRecord,
+    UndoReason,
+    decide,
+    decide_undo,
+    idempotency_key,
+    track_recovery,
+)
 from cfa.deployments.mitigation.hooks import HookFailed, Verb
 from cfa.incidents.incident import Incident
 
 logger = logging.getLogger("cfa.mitigation")
 
-LOOK_SECONDS = 0.5
+POLL_SECONDS = 0.5
 CHECK_SECONDS = 5.0
 """Interval between health checks of a component that was taken out of service."""
-KEPT = 200
+MAX_JOURNAL_ENTRIES = 200
 """Number of most recent actions that the journal keeps."""
 
 Note = Callable[[str, str], Awaitable[None]]
@@ -39,13 +49,13 @@ class Journal:
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self.taken: list[Taken] = []
+        self.taken: list[MitigationRecord] = []
         if path.exists():
-            self.taken = [Taken(**entry) for entry in json.loads(path.read_text(encoding="utf-8"))]
+            self.taken = [MitigationRecord(**entry) for entry in json.loads(path.read_text(encoding="utf-8"))]
 
-    def put(self, taken: Taken) -> None:
+    def put(self, action: MitigationRecord) -> None:
         """Add an action, or replace the one with the same key, and write the file before returning."""
-        self.taken = [*(t for t in self.taken if t.key != taken.key), taken][-KEPT:]
+        self.taken = [*(t for t in self.taken if t.key != action.key), action][-MAX_JOURNAL_ENTRIES:]
         temporary = self._path.with_suffix(".new")
         temporary.write_text(json.dumps([asdict(t) for t in self.taken], indent=1), encoding="utf-8")
         temporary.replace(self._path)
@@ -77,14 +87,14 @@ class Mitigator:
         self._config, self._journal, self._call = config, journal, call
         self._incidents, self._status, self._leads = incidents, status, leads
         self._note, self._clock = note, clock
-        self._reasons: dict[str, Reason] = {}
+        self._reasons: dict[str, MitigationReason] = {}
         self._checked_at: dict[str, float] = {}
 
     async def run(self) -> None:
         """Poll until cancelled."""
         while True:
-            await self.look()
-            await asyncio.sleep(LOOK_SECONDS)
+            await self.poll()
+            await asyncio.sleep(POLL_SECONDS)
 
     def view(self) -> dict[str, Any]:
         """Return the mode, the hooks, the decision for each open incident, and the actions, newest first."""
@@ -95,35 +105,35 @@ class Mitigator:
             "actions": [asdict(action) for action in reversed(self._journal.taken)],
         }
 
-    async def answer(self, _request: web.Request) -> web.Response:
+    async def get(self, _request: web.Request) -> web.Response:
         """Serve ``GET /v1/mitigations``."""
         return web.json_response(self.view())
 
-    async def look(self) -> None:
+    async def poll(self) -> None:
         """Decide on each open incident, track the effect of past actions, and undo those no longer needed."""
-        if not self._leads() or not (self._reasons or self._in_hand() or any(map(_is_open, self._incidents()))):
+        if not self._leads() or not (self._reasons or self._active_actions() or any(map(_is_open, self._incidents()))):
             return
-        inputs = self._situation()
+        inputs = self._build_inputs()
         for incident in [i for i in inputs.incidents if i.state == "open"]:
             choice = decide(self._config, incident, inputs)
-            await self._tell_change(incident, choice)
-            if choice.hook is not None and choice.reason in (Reason.ACT, Reason.DRY_RUN):
-                await self._take(incident, choice.hook, inputs.at)
-                inputs = self._situation()
+            await self._report_decision(incident, choice)
+            if choice.hook is not None and choice.reason in (MitigationReason.ACT, MitigationReason.DRY_RUN):
+                await self._apply(incident, choice.hook, inputs.at)
+                inputs = self._build_inputs()
         open_ids = {incident.id for incident in inputs.incidents if incident.state == "open"}
         self._reasons = {name: reason for name, reason in self._reasons.items() if name in open_ids}
-        for action in self._in_hand():
-            await self._follow(action, inputs)
+        for action in self._active_actions():
+            await self._track(action, inputs)
 
-    def _in_hand(self) -> list[Taken]:
+    def _active_actions(self) -> list[MitigationRecord]:
         """Return the completed actions that still have to be tracked or undone."""
         undoable = {hook.name for hook in self._config.hooks if hook.undo}
         done = [action for action in self._journal.taken if action.done_at is not None and action.in_force]
         return [action for action in done if action.hook in undoable or action.recovered_at is None]
 
-    def _situation(self) -> Situation:
+    def _build_inputs(self) -> MitigationInputs:
         status = self._status()
-        return Situation(
+        return MitigationInputs(
             at=self._clock(),
             incidents=tuple(self._incidents()),
             blind=status.get("state") == "INSUFFICIENT_DATA",
@@ -131,20 +141,26 @@ class Mitigator:
             taken=tuple(self._journal.taken),
         )
 
-    async def _tell_change(self, incident: Incident, choice: Choice) -> None:
+    async def _report_decision(self, incident: Incident, choice: MitigationDecision) -> None:
         """Log a changed decision, and add it to the incident's timeline if it keeps a matching hook from running."""
         if self._reasons.get(incident.id) is choice.reason:
             return
         self._reasons[incident.id] = choice.reason
         logger.info("%s: %s (%s)", incident.id, choice.reason, choice.hook.name if choice.hook else "no hook")
-        quiet = (Reason.ACT, Reason.DRY_RUN, Reason.TAKEN, Reason.YOUNG, Reason.OFF)
+        quiet = (
+            MitigationReason.ACT,
+            MitigationReason.DRY_RUN,
+            MitigationReason.TAKEN,
+            MitigationReason.YOUNG,
+            MitigationReason.OFF,
+        )
         if choice.hook is not None and choice.reason not in quiet:
             await self._note(incident.id, f"{choice.hook.name} is not called: {choice.reason.replace('_', ' ')}")
 
-    async def _take(self, incident: Incident, hook: Hook, at: float) -> None:
+    async def _apply(self, incident: Incident, hook: Hook, at: float) -> None:
         dry = self._config.mode == "dry_run"
-        action = Taken(
-            key=key_of(incident, hook),
+        action = MitigationRecord(
+            key=idempotency_key(incident, hook),
             hook=hook.name,
             incident=incident.id,
             scope=dict(incident.scope),
@@ -169,33 +185,33 @@ class Mitigator:
             incident.id, f"{hook.name} is done, {self._clock() - incident.opened_at:.1f} s after the opening"
         )
 
-    async def _follow(self, taken: Taken, inputs: Situation) -> None:
-        updated = followed(taken, inputs)
-        if updated != taken:
+    async def _track(self, action: MitigationRecord, inputs: MitigationInputs) -> None:
+        updated = track_recovery(action, inputs)
+        if updated != action:
             self._journal.put(updated)
             if updated.recovered_at is not None and updated.done_at is not None:
                 took = updated.recovered_at - updated.done_at
                 await self._note(
-                    taken.incident, f"canaries see no failure any more since {took:.1f} s after {taken.hook} was done"
+                    action.incident, f"canaries see no failure any more since {took:.1f} s after {action.hook} was done"
                 )
         if updated.in_force and updated.done_at is not None:
-            await self._perhaps_undo(updated, inputs)
+            await self._undo_if_healthy(updated, inputs)
 
-    async def _perhaps_undo(self, taken: Taken, inputs: Situation) -> None:
-        if undo(self._config, taken, inputs, healthy=None) is not Undo.UNHEALTHY:
+    async def _undo_if_healthy(self, action: MitigationRecord, inputs: MitigationInputs) -> None:
+        if decide_undo(self._config, action, inputs, healthy=None) is not UndoReason.UNHEALTHY:
             return
-        if inputs.at - self._checked_at.get(taken.key, 0.0) < CHECK_SECONDS:
+        if inputs.at - self._checked_at.get(action.key, 0.0) < CHECK_SECONDS:
             return
-        self._checked_at[taken.key] = inputs.at
-        hook = next(hook for hook in self._config.hooks if hook.name == taken.hook)
-        body = {"key": taken.key, "scope": taken.scope, "incident": {"id": taken.incident}}
+        self._checked_at[action.key] = inputs.at
+        hook = next(hook for hook in self._config.hooks if hook.name == action.hook)
+        body = {"key": action.key, "scope": action.scope, "incident": {"id": action.incident}}
         try:
             healthy = await self._call(hook, "check", body)
-            if undo(self._config, taken, self._situation(), healthy=healthy) is Undo.UNDO:
+            if decide_undo(self._config, action, self._build_inputs(), healthy=healthy) is UndoReason.UNDO:
                 await self._call(hook, "undo", body)
-                self._journal.put(replace(taken, undone_at=self._clock()))
+                self._journal.put(replace(action, undone_at=self._clock()))
                 await self._note(
-                    taken.incident, f"{taken.hook} is taken back: the incident is over and the check is well"
+                    action.incident, f"{action.hook} is taken back: the incident is over and the check is well"
                 )
         except HookFailed as error:
-            logger.warning("%s cannot be taken back yet: %s", taken.hook, error)
+            logger.warning("%s cannot be taken back yet: %s", action.hook, error)

@@ -10,20 +10,20 @@ from typing import Any
 import numpy as np
 
 from cfa.detectors.counters.columns import Rows
-from cfa.detectors.counters.fleet import Fleet, Tick
+from cfa.detectors.counters.counter_set import CounterSet, TickResult
 from cfa.detectors.counters.policy import HOUR, QUIET_SECONDS, TICK_SECONDS
-from cfa.detectors.counters.recovery import last_spell
+from cfa.detectors.counters.recovery import last_episode_start
 from cfa.detectors.counters.rowsets import distinct, minus, union
 from cfa.incidents.incident import Incident
-from cfa.statistics.impact import Course, budget_burned, budget_foreseen
-from cfa.statistics.objective import jeffreys
+from cfa.statistics.impact import FailureTrend, budget_burned, projected_budget_burn
+from cfa.statistics.objective import jeffreys_interval
 from cfa.statistics.packing import pack, unpack
 
 MANY_ROWS = 50_000
 
 
 @dataclass(slots=True, kw_only=True)
-class Case:
+class CounterAlert:
     """An alert on a set of table rows, with its incident once one has been opened.
 
     ``good`` and ``bad`` count requests from the change point ``since``, and ``failing_seconds`` is the time from then
@@ -74,7 +74,7 @@ class Case:
         return self.good + self.bad - self.tail
 
     @property
-    def share(self) -> float:
+    def failure_ratio(self) -> float:
         """The fraction of those requests that failed."""
         return self.bad / self.attempts if self.bad else 0.0
 
@@ -82,63 +82,67 @@ class Case:
         """Return the subject numbers of the alert's tables."""
         return distinct(self.rows // 2)
 
-    def widen(self, rows: Rows, fleet: Fleet) -> None:
+    def widen(self, rows: Rows, counter_set: CounterSet) -> None:
         """Add ``rows`` to the alert, including their counts since the change point."""
         new_rows = minus(rows, self.rows)
         if len(new_rows):
             self.rows = union(self.rows, new_rows)
-            slots = self._slots(new_rows, fleet)
-            first = change_point([(good, bad) for _, good, bad in slots], fleet.tables.allowed(new_rows))
-            self._add([slot for slot in slots if slot[0] >= min(self.since, slots[first][0] if slots else self.since)])
+            slots = self._recent_slots(new_rows, counter_set)
+            first = change_point([(good, bad) for _, good, bad in slots], counter_set.tables.allowed(new_rows))
+            self._add_slots(
+                [slot for slot in slots if slot[0] >= min(self.since, slots[first][0] if slots else self.since)]
+            )
 
-    def recount(self, fleet: Fleet, *, after: float, since: float | None = None) -> None:
+    def recount(self, counter_set: CounterSet, *, after: float, since: float | None = None) -> None:
         """Recount from ``since`` or, if None, from the change point in the last hour's slots after ``after``."""
-        slots = [slot for slot in self._slots(self.rows, fleet) if slot[0] >= (since or after)]
+        slots = [slot for slot in self._recent_slots(self.rows, counter_set) if slot[0] >= (since or after)]
         if since is None:
-            slots = slots[change_point([(good, bad) for _, good, bad in slots], fleet.tables.allowed(self.rows)) :]
-            slots = slots[last_spell(slots) :]
+            slots = slots[
+                change_point([(good, bad) for _, good, bad in slots], counter_set.tables.allowed(self.rows)) :
+            ]
+            slots = slots[last_episode_start(slots) :]
         self.good = self.bad = 0
-        self._add(slots)
+        self._add_slots(slots)
 
     @staticmethod
-    def _slots(rows: Rows, fleet: Fleet) -> list[tuple[int, int, int]]:
+    def _recent_slots(rows: Rows, counter_set: CounterSet) -> list[tuple[int, int, int]]:
         # A failure of very many rows has only just begun, and summing an hour of all of them would take a second.
-        return list(fleet.tables.rings.lately(rows, HOUR + 1 if len(rows) <= MANY_ROWS else 1))
+        return list(counter_set.tables.rings.recent_slots(rows, HOUR + 1 if len(rows) <= MANY_ROWS else 1))
 
-    def _add(self, slots: list[tuple[int, int, int]]) -> None:
+    def _add_slots(self, slots: list[tuple[int, int, int]]) -> None:
         self.good, self.bad = self.good + sum(s[1] for s in slots), self.bad + sum(s[2] for s in slots)
         self.worst += max((a[2] + b[2] for a, b in pairwise([*slots, (0, 0, 0)])), default=0)
         failing = [at for at, _, bad in slots if bad]
         for at in failing:
-            self._fail(float(at))
+            self._record_failure_time(float(at))
         if failing:
             self.since = min(self.since, float(failing[0]))
             self.failing_seconds = max(self.failing_seconds, failing[-1] - self.since + TICK_SECONDS)
 
-    def follow(self, tick: Tick) -> tuple[int, int]:
+    def count_tick(self, tick: TickResult) -> tuple[int, int]:
         """Add a tick's counts for the alert's rows, and return them as (good, bad)."""
-        good, bad = tick.had(self.rows)
+        good, bad = tick.totals_of(self.rows)
         self.good, self.bad = self.good + good, self.bad + bad
         self.worst, self.lately = max(self.worst, self.lately + bad), bad
         self.tail = 0 if bad else self.tail + good
         if good + bad:
             self.asked_at = float(tick.at)
         if bad:
-            self._fail(float(tick.at - TICK_SECONDS))
+            self._record_failure_time(float(tick.at - TICK_SECONDS))
             self.failing_seconds = max(self.failing_seconds, tick.at - self.since)
         return good, bad
 
-    def _fail(self, at: float) -> None:
+    def _record_failure_time(self, at: float) -> None:
         if at - self.failed_at > QUIET_SECONDS[0]:
             self.spell_at = at
         self.failed_at = at
 
-    def burned(self, fleet: Fleet) -> float:
+    def burned_fraction(self, counter_set: CounterSet) -> float:
         """Return the fraction of the tables' 30-day budget burned since the change point, at the current rate."""
-        rate = (self.good + self.bad) / max(self._seconds(fleet), TICK_SECONDS)
-        return budget_burned(self.bad, self.attempts, fleet.tables.allowed(self.rows), rate)
+        rate = (self.good + self.bad) / max(self._elapsed_seconds(counter_set), TICK_SECONDS)
+        return budget_burned(self.bad, self.attempts, counter_set.tables.allowed(self.rows), rate)
 
-    def foreseen(self, fleet: Fleet) -> float:
+    def projected_burn(self, counter_set: CounterSet) -> float:
         """Return the fraction of the 30-day budget that will be gone when someone can act.
 
         Outside the worst stretch only the lower confidence bound of the failure ratio counts, so that a few chance
@@ -146,17 +150,17 @@ class Case:
         """
         worst = min(self.worst, self.bad)
         rest = self.attempts + self.tail - worst
-        trend = Course(
-            failures=worst + (jeffreys(self.bad - worst, rest)[0] * rest if rest else 0.0),
+        trend = FailureTrend(
+            failures=worst + (jeffreys_interval(self.bad - worst, rest)[0] * rest if rest else 0.0),
             attempts=self.attempts + self.tail,
             tail=self.tail,
             worst=worst,
-            seconds=self._seconds(fleet),
+            seconds=self._elapsed_seconds(counter_set),
         )
-        return budget_foreseen(trend, fleet.tables.allowed(self.rows))
+        return projected_budget_burn(trend, counter_set.tables.allowed(self.rows))
 
-    def _seconds(self, fleet: Fleet) -> float:
-        return (fleet.at or 0) - self.since
+    def _elapsed_seconds(self, counter_set: CounterSet) -> float:
+        return (counter_set.at or 0) - self.since
 
 
 def change_point(slots: list[tuple[int, int]], allowed: float) -> int:
@@ -171,13 +175,13 @@ def change_point(slots: list[tuple[int, int]], allowed: float) -> int:
     return int(np.argmax(nats)) if np.isfinite(nats).any() else len(slots) - 1
 
 
-def kept(case: Case) -> dict[str, Any]:
+def serialize_alert(alert: CounterAlert) -> dict[str, Any]:
     """Convert an alert to plain data for a checkpoint."""
-    plain = {f.name: getattr(case, f.name) for f in fields(case) if f.name not in ("rows", "incident")}
-    return plain | {"rows": pack(case.rows), "incident": case.incident.to_json() if case.incident else None}
+    plain = {f.name: getattr(alert, f.name) for f in fields(alert) if f.name not in ("rows", "incident")}
+    return plain | {"rows": pack(alert.rows), "incident": alert.incident.to_json() if alert.incident else None}
 
 
-def restored(state: dict[str, Any]) -> Case:
-    """Rebuild an alert from the result of :func:`kept`."""
+def deserialize_alert(state: dict[str, Any]) -> CounterAlert:
+    """Rebuild an alert from the result of :func:`serialize_alert`."""
     incident = Incident.from_json(state["incident"]) if state["incident"] else None
-    return Case(**{**state, "rows": unpack(state["rows"]), "incident": incident})
+    return CounterAlert(**{**state, "rows": unpack(state["rows"]), "incident": incident})

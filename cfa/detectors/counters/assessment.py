@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from cfa.config.policy import VERDICT_ALPHA
 from cfa.detectors.counters.columns import Counts, Rows
 from cfa.detectors.counters.policy import SEGMENTS
-from cfa.detectors.counters.rings import BAD, GOOD, Rings
+from cfa.detectors.counters.rings import BAD, GOOD, SegmentedWindows
 from cfa.statistics.beta import log_factorial
 from cfa.statistics.objective import Verdict
 
@@ -29,8 +29,8 @@ _UNOBSERVED, _NOT_ENOUGH, _OK, _BREACH = range(len(VERDICTS))
 Floats = NDArray[np.float64]
 
 
-class Assessment:
-    """The arrays ``burn[window, row]`` and ``verdict[window, row]``, as of the last :meth:`take`.
+class WindowAssessment:
+    """The arrays ``burn[window, row]`` and ``verdict[window, row]``, as of the last :meth:`recompute`.
 
     ``burn`` is the burn rate (a multiple of the allowed rate), or NaN if nothing was observed.
     """
@@ -38,20 +38,20 @@ class Assessment:
     def __init__(self) -> None:
         self.burn: NDArray[np.float32] = np.zeros((len(SEGMENTS), 0), np.float32)
         self.verdict: NDArray[np.uint8] = np.zeros((len(SEGMENTS), 0), np.uint8)
-        self.tally: NDArray[np.int64] = np.zeros((len(SEGMENTS), len(VERDICTS)), np.int64)
+        self.verdict_counts: NDArray[np.int64] = np.zeros((len(SEGMENTS), len(VERDICTS)), np.int64)
 
-    def take(self, rings: Rings, rows: int, level: NDArray[np.uint16], allowed: Floats) -> None:
+    def recompute(self, rings: SegmentedWindows, rows: int, level: NDArray[np.uint16], allowed: Floats) -> None:
         """Recompute all burn rates and verdicts; ``allowed[level[row]]`` is a row's allowed failure ratio."""
         if self.burn.shape[1] < rows:
             self.burn = np.zeros((len(SEGMENTS), rings.capacity), np.float32)
             self.verdict = np.zeros((len(SEGMENTS), rings.capacity), np.uint8)
-        self.tally[:] = 0
+        self.verdict_counts[:] = 0
         for begin in range(0, rows, CHUNK):
             chunk = slice(begin, min(begin + CHUNK, rows))
             p0 = allowed[level[chunk]] if len(allowed) > 1 else float(allowed[0])
-            self._take(rings.sums[GOOD][:, chunk], rings.sums[BAD][:, chunk], p0, chunk)
+            self._recompute_chunk(rings.sums[GOOD][:, chunk], rings.sums[BAD][:, chunk], p0, chunk)
 
-    def _take(self, good: Counts, bad: Counts, p0: Floats | float, part: slice) -> None:
+    def _recompute_chunk(self, good: Counts, bad: Counts, p0: Floats | float, chunk: slice) -> None:
         enough_at = log(2) / p0
         valid = np.zeros(good.shape[1], np.int64)
         failed = np.zeros(good.shape[1], np.int64)
@@ -62,7 +62,7 @@ class Assessment:
                 any_bad = True
                 failed += bad[w]
                 valid += bad[w]
-            verdict, burn = self.verdict[w, part], self.burn[w, part]
+            verdict, burn = self.verdict[w, chunk], self.burn[w, chunk]
             observed = valid > 0
             verdict[:] = observed
             verdict += valid >= enough_at
@@ -81,11 +81,11 @@ class Assessment:
                 burn[:] = 0
             if not observed.all():
                 burn[~observed] = np.nan
-            self.tally[w] += np.bincount(verdict, minlength=len(VERDICTS))
+            self.verdict_counts[w] += np.bincount(verdict, minlength=len(VERDICTS))
 
 
 def is_breach(failures: Counts, attempts: Counts, allowed: Floats) -> NDArray[np.bool_]:
-    """Return where :func:`cfa.statistics.objective.tail` is at most ``VERDICT_ALPHA``, for failures above the mean.
+    """Return where :func:`cfa.statistics.objective.binomial_tail` is at most ``VERDICT_ALPHA``, for failures above the mean.
 
     Chernoff's bound, exp(−n·KL), is cheaper and larger, so the tail is computed only where the bound is inconclusive.
     """
@@ -95,7 +95,7 @@ def is_breach(failures: Counts, attempts: Counts, allowed: Floats) -> NDArray[np
         rest = np.where(failures < attempts, (attempts - failures) * np.log((1 - ratio) / (1 - allowed)), 0.0)
     nats = failures * np.log(ratio / allowed) + rest
     breached = nats >= limit
-    close = np.flatnonzero(~breached & (nats >= limit - NATS_CLOSE))
+    close = np.flatnonzero(~breached & (nats >= limit - CHERNOFF_MARGIN_NATS))
     if len(close):
         breached[close] = _log_tail(failures[close], attempts[close], allowed[close]) <= -limit
     return breached
@@ -108,12 +108,12 @@ For f failures at burn rate b, n·KL ≥ f·(ln b − 1). At these limits that i
 9.2.
 """
 
-NATS_CLOSE = 12.0
+CHERNOFF_MARGIN_NATS = 12.0
 """The margin within which the tail is computed; Chernoff's bound is off by at most about ln √(2πn) where it matters."""
 
 
 def _log_tail(failures: Counts, attempts: Counts, allowed: Floats) -> Floats:
-    """Return the logarithm of :func:`cfa.statistics.objective.tail`, vectorized."""
+    """Return the logarithm of :func:`cfa.statistics.objective.binomial_tail`, vectorized."""
     f, n = failures.astype(np.float64), attempts.astype(np.float64)
     choose = log_factorial(n) - log_factorial(f) - log_factorial(n - f)
     first = choose + f * np.log(allowed) + (n - f) * np.log1p(-allowed)
@@ -121,7 +121,7 @@ def _log_tail(failures: Counts, attempts: Counts, allowed: Floats) -> Floats:
     return np.where(ratio < 1, first - np.log1p(-np.minimum(ratio, 1 - 1e-12)), 0.0)
 
 
-def most(values: NDArray[Any], k: int) -> Rows:
+def top_rows(values: NDArray[Any], k: int) -> Rows:
     """Return the ``k`` rows with the highest values, highest first, omitting zeros and NaN."""
     values = np.nan_to_num(values, nan=0.0)
     k = min(k, len(values))

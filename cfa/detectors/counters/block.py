@@ -11,15 +11,15 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.detectors.counters.assessment import Assessment
+from cfa.detectors.counters.assessment import WindowAssessment
 from cfa.detectors.counters.columns import Counts, Rows
-from cfa.detectors.counters.detector import Detector, log_threshold
+from cfa.detectors.counters.evidence import BulkSequentialTest, log_threshold
 from cfa.detectors.counters.policy import FRESH_SECONDS, HOT_LOG_E, HOUR, SEGMENTS, TICK_SECONDS
-from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD, Rings
+from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD, SegmentedWindows
 from cfa.detectors.counters.rowsets import minus, union
 from cfa.statistics.packing import pack, unpack
 
-WEIGHED_MOST = 100_000
+MAX_UPDATES_PER_TICK = 100_000
 """The most rows whose evidence is updated in one tick.
 
 If more fail at once they take turns, and the few roll-ups still detect the outage immediately.
@@ -27,7 +27,7 @@ If more fail at once they take turns, and the few roll-ups still detect the outa
 
 
 @dataclass(frozen=True, slots=True)
-class Gathered:
+class SlotCounts:
     """Dense (good, bad, excluded) counts for the ten seconds from ``at``; a kind without counts is None."""
 
     at: int
@@ -35,7 +35,7 @@ class Gathered:
 
 
 @dataclass(frozen=True, slots=True)
-class Weighed:
+class RowEvidence:
     """The hot rows updated in a tick, with their log evidence, log threshold and counts in that tick.
 
     ``in_turn`` means that there were too many rows to update them all.
@@ -54,14 +54,14 @@ class Weighed:
         return self.log_m - self.log_a
 
 
-class Block:
+class RowBlock:
     """The windows, evidence and verdicts of either all table rows or all roll-up rows."""
 
     def __init__(self) -> None:
         self.rows = 0
-        self.rings = Rings()
-        self.detector = Detector()
-        self.assessment = Assessment()
+        self.rings = SegmentedWindows()
+        self.detector = BulkSequentialTest()
+        self.assessment = WindowAssessment()
         self.hot: Rows = np.empty(0, np.int64)
         self._turn = 0
 
@@ -73,7 +73,7 @@ class Block:
         levels = {p0: self.detector.level_of(p0) for p0 in dict.fromkeys(allowed)}
         self.detector.level[first : self.rows] = [levels[p0] for p0 in allowed]
 
-    def tick(self, now: int, slots: Sequence[Gathered], total_rows: int, false_pages_per_year: float) -> Weighed:
+    def tick(self, now: int, slots: Sequence[SlotCounts], total_rows: int, false_pages_per_year: float) -> RowEvidence:
         """Add the counts collected up to ``now``, update evidence and verdicts, and return the hot rows.
 
         ``total_rows`` is the number of rows, in all blocks, that share the allowed false pages.
@@ -82,36 +82,40 @@ class Block:
         for slot in slots:
             self.rings.add(slot.at, slot.counts)
         fresh = [slot for slot in slots if slot.at >= now - FRESH_SECONDS - TICK_SECONDS]
-        evidence = self._weigh(total(fresh, GOOD), total(fresh, BAD), total_rows, false_pages_per_year)
+        evidence = self._update_evidence(
+            sum_slots(fresh, GOOD), sum_slots(fresh, BAD), total_rows, false_pages_per_year
+        )
         if self.rows:
-            self.assessment.take(self.rings, self.rows, self.detector.level, self.detector.allowed)
+            self.assessment.recompute(self.rings, self.rows, self.detector.level, self.detector.allowed)
         return evidence
 
-    def _weigh(self, good: Counts | None, bad: Counts | None, total_rows: int, false_pages_per_year: float) -> Weighed:
+    def _update_evidence(
+        self, good: Counts | None, bad: Counts | None, total_rows: int, false_pages_per_year: float
+    ) -> RowEvidence:
         failed = np.empty(0, np.int64) if bad is None else np.flatnonzero(bad)
         due = union(failed, self.hot)
-        rows = self._whose_turn(due, failed)
-        bads, goods = _at(bad, rows), _at(good, rows)
-        log_m = self.detector.weigh(rows, bads, goods)
+        rows = self._select_rows(due, failed)
+        bads, goods = _counts_at(bad, rows), _counts_at(good, rows)
+        log_m = self.detector.update_rows(rows, bads, goods)
         if good is not None:
-            self.detector.count(good)
+            self.detector.add_successes(good)
         log_a = self.threshold(rows, total_rows, false_pages_per_year)
         keep = log_m - log_a >= HOT_LOG_E
         in_turn = len(rows) < len(due)
         self.hot = union(minus(self.hot, rows), rows[keep]) if in_turn else rows[keep]
-        return Weighed(rows[keep], log_m[keep], log_a[keep], bads[keep], goods[keep], in_turn)
+        return RowEvidence(rows[keep], log_m[keep], log_a[keep], bads[keep], goods[keep], in_turn)
 
-    def _whose_turn(self, every: Rows, failed: Rows) -> Rows:
+    def _select_rows(self, due: Rows, failed: Rows) -> Rows:
         """Return all ``due`` rows or, if there are too many, every k-th one with an offset that rotates each tick.
 
         The failures of skipped rows add no evidence, which is safe because it only lowers states. Those rows are still
         marked as having failed last.
         """
-        turns = -(-len(every) // WEIGHED_MOST)
+        turns = -(-len(due) // MAX_UPDATES_PER_TICK)
         if turns <= 1:
-            return every
+            return due
         self._turn += 1
-        chosen = every[self._turn % turns :: turns]
+        chosen = due[self._turn % turns :: turns]
         self.detector.failed[minus(failed, chosen)] = True
         return chosen
 
@@ -125,41 +129,45 @@ class Block:
         """Return the mean allowed failure ratio (p0) of ``rows``."""
         return float(self.detector.allowed[self.detector.level[rows]].mean())
 
-    def arrays(self) -> list[NDArray[Any]]:
+    def evidence_arrays(self) -> list[NDArray[Any]]:
         """Return the arrays that hold the evidence, for saving."""
         detector = self.detector
-        return [detector.allowed, self.hot, *(getattr(detector, name)[: self.rows] for name in Detector.ARRAYS)]
+        return [
+            detector.allowed,
+            self.hot,
+            *(getattr(detector, name)[: self.rows] for name in BulkSequentialTest.ARRAYS),
+        ]
 
-    def take_back(self, arrays: Iterator[NDArray[Any]]) -> None:
-        """Restore :meth:`arrays` once all rows are reserved; rows whose objective has changed lose their evidence."""
+    def restore_evidence(self, arrays: Iterator[NDArray[Any]]) -> None:
+        """Restore :meth:`evidence_arrays` once all rows are reserved; rows whose objective has changed lose their evidence."""
         detector, allowed, hot = self.detector, next(arrays), next(arrays)
         changed = detector.allowed[detector.level[: self.rows]] != allowed[next(arrays)]
         self.hot = hot.copy()
-        for name in Detector.ARRAYS[1:]:
+        for name in BulkSequentialTest.ARRAYS[1:]:
             getattr(detector, name)[: self.rows] = next(arrays)
         if changed.any():
-            self.forget(np.flatnonzero(changed))
+            self.reset_evidence(np.flatnonzero(changed))
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
-        return {"arrays": [pack(array) for array in self.arrays()], "rings": self.rings.state()}
+        return {"arrays": [pack(array) for array in self.evidence_arrays()], "rings": self.rings.state()}
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
-        self.take_back(map(unpack, state["arrays"]))
+        self.restore_evidence(map(unpack, state["arrays"]))
         self.rings.load(state["rings"], self.rows)
 
-    def forget(self, rows: Rows) -> None:
+    def reset_evidence(self, rows: Rows) -> None:
         """Clear the evidence of ``rows``."""
-        self.detector.forget(rows)
+        self.detector.reset(rows)
         self.hot = minus(self.hot, rows)
 
 
-def total(slots: Sequence[Gathered], kind: int) -> Counts | None:
+def sum_slots(slots: Sequence[SlotCounts], kind: int) -> Counts | None:
     """Return the sum of the slots' counts of one kind, or None if there are none."""
     present = [counts for slot in slots if (counts := slot.counts[kind]) is not None]
     return sum(present[1:], present[0]) if present else None
 
 
-def _at(counts: Counts | None, rows: Rows) -> Counts:
+def _counts_at(counts: Counts | None, rows: Rows) -> Counts:
     return np.zeros(len(rows), np.int64) if counts is None else counts[rows]

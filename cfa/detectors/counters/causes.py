@@ -9,23 +9,23 @@ from collections.abc import Iterable
 from cfa.detectors.counters.inputs import Cause
 from cfa.incidents.incident import Incident
 
-AFTER_SECONDS = 60.0
+CAUSE_LINGER_SECONDS = 60.0
 """The time for which a closed incident remains a cause; a table's needs two ticks and a quiet period to close."""
 
 
 def causes_of(incidents: Iterable[Incident], at: float) -> tuple[Cause, ...]:
     """Return the ``incidents`` that count as causes at ``at`` (UTC seconds), sorted by id."""
-    causes = (_cause(incident) for incident in incidents if _is_cause(incident, at))
+    causes = (_to_cause(incident) for incident in incidents if _is_cause(incident, at))
     return tuple(sorted(causes, key=lambda cause: cause.id))
 
 
 def _is_cause(incident: Incident, at: float) -> bool:
-    is_over = incident.closed_at is not None and at - incident.closed_at >= AFTER_SECONDS
+    is_over = incident.closed_at is not None and at - incident.closed_at >= CAUSE_LINGER_SECONDS
     return incident.paged_at is not None and not is_over and incident.category == "availability"
 
 
-def _cause(incident: Incident) -> Cause:
-    tables = incident.blast_radius.tables if incident.is_of_services else ()
+def _to_cause(incident: Incident) -> Cause:
+    tables = incident.blast_radius.tables if incident.is_about_services else ()
     service = incident.scope.get("service") or (tables[0] if len(tables) == 1 else None)
     # One node may lead all partitions of a small table.
     failure_ratio = 1.0 if "node" in incident.scope else incident.evidence.share * incident.blast_radius.share_of_region

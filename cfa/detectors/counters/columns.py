@@ -19,7 +19,7 @@ EXCEPTION_BYTES = 12
 
 
 @dataclass(frozen=True, slots=True)
-class Column:
+class PackedColumn:
     """Packed counts: ``narrow[row]`` (0 beyond its end), plus ``extra[k]`` for row ``rows[k]``; ``rows`` is sorted."""
 
     narrow: NDArray[Any]
@@ -38,14 +38,14 @@ class Column:
         if len(self.rows):
             total[self.rows] += self.extra
 
-    def take_from(self, total: Counts) -> None:
+    def subtract_from(self, total: Counts) -> None:
         """Subtract the counts from ``total``."""
         if len(self.narrow):
             total[: len(self.narrow)] -= self.narrow
         if len(self.rows):
             total[self.rows] -= self.extra
 
-    def at(self, rows: Rows) -> Counts:
+    def values_at(self, rows: Rows) -> Counts:
         """Return the count of each of ``rows``."""
         counts = np.zeros(len(rows), np.int64)
         if len(self.narrow):
@@ -67,14 +67,14 @@ class Column:
         return total
 
 
-def pack(values: Counts) -> Column | None:
+def pack(values: Counts) -> PackedColumn | None:
     """Pack non-negative ``values`` into the form that takes the least memory; return None if all are 0."""
     size = len(values)
     used = int(np.count_nonzero(values))
     if not used:
         return None
     if used * EXCEPTION_BYTES <= size:
-        return sparse(np.flatnonzero(values), values)
+        return pack_sparse(np.flatnonzero(values), values)
     largest = int(values.max())
     fits = [(kind, width) for kind, width in _WIDTHS if largest <= _limit(kind)]
     best: tuple[Any, int, int] = (*fits[0], 0) if fits else (np.int64, 8, 0)
@@ -87,22 +87,22 @@ def pack(values: Counts) -> Column | None:
             best, cost = (kind, width, above), size * width + above * EXCEPTION_BYTES
     kind, _, above = best
     if not above:
-        return Column(values.astype(kind), np.empty(0, np.uint32), np.empty(0, np.int64))
+        return PackedColumn(values.astype(kind), np.empty(0, np.uint32), np.empty(0, np.int64))
     limit = _limit(kind)
     rows = np.flatnonzero(values > limit)
-    return Column(np.minimum(values, limit).astype(kind), rows.astype(np.uint32), values[rows] - limit)
+    return PackedColumn(np.minimum(values, limit).astype(kind), rows.astype(np.uint32), values[rows] - limit)
 
 
 def _limit(kind: Any) -> int:
     return int(np.iinfo(kind).max)
 
 
-def sparse(rows: Rows, values: Counts) -> Column:
+def pack_sparse(rows: Rows, values: Counts) -> PackedColumn:
     """Return a column that holds only ``values[rows]``; ``rows`` must be sorted."""
-    return Column(np.empty(0, np.uint8), rows.astype(np.uint32), values[rows])
+    return PackedColumn(np.empty(0, np.uint8), rows.astype(np.uint32), values[rows])
 
 
-def merged(columns: Sequence[Column | None], scratch: Counts) -> Column | None:
+def merge_columns(columns: Sequence[PackedColumn | None], scratch: Counts) -> PackedColumn | None:
     """Return the sum of several columns. ``scratch`` is a work array that is all zeros before and after."""
     present = [column for column in columns if column is not None]
     if len(present) <= 1:

@@ -5,32 +5,32 @@ from math import log
 
 import numpy as np
 
-from cfa.detectors.counters.alert import Case
-from cfa.detectors.counters.fleet import Fleet
-from cfa.detectors.counters.policy import SEGMENTS, TABLES_NAMED
-from cfa.detectors.counters.roster import VANTAGES
+from cfa.detectors.counters.alert import CounterAlert
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.policy import MAX_TABLES_NAMED, SEGMENTS
 from cfa.detectors.counters.rowsets import sides
+from cfa.detectors.counters.table_index import VANTAGES
+from cfa.incidents.formatting import percent, time_of_day
 from cfa.incidents.incident import (
     BlastRadius,
-    Evidence,
     Finding,
     Incident,
-    Servers,
-    Witnesses,
+    IncidentEvidence,
+    IncidentObservers,
+    ServerAssessment,
     once_in_years,
 )
-from cfa.incidents.lifecycle import Details
-from cfa.incidents.share import percent, time_of_day
+from cfa.incidents.lifecycle import IncidentDetails
 from cfa.statistics.cube import SIDES
-from cfa.statistics.objective import jeffreys
+from cfa.statistics.objective import jeffreys_interval
 from fivenines_core.wire.observation import Vantage
 from fivenines_core.wire.series import service_of
 
-WITNESSES = {Vantage.CUSTOMER: "customers", Vantage.SERVER: "servers"}
+VANTAGE_LABELS = {Vantage.CUSTOMER: "customers", Vantage.SERVER: "servers"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Word:
+class AlertContext:
     """Details about an alert beyond its counts.
 
     ``hosts`` report it, ``text`` is appended to the summary, and a non-empty ``ticket`` is the reason why it must not
@@ -45,99 +45,101 @@ class Word:
     """The latency limit for an alert about slow responses; None for one about failed requests."""
 
 
-def counted(case: Case) -> Word:
+def default_context(alert: CounterAlert) -> AlertContext:
     """Return the context for an alert of which only the counts are known."""
-    return Word(hosts=(WITNESSES[VANTAGES[case.vantage]],))
+    return AlertContext(hosts=(VANTAGE_LABELS[VANTAGES[alert.vantage]],))
 
 
-def is_of_tables(incident: Incident) -> bool:
+def is_from_bulk_counters(incident: Incident) -> bool:
     """Return whether an incident came from the bulk counters, whose only reporter is "customers" or "servers"."""
-    return incident.evidence.hosts in [(label,) for label in WITNESSES.values()]
+    return incident.evidence.hosts in [(label,) for label in VANTAGE_LABELS.values()]
 
 
-def details_of(case: Case, fleet: Fleet, context: Word) -> Details:
+def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertContext) -> IncidentDetails:
     """Return the incident's current details."""
-    vantage = VANTAGES[case.vantage]
-    low, high = jeffreys(case.bad, case.attempts) if case.attempts else (0.0, 0.0)
+    vantage = VANTAGES[alert.vantage]
+    low, high = jeffreys_interval(alert.bad, alert.attempts) if alert.attempts else (0.0, 0.0)
     is_server = vantage is Vantage.SERVER
-    counts_text = f"{case.bad} of {case.attempts} requests failed"
-    return Details(
-        scope=case.scope,
+    counts_text = f"{alert.bad} of {alert.attempts} requests failed"
+    return IncidentDetails(
+        scope=alert.scope,
         category="availability" if context.limit_ms is None else "latency",
         finding=context.finding,
-        operations=tuple(SIDES[side] for side in sides(case.rows)) or SIDES,
+        operations=tuple(SIDES[side] for side in sides(alert.rows)) or SIDES,
         side="server" if is_server else "client",
-        first_failure_at=case.since,
+        first_failure_at=alert.since,
         summary="; ".join(
-            filter(None, (_summary(case, fleet, context, f"{percent(low)}–{percent(high)}"), context.text))
+            filter(None, (_build_summary(alert, counter_set, context, f"{percent(low)}–{percent(high)}"), context.text))
         ),
-        evidence=Evidence(
-            failures=case.bad,
-            attempts=case.attempts,
-            share=case.share,
+        evidence=IncidentEvidence(
+            failures=alert.bad,
+            attempts=alert.attempts,
+            share=alert.failure_ratio,
             share_low=low,
             share_high=high,
-            log_evidence=case.log_m,
-            log_threshold=case.log_a,
+            log_evidence=alert.log_m,
+            log_threshold=alert.log_a,
             hosts=context.hosts,
-            budget_burned=case.burned(fleet),
+            budget_burned=alert.burned_fraction(counter_set),
             # e = 1 is reached, over all rows, as often as false pages are allowed
-            would_happen_once_in_years=once_in_years(case.log_e - log(fleet.false_pages)),
+            would_happen_once_in_years=once_in_years(alert.log_e - log(counter_set.false_pages)),
         ),
-        witnesses=Witnesses(bad=context.hosts),
-        servers=Servers(verdict="bad", detail=f"by their own count {counts_text}") if is_server else Servers(),
+        witnesses=IncidentObservers(bad=context.hosts),
+        servers=ServerAssessment(verdict="bad", detail=f"by their own count {counts_text}")
+        if is_server
+        else ServerAssessment(),
         blast_radius=BlastRadius(
-            operations=("check",) if service_of(fleet.roster.tables[int(case.rows[0]) // 2], "") else (),
-            tables=_worst(case, fleet),
-            share_of_region=_share(case, fleet),
+            operations=("check",) if service_of(counter_set.table_index.tables[int(alert.rows[0]) // 2], "") else (),
+            tables=_worst_tables(alert, counter_set),
+            share_of_region=_traffic_fraction(alert, counter_set),
         ),
-        children=tuple(case.children),
+        children=tuple(alert.children),
     )
 
 
-def _worst(case: Case, fleet: Fleet) -> tuple[str, ...]:
+def _worst_tables(alert: CounterAlert, counter_set: CounterSet) -> tuple[str, ...]:
     """Return the names of the alert's tables, highest current burn rate first."""
-    burn, limit = np.nan_to_num(fleet.tables.assessment.burn[0, case.rows]), 4 * TABLES_NAMED
+    burn, limit = np.nan_to_num(counter_set.tables.assessment.burn[0, alert.rows]), 4 * MAX_TABLES_NAMED
     if len(burn) > limit:  # sorting a million rows to name fifty would take most of the tick
         cutoff = np.partition(burn, len(burn) - limit)[len(burn) - limit]
         chosen = np.concatenate([np.flatnonzero(burn > cutoff), np.flatnonzero(burn == cutoff)[:limit]])
     else:
         chosen = np.arange(len(burn))
-    rows = case.rows[chosen]
+    rows = alert.rows[chosen]
     subjects = dict.fromkeys((rows[np.lexsort((rows, -burn[chosen]))][:limit] // 2).tolist())
-    return tuple(fleet.roster.tables[subject] for subject in list(subjects)[:TABLES_NAMED])
+    return tuple(counter_set.table_index.tables[subject] for subject in list(subjects)[:MAX_TABLES_NAMED])
 
 
-def _share(case: Case, fleet: Fleet) -> float:
+def _traffic_fraction(alert: CounterAlert, counter_set: CounterSet) -> float:
     """Return the fraction of the service's requests in the last five minutes that went to the alert's rows."""
-    service = np.arange(2 * case.vantage, 2 * case.vantage + 2)
+    service = np.arange(2 * alert.vantage, 2 * alert.vantage + 2)
     inside, total = (
         sum(int(counts.sum()) for counts in block.rings.window(0, rows)[:2])
-        for block, rows in ((fleet.tables, case.rows), (fleet.rollups, service))
+        for block, rows in ((counter_set.tables, alert.rows), (counter_set.rollups, service))
     )
     return round(inside / total, 4) if total else 0.0
 
 
-def _summary(case: Case, fleet: Fleet, context: Word, share: str) -> str:
-    tables, name = len(case.subjects()), next(iter(case.scope.values()))
+def _build_summary(alert: CounterAlert, counter_set: CounterSet, context: AlertContext, ratio_text: str) -> str:
+    tables, name = len(alert.subjects()), next(iter(alert.scope.values()))
     subject, is_singular = {
-        "table": (name if "service" in case.scope or service_of(name, "") else f"Table {name}", True),
-        "group": (f"{tables} {'parts' if 'service' in case.scope else 'tables'} of {name}", False),
+        "table": (name if "service" in alert.scope or service_of(name, "") else f"Table {name}", True),
+        "group": (f"{tables} {'parts' if 'service' in alert.scope else 'tables'} of {name}", False),
         "tables": (f"{tables} tables", False),
         "service": (f"The service ({tables} tables)", True),
-    }[case.kind]
-    since = time_of_day(case.since)
+    }[alert.kind]
+    since = time_of_day(alert.since)
     if context.limit_ms is not None:
-        late = f"{case.bad} of {case.attempts} answers ({share}) took longer than {context.limit_ms:g} ms"
+        late = f"{alert.bad} of {alert.attempts} answers ({ratio_text}) took longer than {context.limit_ms:g} ms"
         return f"{subject} {'is' if is_singular else 'are'} slow: {late} since {since} UTC"
-    is_of_services = service_of(fleet.roster.tables[int(case.rows[0]) // 2], "") is not None
-    operations = "" if is_of_services else f" {' and '.join(f'{SIDES[side]}s' for side in sides(case.rows))}"
-    burn = fleet.tables.assessment.burn[0, case.rows]
+    is_of_services = service_of(counter_set.table_index.tables[int(alert.rows[0]) // 2], "") is not None
+    operations = "" if is_of_services else f" {' and '.join(f'{SIDES[side]}s' for side in sides(alert.rows))}"
+    burn = counter_set.tables.assessment.burn[0, alert.rows]
     burning = burn[np.isfinite(burn)]
     burn_text = (
         f"; budget burns {np.median(burning):.3g} times too fast ({SEGMENTS[0].name}, median)" if len(burning) else ""
     )
     return (
-        f"{subject} fail{'s' if is_singular else ''}{operations}, as {WITNESSES[VANTAGES[case.vantage]]} count it: "
-        f"{case.bad} of {case.attempts} requests ({share}) since {since} UTC{burn_text}"
+        f"{subject} fail{'s' if is_singular else ''}{operations}, as {VANTAGE_LABELS[VANTAGES[alert.vantage]]} count it: "
+        f"{alert.bad} of {alert.attempts} requests ({ratio_text}) since {since} UTC{burn_text}"
     )

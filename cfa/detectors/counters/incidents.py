@@ -1,7 +1,7 @@
 """Group failing tables into incidents, and open, escalate and close those incidents (pure).
 
 Each failure gets the narrowest scope that fits, so ten thousand failing tables never open ten thousand incidents. Up to
-:data:`TABLES_APART` tables get an incident each. More share one, which names a group if nearly all belong to it. It is
+:data:`MAX_SEPARATE_TABLES` tables get an incident each. More share one, which names a group if nearly all belong to it. It is
 service-wide if a large fraction of all tables fails or the service's total counts show it. When a failure spreads, an
 open incident widens and keeps its id, and the others are folded into it.
 
@@ -15,40 +15,40 @@ from typing import Any
 
 import numpy as np
 
-from cfa.config.policy import BUDGET_SHARE_PAGES, SHARE_ENOUGH_ATTEMPTS, SHARE_PAGES
-from cfa.detectors.counters.alert import Case, kept, restored
+from cfa.config.policy import MIN_ATTEMPTS_FOR_RATIO, PAGE_BUDGET_FRACTION, PAGE_FAILURE_RATIO
+from cfa.detectors.counters.alert import CounterAlert, deserialize_alert, serialize_alert
 from cfa.detectors.counters.columns import Rows
-from cfa.detectors.counters.describe import Word, counted, details_of
-from cfa.detectors.counters.detector import discovered
-from cfa.detectors.counters.fleet import SERVICE_ROWS, Fleet, Tick
+from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet, TickResult
+from cfa.detectors.counters.describe import AlertContext, default_context, details_of
+from cfa.detectors.counters.evidence import significant_mask
 from cfa.detectors.counters.policy import (
-    CLOSED_KEPT,
-    GROUP_SHARE,
+    GROUP_TABLE_FRACTION,
     HOUR,
+    MAX_CLOSED_KEPT,
+    MAX_SEPARATE_TABLES,
+    MIN_SERVICE_TABLES,
     PAUSES_VANISHED,
     QUIET_SECONDS,
+    REFRESH_SECONDS,
     RETURN_SECONDS,
-    SERVICE_SHARE,
-    SERVICE_SHARE_PAGES,
-    SERVICE_TABLES_AT_LEAST,
+    SERVICE_PAGE_RATIO,
+    SERVICE_TABLE_FRACTION,
     SUSTAINED_SECONDS,
-    TABLES_APART,
     TICKET_SECONDS,
-    TOLD_SECONDS,
     VANISHED_SECONDS,
 )
-from cfa.detectors.counters.recovery import is_calm, is_over
+from cfa.detectors.counters.recovery import close_reason, is_quiet_tick
 from cfa.detectors.counters.rings import BAD, EXCLUDED
-from cfa.detectors.counters.roster import UNGROUPED, VANTAGES
 from cfa.detectors.counters.rowsets import distinct, union, within
+from cfa.detectors.counters.table_index import UNGROUPED, VANTAGES
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import Incident, IncidentEvent, Severity
-from cfa.incidents.lifecycle import Detection, Signal, State, advanced, described, noted
-from cfa.statistics.objective import Verdict, jeffreys, verdict
-from cfa.statistics.set_back import earlier
+from cfa.incidents.lifecycle import AlarmSignal, AlarmState, Detection, append_event, apply_detection, with_details
+from cfa.statistics.objective import Verdict, jeffreys_interval, verdict
+from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.wire.series import service_of
 
-WIDTH = ("table", "group", "tables", "service")
+SCOPE_KINDS = ("table", "group", "tables", "service")
 """The kinds of scope, from narrowest to widest."""
 
 
@@ -58,42 +58,44 @@ class TableIncidents:
     def __init__(
         self,
         region: str,
-        context_of: Callable[[Case], Word] = counted,
-        is_told: Callable[[Case, Incident, float], bool] = lambda *_: False,
+        context_of: Callable[[CounterAlert], AlertContext] = default_context,
+        is_already_reported: Callable[[CounterAlert, Incident, float], bool] = lambda *_: False,
     ) -> None:
         """Start with no alerts.
 
         ``context_of`` supplies details about an alert beyond its counts. ``is_already_reported`` returns whether
         another incident already covers a new one, which is then not opened.
         """
-        self._region, self._word, self._is_told = region, context_of, is_told
-        self.open: list[Case] = []
-        self.closed: list[Case] = []
+        self._region, self._context_of, self._is_already_reported = region, context_of, is_already_reported
+        self.open: list[CounterAlert] = []
+        self.closed: list[CounterAlert] = []
 
     @property
-    def told(self) -> list[Incident]:
+    def all_incidents(self) -> list[Incident]:
         """The open and recently closed incidents."""
         return [alert.incident for alert in (*self.open, *self.closed) if alert.incident is not None]
 
-    def evaluate(self, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
+    def evaluate(self, tick: TickResult, counter_set: CounterSet) -> list[IncidentEvent]:
         """Update the alerts from a tick's result, and return the incident events in order."""
         events: list[IncidentEvent] = []
-        tick_counts = {id(alert): alert.follow(tick) for alert in self.open}
+        tick_counts = {id(alert): alert.count_tick(tick) for alert in self.open}
         log_e = np.concatenate([tick.tables.log_e, tick.rollups.log_e])
-        significant = discovered(log_e)
+        significant = significant_mask(log_e)
         rows = tick.tables.rows[significant[: len(tick.tables.rows)]]
         rollups = tick.rollups.rows[significant[len(tick.tables.rows) :]]
-        row_vantages = fleet.roster.vantage_of(rows)
+        row_vantages = counter_set.table_index.vantage_of(rows)
         for vantage in range(len(VANTAGES)):
-            vantage_rollups = rollups[fleet.rollup_vantage(rollups) == vantage]
-            events += self._find(vantage, rows[row_vantages == vantage], vantage_rollups, tick, fleet)
+            vantage_rollups = rollups[counter_set.rollup_vantage(rollups) == vantage]
+            events += self._assign_to_alerts(vantage, rows[row_vantages == vantage], vantage_rollups, tick, counter_set)
         for alert in list(self.open):
-            events += self._judge(alert, tick_counts.get(id(alert)), tick, fleet)
+            events += self._evaluate_alert(alert, tick_counts.get(id(alert)), tick, counter_set)
         return events
 
     # --- Choosing the scope ---
 
-    def _find(self, vantage: int, rows: Rows, rollups: Rows, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
+    def _assign_to_alerts(
+        self, vantage: int, rows: Rows, rollups: Rows, tick: TickResult, counter_set: CounterSet
+    ) -> list[IncidentEvent]:
         """Start or widen alerts so that they cover one vantage's significant rows and roll-ups."""
         alerts = [alert for alert in self.open if alert.vantage == vantage]
         if not len(rows) and not len(rollups):
@@ -102,148 +104,185 @@ class TableIncidents:
             return []  # no scope is wider than the service
         failing_rows: Rows = union(rows, *(alert.rows for alert in alerts))
         if tick.tables.in_turn and len(rollups):
-            failing_rows = union(failing_rows, self._failing_lately(vantage, rollups, fleet))
+            failing_rows = union(failing_rows, self._rows_behind_rollups(vantage, rollups, counter_set))
         if not len(failing_rows):
-            failing_rows = self._failing_lately(vantage, rollups, fleet)
-        kind, scope = self._explanation(vantage, distinct(failing_rows // 2), rollups, fleet)
+            failing_rows = self._rows_behind_rollups(vantage, rollups, counter_set)
+        kind, scope = self._choose_scope(vantage, distinct(failing_rows // 2), rollups, counter_set)
         if kind == "table":
-            return [e for s in distinct(rows // 2) for e in self._one(vantage, int(s), rows, tick, fleet)]
-        widest = max(alerts, key=lambda alert: (WIDTH.index(alert.kind), -alert.since), default=None)
+            return [
+                e for s in distinct(rows // 2) for e in self._assign_table(vantage, int(s), rows, tick, counter_set)
+            ]
+        widest = max(alerts, key=lambda alert: (SCOPE_KINDS.index(alert.kind), -alert.since), default=None)
         if widest is not None:
-            return self._grow(widest, (kind, scope), failing_rows, tick, fleet)
-        self._begin(Case(vantage=vantage, kind=kind, scope=scope, rows=failing_rows, since=float(tick.at)), tick, fleet)
+            return self._widen_alert(widest, (kind, scope), failing_rows, tick, counter_set)
+        self._start_alert(
+            CounterAlert(vantage=vantage, kind=kind, scope=scope, rows=failing_rows, since=float(tick.at)),
+            tick,
+            counter_set,
+        )
         return []
 
-    def _explanation(self, vantage: int, subjects: Rows, rollups: Rows, fleet: Fleet) -> tuple[str, dict[str, str]]:
+    def _choose_scope(
+        self, vantage: int, subjects: Rows, rollups: Rows, counter_set: CounterSet
+    ) -> tuple[str, dict[str, str]]:
         """Return the kind and scope for these failing tables; a few stay separate even if their roll-ups fail too."""
-        if len(subjects) <= TABLES_APART:
+        if len(subjects) <= MAX_SEPARATE_TABLES:
             return "table", {}
         region = {"region": self._region}
-        group, members = fleet.most_of(subjects)
-        name = fleet.roster.groups[group][1]
-        if name != UNGROUPED and members >= GROUP_SHARE * len(subjects):
-            is_service = service_of(fleet.roster.tables[int(subjects[0])], "")
+        group, members = counter_set.largest_group(subjects)
+        name = counter_set.table_index.groups[group][1]
+        if name != UNGROUPED and members >= GROUP_TABLE_FRACTION * len(subjects):
+            is_service = service_of(counter_set.table_index.tables[int(subjects[0])], "")
             return "group", {"service" if is_service else "group": name}
-        is_large = len(subjects) >= max(SERVICE_TABLES_AT_LEAST, SERVICE_SHARE * active_tables(fleet, vantage))
+        is_large = len(subjects) >= max(
+            MIN_SERVICE_TABLES, SERVICE_TABLE_FRACTION * count_active_tables(counter_set, vantage)
+        )
         if is_large or (rollups < SERVICE_ROWS).any():
             return "service", region
         return "tables", {**region, "tables": "many"}
 
-    def _failing_lately(self, vantage: int, rollups: Rows, fleet: Fleet) -> Rows:
+    def _rows_behind_rollups(self, vantage: int, rollups: Rows, counter_set: CounterSet) -> Rows:
         """Return the rows that burn their budget when the service or a group is significant but no single table is.
 
         If the rest would be healthy without the worst few rows, return only those: two fail-overs within a minute are
         not a service outage.
         """
-        burning = np.flatnonzero(fleet.tables.assessment.burn[0, : fleet.tables.rows] > 1)
+        burning = np.flatnonzero(counter_set.tables.assessment.burn[0, : counter_set.tables.rows] > 1)
         is_service = (rollups < SERVICE_ROWS).any()
         inside = (
-            fleet.roster.vantage_of(burning) == vantage if is_service else np.isin(fleet.rollup_of(burning), rollups)
+            counter_set.table_index.vantage_of(burning) == vantage
+            if is_service
+            else np.isin(counter_set.rollup_of(burning), rollups)
         )
         candidates = burning[inside]
         bad, requests = (
-            fleet.tables.rings.window(0, candidates)[BAD],
-            sum(fleet.rollups.rings.window(0, rollups)[:EXCLUDED]),
+            counter_set.tables.rings.window(0, candidates)[BAD],
+            sum(counter_set.rollups.rings.window(0, rollups)[:EXCLUDED]),
         )
-        worst = np.argsort(-bad, kind="stable")[:TABLES_APART]
+        worst = np.argsort(-bad, kind="stable")[:MAX_SEPARATE_TABLES]
         rest = int(bad.sum() - bad[worst].sum())
-        rest_unhealthy = verdict(int(np.max(requests)) - rest, rest, fleet.rollups.allowed(rollups)) is Verdict.BREACH
+        rest_unhealthy = (
+            verdict(int(np.max(requests)) - rest, rest, counter_set.rollups.allowed(rollups)) is Verdict.BREACH
+        )
         return candidates if rest_unhealthy else np.sort(candidates[worst])
 
-    def _one(self, vantage: int, subject: int, rows: Rows, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
+    def _assign_table(
+        self, vantage: int, subject: int, rows: Rows, tick: TickResult, counter_set: CounterSet
+    ) -> list[IncidentEvent]:
         table_rows = rows[rows // 2 == subject]
         for alert in self.open:
             if alert.vantage == vantage and (alert.kind != "table" or within(table_rows // 2, alert.rows // 2).any()):
-                alert.widen(table_rows, fleet)
+                alert.widen(table_rows, counter_set)
                 return []
-        name = fleet.roster.tables[subject]
+        name = counter_set.table_index.tables[subject]
         scope = {"service": name[:-1]} if name.endswith("/") else {"table": name}
-        self._begin(
-            Case(vantage=vantage, kind="table", scope=scope, rows=table_rows, since=float(tick.at)), tick, fleet
+        self._start_alert(
+            CounterAlert(vantage=vantage, kind="table", scope=scope, rows=table_rows, since=float(tick.at)),
+            tick,
+            counter_set,
         )
         return []
 
-    def _begin(self, case: Case, tick: Tick, fleet: Fleet) -> None:
+    def _start_alert(self, alert: CounterAlert, tick: TickResult, counter_set: CounterSet) -> None:
         before = next(
             (
                 closed_alert
                 for closed_alert in reversed(self.closed)
-                if closed_alert.scope == case.scope and closed_alert.vantage == case.vantage
+                if closed_alert.scope == alert.scope and closed_alert.vantage == alert.vantage
             ),
             None,
         )
         is_return = before is not None and tick.at - before.over_at <= RETURN_SECONDS
-        case.returns = before.returns + 1 if before and is_return else 0
+        alert.returns = before.returns + 1 if before and is_return else 0
         # Short failures in quick succession count as one, unless the earlier one was already reported.
         since = before.since if before and is_return and not before.is_known else None
-        case.recount(fleet, after=before.over_at if before else 0.0, since=since)
-        case.asked_at = float(tick.at)
-        self.open.append(case)
+        alert.recount(counter_set, after=before.over_at if before else 0.0, since=since)
+        alert.asked_at = float(tick.at)
+        self.open.append(alert)
 
-    def _grow(
-        self, case: Case, what: tuple[str, dict[str, str]], rows: Rows, tick: Tick, fleet: Fleet
+    def _widen_alert(
+        self,
+        alert: CounterAlert,
+        kind_and_scope: tuple[str, dict[str, str]],
+        rows: Rows,
+        tick: TickResult,
+        counter_set: CounterSet,
     ) -> list[IncidentEvent]:
         """Widen an alert to cover ``rows``, and fold the vantage's other open alerts into it."""
-        before, (kind, scope) = case.scope, what
-        case.widen(rows, fleet)
-        if WIDTH.index(kind) > WIDTH.index(case.kind):
-            case.kind, case.scope = kind, scope
-        others = [other for other in self.open if other is not case and other.vantage == case.vantage]
-        name = case.incident.id if case.incident else ""
-        events = [event for other in others for event in self._end(other, "folded", tick.at, fleet, into=name)]
-        case.children += [other.incident.id for other in others if other.incident is not None]
-        if case.incident is not None and case.scope != before:
-            events += self._apply(case, Signal.NEWS, "rescoped", tick.at, fleet)
+        before, (kind, scope) = alert.scope, kind_and_scope
+        alert.widen(rows, counter_set)
+        if SCOPE_KINDS.index(kind) > SCOPE_KINDS.index(alert.kind):
+            alert.kind, alert.scope = kind, scope
+        others = [other for other in self.open if other is not alert and other.vantage == alert.vantage]
+        name = alert.incident.id if alert.incident else ""
+        events = [
+            event for other in others for event in self._close_alert(other, "folded", tick.at, counter_set, into=name)
+        ]
+        alert.children += [other.incident.id for other in others if other.incident is not None]
+        if alert.incident is not None and alert.scope != before:
+            events += self._apply(alert, AlarmSignal.NEWS, "rescoped", tick.at, counter_set)
         return events
 
     # --- Escalating and closing ---
 
-    def _judge(self, case: Case, tick_counts: tuple[int, int] | None, tick: Tick, fleet: Fleet) -> list[IncidentEvent]:
-        self._weigh(case, tick)
-        end_reason = self._is_over(case, tick_counts, tick.at) if tick_counts else None
+    def _evaluate_alert(
+        self, alert: CounterAlert, tick_counts: tuple[int, int] | None, tick: TickResult, counter_set: CounterSet
+    ) -> list[IncidentEvent]:
+        self._update_evidence(alert, tick)
+        end_reason = self._check_recovery(alert, tick_counts, tick.at) if tick_counts else None
         if end_reason is not None:
-            return self._end(case, end_reason, tick.at, fleet)
-        if case.failing_seconds < SUSTAINED_SECONDS or (case.incident is None and case.calm_since is not None):
+            return self._close_alert(alert, end_reason, tick.at, counter_set)
+        if alert.failing_seconds < SUSTAINED_SECONDS or (alert.incident is None and alert.calm_since is not None):
             return []
-        severity, reason = self._severity(case, fleet)
-        if case.incident is None:
-            is_due = severity == "page" or case.failing_seconds >= TICKET_SECONDS
-            return self._apply(case, Signal(severity), reason, tick.at, fleet) if is_due else []
-        if severity == "page" and case.incident.paged_at is None:
-            return self._apply(case, Signal.PAGE, reason, tick.at, fleet)
-        return self._refresh(case, case.incident, tick.at, fleet) if tick.at - case.told_at >= TOLD_SECONDS else []
+        severity, reason = self._severity(alert, counter_set)
+        if alert.incident is None:
+            is_due = severity == "page" or alert.failing_seconds >= TICKET_SECONDS
+            return self._apply(alert, AlarmSignal(severity), reason, tick.at, counter_set) if is_due else []
+        if severity == "page" and alert.incident.paged_at is None:
+            return self._apply(alert, AlarmSignal.PAGE, reason, tick.at, counter_set)
+        return (
+            self._refresh(alert, alert.incident, tick.at, counter_set)
+            if tick.at - alert.told_at >= REFRESH_SECONDS
+            else []
+        )
 
-    def _weigh(self, case: Case, tick: Tick) -> None:
+    def _update_evidence(self, alert: CounterAlert, tick: TickResult) -> None:
         """Record on the alert the strongest evidence among its rows."""
-        for evidence, rows in ((tick.tables, case.rows), (tick.rollups, _service_rows(case))):
+        for evidence, rows in ((tick.tables, alert.rows), (tick.rollups, _service_rows(alert))):
             inside = within(evidence.rows, rows)
             if inside.any():
                 best = int(np.argmax(np.where(inside, evidence.log_e, -np.inf)))
                 log_e = float(evidence.log_e[best])
-                if (case.incident is None and not case.log_a) or log_e > case.log_e:
-                    case.log_e, case.log_m, case.log_a = log_e, float(evidence.log_m[best]), float(evidence.log_a[best])
+                if (alert.incident is None and not alert.log_a) or log_e > alert.log_e:
+                    alert.log_e, alert.log_m, alert.log_a = (
+                        log_e,
+                        float(evidence.log_m[best]),
+                        float(evidence.log_a[best]),
+                    )
 
-    def _severity(self, case: Case, fleet: Fleet) -> tuple[Severity, str]:
-        decision, ticket = severity_of(case, fleet), self._word(case).ticket
+    def _severity(self, alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity, str]:
+        decision, ticket = severity_of(alert, counter_set), self._context_of(alert).ticket
         return ("ticket", ticket) if decision[0] == "page" and ticket else decision
 
-    def _is_over(self, case: Case, tick_counts: tuple[int, int], at: int) -> str | None:
+    def _check_recovery(self, alert: CounterAlert, tick_counts: tuple[int, int], at: int) -> str | None:
         """Update the alert's quiet period with a tick's counts, and return the reason to close it or None."""
         good, bad = tick_counts
-        request_gap = (case.asked_at - case.since) / max(1, case.good + case.bad)
-        if at - case.asked_at >= max(VANISHED_SECONDS, PAUSES_VANISHED * request_gap):
+        request_gap = (alert.asked_at - alert.since) / max(1, alert.good + alert.bad)
+        if at - alert.asked_at >= max(VANISHED_SECONDS, PAUSES_VANISHED * request_gap):
             return "attempts_vanished"
-        if not is_calm(bad, good + bad, case.share):
-            case.calm_good = case.calm_bad = 0
-            case.calm_since = None
+        if not is_quiet_tick(bad, good + bad, alert.failure_ratio):
+            alert.calm_good = alert.calm_bad = 0
+            alert.calm_since = None
             return None
-        if case.calm_since is None:
-            case.calm_since = at - 10.0
-        case.calm_good, case.calm_bad = case.calm_good + good, case.calm_bad + bad
-        needed = QUIET_SECONDS[min(case.returns, len(QUIET_SECONDS) - 1)]
-        return is_over(at - case.calm_since, needed, case.calm_bad, case.calm_good + case.calm_bad, case.share)
+        if alert.calm_since is None:
+            alert.calm_since = at - 10.0
+        alert.calm_good, alert.calm_bad = alert.calm_good + good, alert.calm_bad + bad
+        needed = QUIET_SECONDS[min(alert.returns, len(QUIET_SECONDS) - 1)]
+        return close_reason(
+            at - alert.calm_since, needed, alert.calm_bad, alert.calm_good + alert.calm_bad, alert.failure_ratio
+        )
 
-    def resolve(self, incident_id: str, fleet: Fleet, reason: str = RESOLVED) -> list[IncidentEvent]:
+    def resolve(self, incident_id: str, counter_set: CounterSet, reason: str = RESOLVED) -> list[IncidentEvent]:
         """Close an incident on request and clear its evidence, so that only later failures can open another."""
         alert = next(
             (
@@ -253,71 +292,92 @@ class TableIncidents:
             ),
             None,
         )
-        return [] if alert is None or fleet.at is None else self._end(alert, reason, fleet.at, fleet)
+        return (
+            []
+            if alert is None or counter_set.at is None
+            else self._close_alert(alert, reason, counter_set.at, counter_set)
+        )
 
-    def _end(self, case: Case, reason: str, at: int, fleet: Fleet, into: str = "") -> list[IncidentEvent]:
-        self.open.remove(case)
+    def _close_alert(
+        self, alert: CounterAlert, reason: str, at: int, counter_set: CounterSet, into: str = ""
+    ) -> list[IncidentEvent]:
+        self.open.remove(alert)
         if not into:
-            fleet.tables.forget(case.rows)
-            fleet.rollups.forget(np.arange(fleet.rollups.rows))
-        case.over_at = float(at)
-        case.is_known = case.incident is not None or not self._apply(replace(case), Signal.TICKET, reason, at, fleet)
-        self.closed = [*self.closed[1 - CLOSED_KEPT :], case]
-        if case.incident is None:
+            counter_set.tables.reset_evidence(alert.rows)
+            counter_set.rollups.reset_evidence(np.arange(counter_set.rollups.rows))
+        alert.over_at = float(at)
+        alert.is_known = alert.incident is not None or not self._apply(
+            replace(alert), AlarmSignal.TICKET, reason, at, counter_set
+        )
+        self.closed = [*self.closed[1 - MAX_CLOSED_KEPT :], alert]
+        if alert.incident is None:
             return []
         if into:
-            case.incident = replace(case.incident, folded_into=into)
-        return self._apply(case, Signal.FOLD if into else Signal.CLEAR, reason, at, fleet)
+            alert.incident = replace(alert.incident, folded_into=into)
+        return self._apply(alert, AlarmSignal.FOLD if into else AlarmSignal.CLEAR, reason, at, counter_set)
 
-    def _apply(self, case: Case, signal: Signal, reason: str, at: int, fleet: Fleet) -> list[IncidentEvent]:
+    def _apply(
+        self, alert: CounterAlert, signal: AlarmSignal, reason: str, at: int, counter_set: CounterSet
+    ) -> list[IncidentEvent]:
         """Apply a lifecycle signal to an alert and return the events; none if a new incident is already reported."""
         detection = Detection(
-            signal, reason, float(at), details_of(case, fleet, self._word(case)), key=str(VANTAGES[case.vantage])
+            signal,
+            reason,
+            float(at),
+            details_of(alert, counter_set, self._context_of(alert)),
+            key=str(VANTAGES[alert.vantage]),
         )
-        _, events = advanced(case.incident, State.OK if case.incident is None else State.ALARM, detection)
-        if case.incident is None and self._is_told(case, events[-1].incident, float(at)):
+        _, events = apply_detection(
+            alert.incident, AlarmState.OK if alert.incident is None else AlarmState.ALARM, detection
+        )
+        if alert.incident is None and self._is_already_reported(alert, events[-1].incident, float(at)):
             return []
-        case.incident, case.told_at = events[-1].incident, at
+        alert.incident, alert.told_at = events[-1].incident, at
         return events
 
-    def _refresh(self, case: Case, old: Incident, at: int, fleet: Fleet) -> list[IncidentEvent]:
+    def _refresh(self, alert: CounterAlert, old: Incident, at: int, counter_set: CounterSet) -> list[IncidentEvent]:
         """Record the incident's current statistics in an event that notifies nobody."""
-        event = noted(described(old, details_of(case, fleet, self._word(case))), "updated", float(at), "figures")
-        case.incident, case.told_at = event.incident, at
+        event = append_event(
+            with_details(old, details_of(alert, counter_set, self._context_of(alert))), "updated", float(at), "figures"
+        )
+        alert.incident, alert.told_at = event.incident, at
         return [event]
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a checkpoint."""
-        return {"open": [kept(alert) for alert in self.open], "closed": [kept(alert) for alert in self.closed]}
+        return {
+            "open": [serialize_alert(alert) for alert in self.open],
+            "closed": [serialize_alert(alert) for alert in self.closed],
+        }
 
     def set_back(self, seconds: int) -> None:
         """Shift all stored times ``seconds`` earlier after the clock was set back."""
-        self.load(earlier(self.state(), seconds))
+        self.load(shift_timestamps(self.state(), seconds))
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
-        self.open, self.closed = ([restored(saved) for saved in state[name]] for name in ("open", "closed"))
+        self.open, self.closed = ([deserialize_alert(saved) for saved in state[name]] for name in ("open", "closed"))
 
 
-def severity_of(case: Case, fleet: Fleet) -> tuple[Severity, str]:
+def severity_of(alert: CounterAlert, counter_set: CounterSet) -> tuple[Severity, str]:
     """Return the severity and its reason: a page if the failure is severe or endangers the budget, else a ticket."""
-    if case.calm_since is not None:
+    if alert.calm_since is not None:
         return "ticket", "evidence_not_sustained"
-    few = case.attempts < SHARE_ENOUGH_ATTEMPTS
-    failure_ratio = jeffreys(case.bad, case.attempts)[0] if few and case.attempts else case.share
-    if failure_ratio >= (SERVICE_SHARE_PAGES if case.kind == "service" else SHARE_PAGES):
+    few = alert.attempts < MIN_ATTEMPTS_FOR_RATIO
+    failure_ratio = jeffreys_interval(alert.bad, alert.attempts)[0] if few and alert.attempts else alert.failure_ratio
+    if failure_ratio >= (SERVICE_PAGE_RATIO if alert.kind == "service" else PAGE_FAILURE_RATIO):
         return "page", "evidence_and_sustained_failure"
-    if case.foreseen(fleet) >= BUDGET_SHARE_PAGES:
+    if alert.projected_burn(counter_set) >= PAGE_BUDGET_FRACTION:
         return "page", "evidence_and_budget_at_risk"
     return "ticket", "evidence_without_materiality"
 
 
-def active_tables(fleet: Fleet, vantage: int) -> int:
+def count_active_tables(counter_set: CounterSet, vantage: int) -> int:
     """Return the number of tables for which a vantage counted requests in the last hour."""
-    burn = fleet.tables.assessment.burn[HOUR, : fleet.tables.rows]
+    burn = counter_set.tables.assessment.burn[HOUR, : counter_set.tables.rows]
     idle = np.isnan(burn).reshape(-1, 2).all(axis=1)
-    return int(np.count_nonzero(~idle & (fleet.roster.vantages == vantage)))
+    return int(np.count_nonzero(~idle & (counter_set.table_index.vantages == vantage)))
 
 
-def _service_rows(case: Case) -> Rows:
-    return np.arange(2 * case.vantage, 2 * case.vantage + 2) if case.kind == "service" else np.empty(0, np.int64)
+def _service_rows(alert: CounterAlert) -> Rows:
+    return np.arange(2 * alert.vantage, 2 * alert.vantage + 2) if alert.kind == "service" else np.empty(0, np.int64)

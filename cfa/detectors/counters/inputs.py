@@ -11,9 +11,9 @@ import msgspec
 from cfa.incidents.incident import Incident
 from fivenines_core.wire.series import service_of
 
-BEFORE_SECONDS = 30.0
+MAX_LEAD_SECONDS = 30.0
 """The most that table failures may seem to precede their cause; they use 10 s slots, and canaries probe in turns."""
-SHARE_TIMES = 2.0
+MAX_RATIO_FACTOR = 2.0
 """The factor by which customers' failure ratio may exceed the cause's; they use routers and partitions unevenly."""
 
 
@@ -35,16 +35,16 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
         table = incident.scope.get("table", "")
         matching_names = {None, table, service_of(table, ""), incident.scope.get("service")}
         return (
-            incident.first_failure_at >= self.began_at - BEFORE_SECONDS
+            incident.first_failure_at >= self.began_at - MAX_LEAD_SECONDS
             and set(incident.operations) <= set(self.operations)
             and self.table in matching_names
-            and (self.table is not None or incident.evidence.share_low <= SHARE_TIMES * self.share)
+            and (self.table is not None or incident.evidence.share_low <= MAX_RATIO_FACTOR * self.share)
         )
 
 
-Place = tuple[int, float]
+ActionPosition = tuple[int, float]
 """An operator action's number, and the tick after which it was applied."""
-Causes = tuple[float, tuple[Cause, ...]]
+CausesAtTick = tuple[float, tuple[Cause, ...]]
 """A tick, and the causes known from that tick on."""
 
 
@@ -52,6 +52,6 @@ Causes = tuple[float, tuple[Cause, ...]]
 class TableInputs:
     """The action positions (``placed``) and causes of one or more ticks; ``reached`` is the last committed tick."""
 
-    placed: tuple[Place, ...] = ()
-    causes: tuple[Causes, ...] = ()
+    placed: tuple[ActionPosition, ...] = ()
+    causes: tuple[CausesAtTick, ...] = ()
     reached: float = 0.0

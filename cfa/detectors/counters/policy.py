@@ -10,7 +10,7 @@ TICK_SECONDS = 10
 
 
 @dataclass(frozen=True, slots=True)
-class Segment:
+class WindowSegment:
     """The time between the next shorter window's length and this window's, stored in slots of ``width`` seconds.
 
     A window starts at a slot boundary, so it is never shorter than its name says, and longer by less than ``width``.
@@ -21,14 +21,14 @@ class Segment:
     width: int
 
 
-SEGMENTS: tuple[Segment, ...] = (
-    Segment("5m", 300, 10),
-    Segment("30m", 1_800, 60),
-    Segment("1h", 3_600, 60),
-    Segment("6h", 21_600, 360),
-    Segment("1d", 86_400, 1_800),
-    Segment("7d", 604_800, 14_400),
-    Segment("30d", 2_592_000, 43_200),
+SEGMENTS: tuple[WindowSegment, ...] = (
+    WindowSegment("5m", 300, 10),
+    WindowSegment("30m", 1_800, 60),
+    WindowSegment("1h", 3_600, 60),
+    WindowSegment("6h", 21_600, 360),
+    WindowSegment("1d", 86_400, 1_800),
+    WindowSegment("7d", 604_800, 14_400),
+    WindowSegment("30d", 2_592_000, 43_200),
 )
 """The windows of :data:`cfa.config.policy.WINDOWS`, with slots of 10 s, 1 min, 1 min, 6 min, 30 min, 4 h and 12 h."""
 HOUR = [segment.name for segment in SEGMENTS].index("1h")
@@ -36,7 +36,7 @@ HOUR = [segment.name for segment in SEGMENTS].index("1h")
 FRESH_SECONDS = 60
 """Counts older than this go into the windows but are not evidence, so that past failures page nobody."""
 
-COUNTED_RISES: tuple[float, ...] = (1.15, 1.5, 2.0, 2.6)
+UNORDERED_FACTORS: tuple[float, ...] = (1.15, 1.5, 2.0, 2.6)
 """The factors u by which a failure multiplies the evidence of the order-independent alternatives; each is below 1/c."""
 
 HOT_LOG_E = -16.0
@@ -45,7 +45,7 @@ HOT_LOG_E = -16.0
 Even so little evidence matters when many rows fail together (ln of 2 million is 14.5).
 """
 
-RATE_AT_LEAST = 1.0
+MIN_UPDATE_RATE = 1.0
 """The minimum updates per second assumed for a row's threshold, so that a quiet start does not lower it."""
 
 
@@ -53,21 +53,21 @@ SUSTAINED_SECONDS = 3 * TICK_SECONDS
 """The minimum duration of an incident; a leader fail-over takes 3 to 5 s, heals itself and may span two ticks."""
 TICKET_SECONDS = 60.0
 """The delay before a ticket opens, so that a failure that becomes a page within a minute is reported only once."""
-SERVICE_SHARE_PAGES = 0.1
+SERVICE_PAGE_RATIO = 0.1
 """The service-wide failure ratio that pages regardless of the budget; narrower scopes use ``SHARE_PAGES``."""
 
-SERVICE_SHARE = 0.1
+SERVICE_TABLE_FRACTION = 0.1
 """The fraction of the tables with traffic that must fail together for the incident to be service-wide."""
-SERVICE_TABLES_AT_LEAST = 20
+MIN_SERVICE_TABLES = 20
 """The minimum number of failing tables for that rule to apply."""
-TABLES_APART = 3
+MAX_SEPARATE_TABLES = 3
 """The most failing tables that get an incident each; more than this share one incident."""
-GROUP_SHARE = 0.9
+GROUP_TABLE_FRACTION = 0.9
 """The fraction of the failing tables that must belong to one group for the incident to name that group."""
 
 CLEAR_CONFIDENCE = 0.01
 """An incident is over once its recent counts are this improbable at the failure ratio p_clear. [alarms]"""
-CLEAR_SHARE = 0.1
+CLEAR_FRACTION = 0.1
 """The ratio p_clear as a fraction of the incident's failure ratio."""
 CLEAR_FLOOR = 0.01
 """The lower limit of p_clear, unless the incident's failure ratio is itself lower. [alarms]"""
@@ -79,8 +79,8 @@ PAUSES_VANISHED = 5
 """With sparse traffic, that silence must also last this many average gaps between requests."""
 RETURN_SECONDS = 300.0
 """A scope that fails again within this time after closing counts as a return."""
-TOLD_SECONDS = 60.0
+REFRESH_SECONDS = 60.0
 """The interval at which an open incident's statistics are recorded again."""
-TABLES_NAMED = 50
+MAX_TABLES_NAMED = 50
 """The most tables that an incident lists by name; it always gives their total number."""
-CLOSED_KEPT = 20
+MAX_CLOSED_KEPT = 20

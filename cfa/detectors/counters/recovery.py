@@ -6,18 +6,18 @@ lower ratio, p_clear.
 
 from math import exp, lgamma, log
 
-from cfa.config.policy import QUIET_MOST_SECONDS
-from cfa.detectors.counters.policy import CLEAR_CONFIDENCE, CLEAR_FLOOR, CLEAR_SHARE, QUIET_SECONDS, TICK_SECONDS
+from cfa.config.policy import MAX_QUIET_SECONDS
+from cfa.detectors.counters.policy import CLEAR_CONFIDENCE, CLEAR_FLOOR, CLEAR_FRACTION, QUIET_SECONDS, TICK_SECONDS
 
 
-def clear_share(share: float) -> float:
+def clear_ratio(failure_ratio: float) -> float:
     """Return p_clear, the lowest failure ratio at which the incident would still count as ongoing."""
-    return max(share * CLEAR_SHARE, min(CLEAR_FLOOR, share), 1e-9)
+    return max(failure_ratio * CLEAR_FRACTION, min(CLEAR_FLOOR, failure_ratio), 1e-9)
 
 
-def speaks_for_recovery(failures: int, attempts: int, share: float) -> bool:
+def shows_recovery(failures: int, attempts: int, failure_ratio: float) -> bool:
     """Return whether, at p_clear, the Poisson probability of so few failures is at most ``CLEAR_CONFIDENCE``."""
-    mean = attempts * clear_share(share)
+    mean = attempts * clear_ratio(failure_ratio)
     if failures >= mean:
         return False
     first = exp(max(-700.0, failures * log(mean) - mean - lgamma(failures + 1)))
@@ -25,19 +25,19 @@ def speaks_for_recovery(failures: int, attempts: int, share: float) -> bool:
     return first / (1 - failures / mean) <= CLEAR_CONFIDENCE
 
 
-def is_over(seconds: float, needed: float, failures: int, attempts: int, share: float) -> str | None:
+def close_reason(seconds: float, needed: float, failures: int, attempts: int, failure_ratio: float) -> str | None:
     """Return the reason to close after ``seconds`` of quiet, or None; ``needed`` is the minimum quiet time."""
-    if seconds >= needed and speaks_for_recovery(failures, attempts, share):
+    if seconds >= needed and shows_recovery(failures, attempts, failure_ratio):
         return "recovered"
-    return "quiet" if attempts and not failures and seconds >= QUIET_MOST_SECONDS else None
+    return "quiet" if attempts and not failures and seconds >= MAX_QUIET_SECONDS else None
 
 
-def is_calm(failures: int, attempts: int, share: float) -> bool:
+def is_quiet_tick(failures: int, attempts: int, failure_ratio: float) -> bool:
     """Return whether one tick's counts look more like a recovery than like continued failure."""
-    return failures <= attempts * clear_share(share) / 2
+    return failures <= attempts * clear_ratio(failure_ratio) / 2
 
 
-def last_spell(slots: list[tuple[int, int, int]]) -> int:
+def last_episode_start(slots: list[tuple[int, int, int]]) -> int:
     """Return the index of the (start, good, bad) slot that follows the last pause long enough to end an incident."""
     first, failed_at, good, bad, quiet_successes = 0, 0, 0, 0, 0
     for i, (at, succeeded, failed) in enumerate(slots):
@@ -47,7 +47,7 @@ def last_spell(slots: list[tuple[int, int, int]]) -> int:
         if (
             bad
             and quiet_successes
-            and is_over(at - failed_at - TICK_SECONDS, QUIET_SECONDS[0], 0, quiet_successes, bad / (good + bad))
+            and close_reason(at - failed_at - TICK_SECONDS, QUIET_SECONDS[0], 0, quiet_successes, bad / (good + bad))
         ):
             first, good, bad, quiet_successes = i, 0, 0, 0
         failed_at, good, bad, quiet_successes = at, good + quiet_successes + succeeded, bad + failed, 0

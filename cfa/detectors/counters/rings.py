@@ -12,23 +12,23 @@ from typing import Any
 
 import numpy as np
 
-from cfa.detectors.counters.columns import Column, Counts, Rows, merged, pack
+from cfa.detectors.counters.columns import Counts, PackedColumn, Rows, merge_columns, pack
 from cfa.detectors.counters.policy import SEGMENTS
 from cfa.statistics.packing import pack as pack_array
 from cfa.statistics.packing import unpack
 
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)
-PARTS_MOST = 12
+MAX_PARTS_PER_SLOT = 12
 """A slot that late counts have given more parts than this is merged early."""
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class SlotPart:
     """An immutable piece of one slot's counts, with a column each for good, bad and excluded; ``number`` is its id."""
 
     number: int
-    columns: tuple[Column | None, ...]
+    columns: tuple[PackedColumn | None, ...]
 
     @property
     def nbytes(self) -> int:
@@ -36,10 +36,10 @@ class Part:
         return sum(column.nbytes for column in self.columns if column is not None)
 
 
-Slots = dict[int, list[Part]]
+Slots = dict[int, list[SlotPart]]
 
 
-class Rings:
+class SegmentedWindows:
     """The slots of all segments, and their sums as ``sums[kind][segment, row]``; :meth:`window` adds up a window."""
 
     def __init__(self) -> None:
@@ -69,12 +69,12 @@ class Rings:
         """Advance to the UTC second ``now`` and move aged slots to the next segment; an earlier time is ignored."""
         self.now = max(self.now, now)
         for i, segment in enumerate(SEGMENTS):
-            oldest = self._oldest(i)
+            oldest = self._oldest_slot(i)
             for slot in sorted(slot for slot in self.slots[i] if slot < oldest):
                 for part in self.slots[i].pop(slot):
-                    self._take(i, part)
+                    self._subtract_part(i, part)
                     if i + 1 < len(SEGMENTS):
-                        self._put(i + 1, slot * segment.width // SEGMENTS[i + 1].width, part)
+                        self._add_part(i + 1, slot * segment.width // SEGMENTS[i + 1].width, part)
             self._merge_complete(i)
 
     def set_back(self, seconds: int) -> None:
@@ -83,7 +83,7 @@ class Rings:
         for i, segment in enumerate(SEGMENTS):
             self.slots[i] = {(slot * segment.width - seconds) // segment.width: p for slot, p in self.slots[i].items()}
 
-    def _oldest(self, segment: int) -> int:
+    def _oldest_slot(self, segment: int) -> int:
         width = SEGMENTS[segment].width
         return self.now // width - SEGMENTS[segment].seconds // width
 
@@ -94,47 +94,47 @@ class Rings:
         """
         at = min(at, self.now)
         for i, segment in enumerate(SEGMENTS):
-            if at // segment.width >= self._oldest(i):
+            if at // segment.width >= self._oldest_slot(i):
                 columns = tuple(None if values is None else pack(values) for values in counts)
                 if any(column is not None for column in columns):
                     self.parts_made += 1
-                    self._put(i, at // segment.width, Part(self.parts_made, columns))
+                    self._add_part(i, at // segment.width, SlotPart(self.parts_made, columns))
                 return
 
-    def _put(self, i: int, slot: int, part: Part) -> None:
+    def _add_part(self, i: int, slot: int, part: SlotPart) -> None:
         parts = self.slots[i].setdefault(slot, [])
         parts.append(part)
         for kind, column in enumerate(part.columns):
             if column is not None:
                 column.add_to(self.sums[kind][i])
-        if len(parts) > PARTS_MOST:
+        if len(parts) > MAX_PARTS_PER_SLOT:
             self._merge(parts)
 
-    def _take(self, i: int, part: Part) -> None:
+    def _subtract_part(self, i: int, part: SlotPart) -> None:
         for kind, column in enumerate(part.columns):
             if column is not None:
-                column.take_from(self.sums[kind][i])
+                column.subtract_from(self.sums[kind][i])
 
     def _merge_complete(self, i: int) -> None:
         """Merge the parts of each slot that will receive nothing more from the previous segment."""
         if not i:
             return
         before, width = SEGMENTS[i - 1].width, SEGMENTS[i].width
-        begins = self._oldest(i - 1) * before
+        begins = self._oldest_slot(i - 1) * before
         for slot, parts in self.slots[i].items():
             if len(parts) > 1 and (slot + 1) * width <= begins:
                 self._merge(parts)
 
-    def _merge(self, parts: list[Part]) -> None:
-        columns = tuple(merged([part.columns[kind] for part in parts], self._scratch) for kind in range(KINDS))
+    def _merge(self, parts: list[SlotPart]) -> None:
+        columns = tuple(merge_columns([part.columns[kind] for part in parts], self._scratch) for kind in range(KINDS))
         self.parts_made += 1
-        parts[:] = [Part(self.parts_made, columns)]
+        parts[:] = [SlotPart(self.parts_made, columns)]
 
     def window(self, window: int, rows: Rows | slice) -> tuple[Counts, ...]:
         """Return the good, bad and excluded counts of ``rows`` in a window."""
         return tuple(sums[: window + 1, rows].sum(axis=0) for sums in self.sums)
 
-    def lately(self, rows: Rows, segments: int) -> Iterator[tuple[int, int, int]]:
+    def recent_slots(self, rows: Rows, segments: int) -> Iterator[tuple[int, int, int]]:
         """Yield (start, good, bad), summed over the sorted ``rows``, per slot of the first segments, oldest first."""
         for i in range(segments - 1, -1, -1):
             for slot in sorted(self.slots[i]):
@@ -152,13 +152,15 @@ class Rings:
         for i, segment_slots in enumerate(slots):
             for slot, parts in segment_slots.items():
                 for part in parts:
-                    self._put(i, slot, part)
+                    self._add_part(i, slot, part)
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot. Parts are immutable, so each is serialized only once."""
         before, self._packed = self._packed, {}
         for part in (part for slots in self.slots for parts in slots.values() for part in parts):
-            self._packed[part.number] = before.get(part.number) or [_packed(column) for column in part.columns]
+            self._packed[part.number] = before.get(part.number) or [
+                _serialize_column(column) for column in part.columns
+            ]
         slots = [
             [
                 [slot, [[part.number, self._packed[part.number]] for part in parts]]
@@ -172,7 +174,7 @@ class Rings:
         """Restore the state returned by :meth:`state`."""
         slots = [
             {
-                slot: [Part(number, tuple(map(_unpacked, columns))) for number, columns in parts]
+                slot: [SlotPart(number, tuple(map(_deserialize_column, columns))) for number, columns in parts]
                 for slot, parts in segment_slots
             }
             for segment_slots in state["slots"]
@@ -185,9 +187,9 @@ class Rings:
         return sum(part.nbytes for slots in self.slots for parts in slots.values() for part in parts)
 
 
-def _packed(column: Column | None) -> list[Any] | None:
+def _serialize_column(column: PackedColumn | None) -> list[Any] | None:
     return None if column is None else [pack_array(column.narrow), pack_array(column.rows), pack_array(column.extra)]
 
 
-def _unpacked(kept: list[Any] | None) -> Column | None:
-    return None if kept is None else Column(*map(unpack, kept))
+def _deserialize_column(packed: list[Any] | None) -> PackedColumn | None:
+    return None if packed is None else PackedColumn(*map(unpack, packed))

@@ -7,15 +7,15 @@ from customers and servers that report request durations.
 from collections.abc import Mapping
 
 from cfa.config.slow import SlowObjective
-from cfa.detectors.counters.alert import Case
-from cfa.detectors.counters.counters import ALONE, Counters
-from cfa.detectors.counters.describe import Word
+from cfa.detectors.counters.alert import CounterAlert
+from cfa.detectors.counters.describe import AlertContext
+from cfa.detectors.counters.request_failures import ONE_CUSTOMER_ALONE, RequestFailureDetector
 from cfa.incidents.triage import Triage
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry
 
 
-class SlowAnswers(Counters):
+class SlowResponseDetector(RequestFailureDetector):
     """A counter detector that counts responses within the latency limit as good and slower ones as bad.
 
     Failed requests are not counted.
@@ -33,17 +33,20 @@ class SlowAnswers(Counters):
         objective = self._slow.get(table) or self._slow.get(table.partition("/")[0])
         return None if objective is None else objective.limit_ms
 
-    def take(self, entry: FeedEntry) -> None:
+    def ingest(self, entry: FeedEntry) -> None:
         """Count the fast and slow responses in a feed entry's latency histograms."""
         for reading in entry.readings:
             limit = self._limit(reading.series.table)
-            if limit is not None and reading.latency and self._is_new(reading.series):
+            if limit is not None and reading.latency and self._should_count(reading.series):
                 within = sum(reading.latency[: LATENCY_BOUNDS_MS.index(limit) + 1])
                 self._count(reading, entry.received_at, (within, sum(reading.latency) - within, 0))
 
-    def _word(self, case: Case) -> Word:
-        reports, table = self._known(case), self.fleet.roster.tables[int(case.rows[0]) // 2]
+    def _alert_context(self, alert: CounterAlert) -> AlertContext:
+        reports, table = self._combined_reports(alert), self.counter_set.table_index.tables[int(alert.rows[0]) // 2]
         hosts = tuple(sorted({**reports.trusted, **reports.customers}))
-        return Word(
-            hosts=hosts, finding="slow", ticket=ALONE if reports.is_one_customer else "", limit_ms=self._limit(table)
+        return AlertContext(
+            hosts=hosts,
+            finding="slow",
+            ticket=ONE_CUSTOMER_ALONE if reports.is_one_customer else "",
+            limit_ms=self._limit(table),
         )

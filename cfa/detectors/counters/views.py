@@ -6,31 +6,31 @@ A row is a table's reads or writes, and a vantage is the source of its counts (c
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.detectors.counters.assessment import most
-from cfa.detectors.counters.block import Block
+from cfa.detectors.counters.assessment import top_rows
+from cfa.detectors.counters.block import RowBlock
 from cfa.detectors.counters.columns import Rows
-from cfa.detectors.counters.fleet import SERVICE_ROWS, Fleet
+from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet
 from cfa.detectors.counters.policy import SEGMENTS, SUSTAINED_SECONDS
 from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
-from cfa.detectors.counters.roster import UNGROUPED, VANTAGES
+from cfa.detectors.counters.table_index import UNGROUPED, VANTAGES
 from cfa.statistics.cube import SIDES
 from cfa.statistics.objective import availability, budget_remaining, burn_rate, verdict
-from cfa.statistics.outage import DAY, seen_after, shown
+from cfa.statistics.outage import WINDOWS_UP_TO_DAY, seconds_to_detect, to_json_seconds
 
 ORDERS = {"burned": len(SEGMENTS) - 1, **{segment.name: w for w, segment in enumerate(SEGMENTS)}}
 """The window index for each sort order: ``burned`` uses the 30-day budget, a window's name its burn rate."""
-LATE_SECONDS = 600.0
+SLOW_DETECTION_SECONDS = 600.0
 """Tables whose outage would take longer than this to detect are listed in the status."""
-LATE_MOST = 20
+MAX_SLOW_TO_DETECT = 20
 """The most tables in that list."""
 
 
-def sides_view(block: Block, first: int) -> dict[str, object]:
+def sides_view(block: RowBlock, first: int) -> dict[str, object]:
     """Return the windows of the read row ``first`` and the write row after it; unknown values are null."""
-    return {name: _windows(block, first + side) for side, name in enumerate(SIDES)}
+    return {name: _windows_view(block, first + side) for side, name in enumerate(SIDES)}
 
 
-def _windows(block: Block, row: int) -> dict[str, object]:
+def _windows_view(block: RowBlock, row: int) -> dict[str, object]:
     allowed = float(block.detector.allowed[block.detector.level[row]])
     windows: dict[str, object] = {}
     for w, segment in enumerate(SEGMENTS):
@@ -48,77 +48,84 @@ def _windows(block: Block, row: int) -> dict[str, object]:
     return windows
 
 
-def table_view(fleet: Fleet, subject: int) -> dict[str, object]:
+def table_view(counter_set: CounterSet, subject: int) -> dict[str, object]:
     """Return the view of one table as counted by one vantage."""
-    table_index, rows = fleet.roster, np.arange(2 * subject, 2 * subject + 2)
+    table_index, rows = counter_set.table_index, np.arange(2 * subject, 2 * subject + 2)
     return {
         "table": table_index.tables[subject],
         "vantage": str(VANTAGES[table_index.vantage[subject]]),
         "group": table_index.groups[table_index.group[subject]][1] or None,
         "objective": 1 - table_index.allowed(subject),
-        "sides": sides_view(fleet.tables, 2 * subject),
-        "outage_seen_after_seconds": dict(zip(SIDES, map(shown, outage_seen_after(fleet, rows)), strict=True)),
+        "sides": sides_view(counter_set.tables, 2 * subject),
+        "outage_seen_after_seconds": dict(
+            zip(SIDES, map(to_json_seconds, outage_detection_seconds(counter_set, rows)), strict=True)
+        ),
     }
 
 
-def outage_seen_after(fleet: Fleet, rows: Rows) -> NDArray[np.float64]:
+def outage_detection_seconds(counter_set: CounterSet, rows: Rows) -> NDArray[np.float64]:
     """Return the seconds until a full outage of each row would be an incident at its current traffic; NaN if idle."""
-    block = fleet.tables
-    requests = sum(block.rings.sums[kind][:DAY, rows] for kind in (GOOD, BAD))
-    needed = block.detector.outage_needs(rows, block.threshold(rows, fleet.sharers, fleet.false_pages))
-    return np.maximum(seen_after(np.cumsum(requests, axis=0), needed), SUSTAINED_SECONDS)
+    block = counter_set.tables
+    requests = sum(block.rings.sums[kind][:WINDOWS_UP_TO_DAY, rows] for kind in (GOOD, BAD))
+    needed = block.detector.failures_needed(
+        rows, block.threshold(rows, counter_set.total_rows, counter_set.false_pages)
+    )
+    return np.maximum(seconds_to_detect(np.cumsum(requests, axis=0), needed), SUSTAINED_SECONDS)
 
 
-def seen_late(fleet: Fleet) -> list[dict[str, object]]:
+def slow_to_detect_tables(counter_set: CounterSet) -> list[dict[str, object]]:
     """List the tables whose outage no vantage would detect soon, slowest first, in the canaries' row format."""
-    delays, table_index = outage_seen_after(fleet, np.arange(fleet.tables.rows)), fleet.roster
+    delays, table_index = (
+        outage_detection_seconds(counter_set, np.arange(counter_set.tables.rows)),
+        counter_set.table_index,
+    )
 
     def soonest(row: int) -> float:
-        subjects = (table_index.subject(vantage, table_index.tables[row // 2]) for vantage in VANTAGES)
+        subjects = (table_index.find_subject(vantage, table_index.tables[row // 2]) for vantage in VANTAGES)
         return float(np.nanmin([delays[2 * subject + row % 2] for subject in subjects if subject is not None]))
 
-    late = [row for row in np.flatnonzero(delays > LATE_SECONDS).tolist() if delays[row] <= soonest(row)]
+    late = [row for row in np.flatnonzero(delays > SLOW_DETECTION_SECONDS).tolist() if delays[row] <= soonest(row)]
     return [
         {
             "scope": {"table": table_index.tables[row // 2]},
             "side": SIDES[row % 2],
-            "windows": _windows(fleet.tables, row),
-            "outage_seen_after_seconds": shown(delays[row]),
+            "windows": _windows_view(counter_set.tables, row),
+            "outage_seen_after_seconds": to_json_seconds(delays[row]),
         }
-        for row in sorted(late, key=delays.__getitem__, reverse=True)[:LATE_MOST]
+        for row in sorted(late, key=delays.__getitem__, reverse=True)[:MAX_SLOW_TO_DETECT]
     ]
 
 
-def tables_view(fleet: Fleet, order: str, limit: int) -> dict[str, object]:
+def tables_view(counter_set: CounterSet, order: str, limit: int) -> dict[str, object]:
     """Return the response body: the tables with the highest burn first, plus the service and group totals."""
-    window, all_rows = ORDERS[order], slice(0, fleet.tables.rows)
-    rows = most(fleet.tables.assessment.burn[window, all_rows], 2 * limit)
+    window, all_rows = ORDERS[order], slice(0, counter_set.tables.rows)
+    rows = top_rows(counter_set.tables.assessment.burn[window, all_rows], 2 * limit)
     if len(rows) < 2 * limit:  # fill up with the busiest tables that burned nothing
-        rows = np.append(rows, most(fleet.tables.rings.window(window, all_rows)[GOOD], 2 * limit))
+        rows = np.append(rows, top_rows(counter_set.tables.rings.window(window, all_rows)[GOOD], 2 * limit))
     subjects = list(dict.fromkeys((rows // 2).tolist()))[:limit]
     return {
-        "at": fleet.at,
-        "tables_total": len(fleet.roster.tables),
+        "at": counter_set.at,
+        "tables_total": len(counter_set.table_index.tables),
         "order": order,
-        "tables": [table_view(fleet, subject) for subject in subjects],
+        "tables": [table_view(counter_set, subject) for subject in subjects],
         "services": [
-            {"vantage": str(vantage), "sides": sides_view(fleet.rollups, 2 * v)}
+            {"vantage": str(vantage), "sides": sides_view(counter_set.rollups, 2 * v)}
             for v, vantage in enumerate(VANTAGES)
-            if fleet.roster.number_of[v]
+            if counter_set.table_index.number_of[v]
         ],
-        "groups": _groups(fleet, order, limit),
+        "groups": _groups_view(counter_set, order, limit),
     }
 
 
-def _groups(fleet: Fleet, order: str, limit: int) -> list[dict[str, object]]:
-    burn = fleet.rollups.assessment.burn[ORDERS[order], SERVICE_ROWS : fleet.rollups.rows]
-    numbers = dict.fromkeys((most(burn, 2 * limit) // 2).tolist())
-    named = [n for n in numbers if fleet.roster.groups[n][1] != UNGROUPED][:limit]
+def _groups_view(counter_set: CounterSet, order: str, limit: int) -> list[dict[str, object]]:
+    burn = counter_set.rollups.assessment.burn[ORDERS[order], SERVICE_ROWS : counter_set.rollups.rows]
+    numbers = dict.fromkeys((top_rows(burn, 2 * limit) // 2).tolist())
+    named = [n for n in numbers if counter_set.table_index.groups[n][1] != UNGROUPED][:limit]
     return [
         {
-            "group": fleet.roster.groups[n][1],
-            "vantage": str(VANTAGES[fleet.roster.groups[n][0]]),
-            "sides": sides_view(fleet.rollups, SERVICE_ROWS + 2 * n),
+            "group": counter_set.table_index.groups[n][1],
+            "vantage": str(VANTAGES[counter_set.table_index.groups[n][0]]),
+            "sides": sides_view(counter_set.rollups, SERVICE_ROWS + 2 * n),
         }
         for n in named
     ]

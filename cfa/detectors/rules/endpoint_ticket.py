@@ -8,20 +8,20 @@ from typing import Any, ClassVar, Generic, TypeVar
 import msgspec
 
 from cfa.incidents.incident import Incident
-from cfa.incidents.lifecycle import Details, Detection, Signal
+from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 
 
-class Said(msgspec.Struct):
+class EndpointWarning(msgspec.Struct):
     """A warning about one endpoint, first reported at ``since`` and last updated at ``at``."""
 
     since: float
     at: float
 
 
-T = TypeVar("T", bound=Said)
+T = TypeVar("T", bound=EndpointWarning)
 
 
-class EndpointTicket(Generic[T]):
+class EndpointTicketDetector(Generic[T]):
     """Turns warnings by endpoint into detections for one ticket; a subclass records them and builds the details.
 
     ``reason`` and ``over`` are the reasons for opening and closing, and ``kind`` is the warning's type. A warning
@@ -33,47 +33,49 @@ class EndpointTicket(Generic[T]):
     over: ClassVar[str]
     settle_seconds: ClassVar[float] = 0.0
     forget_seconds: ClassVar[float]
-    kind: ClassVar[type[Said]]
+    kind: ClassVar[type[EndpointWarning]]
 
     def __init__(self, region: str) -> None:
         self._region = region
-        self.said: dict[str, T] = {}
-        self.answered: set[str] = set()
+        self.warnings: dict[str, T] = {}
+        self.dismissed: set[str] = set()
         """The endpoints that an operator resolved by hand, which are ignored until they recover."""
 
-    def _is_well(self, endpoint: str) -> None:
-        del self.said[endpoint]
-        self.answered.discard(endpoint)
+    def _mark_healthy(self, endpoint: str) -> None:
+        del self.warnings[endpoint]
+        self.dismissed.discard(endpoint)
 
     def evaluate(self, at: float, old: Incident | None) -> Detection | None:
         """Return a detection if the ticket should open, change or close; ``old`` is the open incident."""
-        self.said = {name: warning for name, warning in self.said.items() if at - warning.at < self.forget_seconds}
+        self.warnings = {
+            name: warning for name, warning in self.warnings.items() if at - warning.at < self.forget_seconds
+        }
         active = {
             name: warning
-            for name, warning in sorted(self.said.items())
-            if at - warning.since >= self.settle_seconds and name not in self.answered
+            for name, warning in sorted(self.warnings.items())
+            if at - warning.since >= self.settle_seconds and name not in self.dismissed
         }
         if not active:
-            return Detection(Signal.CLEAR, self.over, at, key=self.key) if old is not None else None
+            return Detection(AlarmSignal.CLEAR, self.over, at, key=self.key) if old is not None else None
         details = self._details(active)
         if old is None:
-            return Detection(Signal.TICKET, self.reason, at, details, self.key)
+            return Detection(AlarmSignal.TICKET, self.reason, at, details, self.key)
         is_news = details["summary"] != old.summary
-        return Detection(Signal.NEWS, "scope_changed", at, details, self.key) if is_news else None
+        return Detection(AlarmSignal.NEWS, "scope_changed", at, details, self.key) if is_news else None
 
-    def _details(self, told: dict[str, T]) -> Details:
+    def _details(self, active: dict[str, T]) -> IncidentDetails:
         raise NotImplementedError
 
-    def resolved(self) -> None:
+    def mark_resolved(self) -> None:
         """Dismiss the current warnings after a manual close, until an endpoint recovers and then warns again."""
-        self.answered = set(self.said)
+        self.dismissed = set(self.warnings)
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
-        return {"said": self.said, "answered": sorted(self.answered)}
+        return {"said": self.warnings, "answered": sorted(self.dismissed)}
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
         saved = state.get("said", state.get("refused", {}))  # snapshots up to version 7 use the key "refused"
-        self.said = {name: msgspec.convert(warning, self.kind) for name, warning in saved.items()}  # type: ignore[misc]
-        self.answered = set(state.get("answered", ()))
+        self.warnings = {name: msgspec.convert(warning, self.kind) for name, warning in saved.items()}  # type: ignore[misc]
+        self.dismissed = set(state.get("answered", ()))

@@ -1,8 +1,8 @@
 """Open a ticket when a check reports that a TLS certificate expires soon, while there is time to renew it (pure)."""
 
-from cfa.detectors.rules.endpoint_ticket import EndpointTicket, Said
+from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.incident import BlastRadius
-from cfa.incidents.lifecycle import Details
+from cfa.incidents.lifecycle import IncidentDetails
 from fivenines_core.wire.observation import OperationClass, Outcome
 from fivenines_core.wire.series import FeedEntry, Reading
 
@@ -10,7 +10,7 @@ RENEWED_SUCCESSES = 20
 """The consecutive successes without a warning needed to close; another address may still serve the old certificate."""
 
 
-class Expiring(Said):
+class CertificateWarning(EndpointWarning):
     """A check's warning that the certificate of ``service`` expires soon; ``ends`` describes when."""
 
     service: str
@@ -19,45 +19,47 @@ class Expiring(Said):
     """The successes without the warning since it was last reported."""
 
 
-class ExpiringCertificates(EndpointTicket[Expiring]):
+class CertificateExpiryDetector(EndpointTicketDetector[CertificateWarning]):
     """Keeps one ticket for all checks that succeed but warn of an expiring certificate."""
 
     key, reason, over = "expiring_certificates", "certificate_expires_soon", "certificate_renewed"
-    forget_seconds, kind = 86_400.0, Expiring
+    forget_seconds, kind = 86_400.0, CertificateWarning
 
-    def take(self, entry: FeedEntry) -> None:
+    def ingest(self, entry: FeedEntry) -> None:
         """Record a feed entry's certificate warnings, and count successes without one."""
         for reading in entry.readings:
-            if reading.failures or reading.series.endpoint in self.said:
-                self._hear(reading, entry.received_at)
+            if reading.failures or reading.series.endpoint in self.warnings:
+                self._ingest_reading(reading, entry.received_at)
 
-    def _hear(self, reading: Reading, at: float) -> None:
+    def _ingest_reading(self, reading: Reading, at: float) -> None:
         check = reading.series.endpoint or ""
         ends = [
             result.detail or ""
             for result in reading.failures
             if result.reason == self.reason and result.outcome is Outcome.SUCCESS
         ]
-        known = self.said.get(check)
+        known = self.warnings.get(check)
         if ends:
             since = known.since if known else float(reading.at)
-            self.said[check] = Expiring(since, at, reading.series.table, min(ends))
+            self.warnings[check] = CertificateWarning(since, at, reading.series.table, min(ends))
         elif known is not None:
             known.at, known.renewed = at, known.renewed + reading.counts.get(Outcome.SUCCESS, 0)
             if known.renewed >= RENEWED_SUCCESSES:
-                self._is_well(check)
+                self._mark_healthy(check)
 
-    def _details(self, told: dict[str, Expiring]) -> Details:
-        services = sorted({warning.service for warning in told.values()})
-        descriptions = ", ".join(f"{warning.service} (check {name}, {warning.ends})" for name, warning in told.items())
-        return Details(
+    def _details(self, active: dict[str, CertificateWarning]) -> IncidentDetails:
+        services = sorted({warning.service for warning in active.values()})
+        descriptions = ", ".join(
+            f"{warning.service} (check {name}, {warning.ends})" for name, warning in active.items()
+        )
+        return IncidentDetails(
             scope={"service": services[0]} if len(services) == 1 else {"region": self._region},
             operations=(),
             side="server",
-            first_failure_at=min(warning.since for warning in told.values()),
+            first_failure_at=min(warning.since for warning in active.values()),
             summary=f"renew the certificate of {descriptions}",
-            reasons={self.reason: len(told)},
+            reasons={self.reason: len(active)},
             blast_radius=BlastRadius(
-                endpoints=tuple(told), operations=(OperationClass.CHECK.value,), tables=tuple(services)
+                endpoints=tuple(active), operations=(OperationClass.CHECK.value,), tables=tuple(services)
             ),
         )

@@ -9,13 +9,15 @@ from types import MappingProxyType
 from cfa.config.destinations import Destination
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.lifecycle import Detection, Signal, begun, ended, machinery
-from cfa.incidents.notification import Standing
+from cfa.incidents.lifecycle import AlarmSignal, Detection, close_incident, internal_problem_details, open_incident
+from cfa.incidents.notification import DeliveryBacklog
 
 BROKEN, WORKS, REMOVED = "destination_takes_no_pages", "destination_works_again", "destination_removed"
 
 
-def broken(backlogs: Mapping[str, Standing], configured: Mapping[str, Destination], now: float) -> dict[str, Standing]:
+def broken_destinations(
+    backlogs: Mapping[str, DeliveryBacklog], configured: Mapping[str, Destination], now: float
+) -> dict[str, DeliveryBacklog]:
     """Return the configured destinations where a page has waited longer than their ``broken_after_seconds``."""
     return {
         name: backlog
@@ -25,9 +27,9 @@ def broken(backlogs: Mapping[str, Standing], configured: Mapping[str, Destinatio
 
 
 def evaluate(
-    ill: Mapping[str, Standing],
+    unhealthy: Mapping[str, DeliveryBacklog],
     configured: Iterable[str],
-    taken_at: Mapping[str, float],
+    delivered_at: Mapping[str, float],
     open_now: Iterable[Incident],
     now: float,
     *,
@@ -41,21 +43,21 @@ def evaluate(
     open_by_name = {
         incident.scope["destination"]: incident
         for incident in open_now
-        if incident.is_of_delivery and incident.state == "open"
+        if incident.is_about_delivery and incident.state == "open"
     }
     never = float("-inf")
     new = [
         name
-        for name, backlog in ill.items()
+        for name, backlog in unhealthy.items()
         if name not in open_by_name and backlog.waits_since > resolved.get(name, never)
     ]
-    events = [event for name in new for event in _opened(name, ill[name], now)]
+    events = [event for name in new for event in _open_for_destination(name, unhealthy[name], now)]
     names = set(configured)
     for name, incident in open_by_name.items():
         if name not in names:
-            events.append(ended(incident, now, REMOVED))
-        elif name not in ill and taken_at.get(name, 0.0) > incident.opened_at:
-            events.append(ended(incident, now, WORKS))
+            events.append(close_incident(incident, now, REMOVED))
+        elif name not in unhealthy and delivered_at.get(name, 0.0) > incident.opened_at:
+            events.append(close_incident(incident, now, WORKS))
     return events
 
 
@@ -63,14 +65,14 @@ def resolved_by_hand(incidents: Iterable[Incident]) -> dict[str, float]:
     """Return the time at which each destination's incident was last resolved by hand."""
     resolved_at: dict[str, float] = {}
     for incident in incidents:
-        if incident.is_of_delivery and incident.closed_reason == RESOLVED and incident.closed_at is not None:
+        if incident.is_about_delivery and incident.closed_reason == RESOLVED and incident.closed_at is not None:
             name = incident.scope["destination"]
             resolved_at[name] = max(resolved_at.get(name, 0.0), incident.closed_at)
     return resolved_at
 
 
-def _opened(name: str, backlog: Standing, now: float) -> list[IncidentEvent]:
+def _open_for_destination(name: str, backlog: DeliveryBacklog, now: float) -> list[IncidentEvent]:
     waited = now - backlog.waits_since
     summary = f"pages do not get through to {name}: one has waited for {waited:.0f} s ({backlog.error[:200]})"
-    details = machinery({"destination": name}, backlog.waits_since, summary)
-    return begun(Detection(Signal.PAGE, BROKEN, now, details, key="pager"))
+    details = internal_problem_details({"destination": name}, backlog.waits_since, summary)
+    return open_incident(Detection(AlarmSignal.PAGE, BROKEN, now, details, key="pager"))

@@ -6,24 +6,24 @@ from when the silence was noticed, so a replay gives the same incident.
 """
 
 from cfa.config.policy import BLIND_SECONDS
-from cfa.incidents.incident import Servers
-from cfa.incidents.lifecycle import Details, Detection, Signal
-from cfa.incidents.share import time_of_day
+from cfa.incidents.formatting import time_of_day
+from cfa.incidents.incident import ServerAssessment
+from cfa.incidents.lifecycle import AlarmSignal, Detection, IncidentDetails
 
 KEY, REASON, OVER = "monitoring", "no_canary_heard", "canaries_heard_again"
-NOTICED_SECONDS = 5.0
+TIMER_GRACE_SECONDS = 5.0
 """The extra wait when a timer rather than a feed entry triggers the check, so that in-flight results arrive first."""
 
 
-def silence(region: str, at: float, canary_at: float, servers: Servers) -> Detection:
+def detect_silence(region: str, at: float, canary_at: float, servers: ServerAssessment) -> Detection:
     """Return a ticket if the last canary report (``canary_at``) is too old, or else a clear signal.
 
     ``servers`` is the servers' status since that report.
     """
     if at - canary_at <= BLIND_SECONDS:
-        return Detection(Signal.CLEAR, OVER, at, key=KEY)
+        return Detection(AlarmSignal.CLEAR, OVER, at, key=KEY)
     since = time_of_day(canary_at)
-    details = Details(
+    details = IncidentDetails(
         scope={"region": region},
         category="monitoring",
         finding="monitoring_blind",
@@ -34,4 +34,4 @@ def silence(region: str, at: float, canary_at: float, servers: Servers) -> Detec
         f"get; servers {servers.verdict}{': ' + servers.detail if servers.detail else ''}",
         servers=servers,
     )
-    return Detection(Signal.TICKET, REASON, canary_at + BLIND_SECONDS, details, KEY)
+    return Detection(AlarmSignal.TICKET, REASON, canary_at + BLIND_SECONDS, details, KEY)

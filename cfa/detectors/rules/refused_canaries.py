@@ -3,27 +3,27 @@
 That is not an outage, but the service is unmonitored and a green console would mislead. The ticket names the reason.
 """
 
-from cfa.detectors.rules.endpoint_ticket import EndpointTicket, Said
-from cfa.incidents.lifecycle import Details
-from cfa.incidents.share import time_of_day
+from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
+from cfa.incidents.formatting import time_of_day
+from cfa.incidents.lifecycle import IncidentDetails
 from fivenines_core.wire.observation import Level, OperationClass
 from fivenines_core.wire.own_faults import OWN_FAULTS
 from fivenines_core.wire.series import FeedEntry
 
 
-class Refused(Said):
+class RejectionWarning(EndpointWarning):
     """A warning that an endpoint rejects all canary requests, with the reason."""
 
     reason: str
 
 
-class RefusedCanaries(EndpointTicket[Refused]):
+class RejectedCanariesDetector(EndpointTicketDetector[RejectionWarning]):
     """Keeps one ticket for all endpoints that reject canaries, ignoring brief rejections during a key rotation."""
 
     key, reason, over = "refused_canaries", "canaries_refused", "canaries_accepted_again"
-    settle_seconds, forget_seconds, kind = 10.0, 300.0, Refused
+    settle_seconds, forget_seconds, kind = 10.0, 300.0, RejectionWarning
 
-    def take(self, entry: FeedEntry) -> None:
+    def ingest(self, entry: FeedEntry) -> None:
         """Record rejected probes, and clear the endpoints for which any canary got a result.
 
         Control operations do not clear an endpoint, because listing tables works even without the canaries' own table.
@@ -35,23 +35,23 @@ class RefusedCanaries(EndpointTicket[Refused]):
         }
         for unobserved in entry.unobserved:
             if unobserved.reason in OWN_FAULTS and unobserved.endpoint not in responding:
-                known = self.said.get(unobserved.endpoint)
+                known = self.warnings.get(unobserved.endpoint)
                 since = known.since if known else entry.received_at
-                self.said[unobserved.endpoint] = Refused(since, entry.received_at, unobserved.reason)
-        for endpoint in responding & self.said.keys():
+                self.warnings[unobserved.endpoint] = RejectionWarning(since, entry.received_at, unobserved.reason)
+        for endpoint in responding & self.warnings.keys():
             if endpoint is not None:
-                self._is_well(endpoint)
+                self._mark_healthy(endpoint)
 
-    def _details(self, told: dict[str, Refused]) -> Details:
-        since = min(warning.since for warning in told.values())
+    def _details(self, active: dict[str, RejectionWarning]) -> IncidentDetails:
+        since = min(warning.since for warning in active.values())
         clock = time_of_day(since)
-        reasons = "; ".join(f"{name}: {OWN_FAULTS[warning.reason]}" for name, warning in told.items())
-        return Details(
-            scope={"endpoint": next(iter(told))} if len(told) == 1 else {"region": self._region},
+        reasons = "; ".join(f"{name}: {OWN_FAULTS[warning.reason]}" for name, warning in active.items())
+        return IncidentDetails(
+            scope={"endpoint": next(iter(active))} if len(active) == 1 else {"region": self._region},
             category="monitoring",
             finding="monitoring_blind",
             operations=(),
             side="client",
             first_failure_at=since,
-            summary=f"nobody watches {', '.join(told)} since {clock} UTC: {reasons}",
+            summary=f"nobody watches {', '.join(active)} since {clock} UTC: {reasons}",
         )

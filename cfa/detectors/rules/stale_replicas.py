@@ -3,9 +3,9 @@
 It does not page, because this region still serves its customers.
 """
 
-from cfa.detectors.rules.endpoint_ticket import EndpointTicket, Said
+from cfa.detectors.rules.endpoint_ticket import EndpointTicketDetector, EndpointWarning
 from cfa.incidents.incident import BlastRadius
-from cfa.incidents.lifecycle import Details
+from cfa.incidents.lifecycle import IncidentDetails
 from fivenines_core.wire.observation import Level, Outcome
 from fivenines_core.wire.series import FeedEntry, service_of
 
@@ -13,43 +13,45 @@ FRESH_SECONDS = 6.0
 """A success this long after the last warning clears it; canaries repeat it every 2 s. Missing data never does."""
 
 
-class Stale(Said):
+class StaleReplicaWarning(EndpointWarning):
     """A warning that a table's replica is stale; ``sources`` names the regions whose heartbeats are old."""
 
     sources: str
 
 
-class StaleReplicas(EndpointTicket[Stale]):
+class StaleReplicaDetector(EndpointTicketDetector[StaleReplicaWarning]):
     """Keeps one ticket for all tables whose probes succeed but warn of a stale replica."""
 
     key, reason, over = "stale_replicas", "replica_stale", "replica_fresh_again"
     settle_seconds = 15.0
     """The delay before opening, which lets a region that has just started catch up."""
-    forget_seconds, kind = 86_400.0, Stale
+    forget_seconds, kind = 86_400.0, StaleReplicaWarning
 
-    def take(self, entry: FeedEntry) -> None:
+    def ingest(self, entry: FeedEntry) -> None:
         """Record a feed entry's stale-replica warnings, and clear tables that succeed without one."""
         at = entry.received_at
         for reading in entry.readings:
             for result in reading.failures:
                 if result.reason == self.reason:
-                    known = self.said.get(result.table)
-                    self.said[result.table] = Stale(known.since if known else at, at, result.detail or "another region")
-        for reading in entry.readings if self.said else ():
-            known = self.said.get(reading.series.table)
+                    known = self.warnings.get(result.table)
+                    self.warnings[result.table] = StaleReplicaWarning(
+                        known.since if known else at, at, result.detail or "another region"
+                    )
+        for reading in entry.readings if self.warnings else ():
+            known = self.warnings.get(reading.series.table)
             is_good = reading.series.level is Level.ATTEMPT and reading.counts.get(Outcome.SUCCESS)
             if known and is_good and at - known.at > FRESH_SECONDS:
-                self._is_well(reading.series.table)
+                self._mark_healthy(reading.series.table)
 
-    def _details(self, told: dict[str, Stale]) -> Details:
-        service, *others = {service_of(table, "") for table in told}
-        descriptions = ", ".join(f"from {warning.sources} in {table}" for table, warning in told.items())
-        return Details(
+    def _details(self, active: dict[str, StaleReplicaWarning]) -> IncidentDetails:
+        service, *others = {service_of(table, "") for table in active}
+        descriptions = ", ".join(f"from {warning.sources} in {table}" for table, warning in active.items())
+        return IncidentDetails(
             scope={"service": service} if service and not others else {"region": self._region},
             operations=(),
             side="server",
-            first_failure_at=min(warning.since for warning in told.values()),
+            first_failure_at=min(warning.since for warning in active.values()),
             summary=f"no recent writes {descriptions}; replication lags, or that region or its canaries are down",
-            reasons={self.reason: len(told)},
-            blast_radius=BlastRadius(tables=tuple(told)),
+            reasons={self.reason: len(active)},
+            blast_radius=BlastRadius(tables=tuple(active)),
         )

@@ -6,16 +6,16 @@ from typing import Any, Self
 
 from cfa.incidents.actions import RESOLVED
 from cfa.incidents.incident import Incident, IncidentEvent
-from cfa.incidents.lifecycle import Detection, Signal, begun, ended, machinery
+from cfa.incidents.lifecycle import AlarmSignal, Detection, close_incident, internal_problem_details, open_incident
 
 FAILED, WORKS = "task_failed", "task_works_again"
-WELL_SECONDS = 600.0
+HEALTHY_AFTER_SECONDS = 600.0
 """A task is healthy again after this long without a failure: its ticket closes and its restart backoff resets."""
-WAIT_FIRST_SECONDS, WAIT_MOST_SECONDS = 1.0, 60.0
+INITIAL_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 1.0, 60.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Task:
+class TaskStatus:
     """The failure history of one background task.
 
     ``began_at`` is when its current run began or its next one will. ``in_a_row`` counts the failures since it was last
@@ -29,11 +29,11 @@ class Task:
     failed_at: float | None = None
     error: str | None = None
 
-    def failed(self, error: str, now: float) -> Self:
+    def with_failure(self, error: str, now: float) -> Self:
         """Return the status after a failure, with :attr:`began_at` set to the restart time by exponential backoff."""
-        was_healthy = self.failed_at is None or now - self.failed_at > WELL_SECONDS
+        was_healthy = self.failed_at is None or now - self.failed_at > HEALTHY_AFTER_SECONDS
         in_a_row = 1 if was_healthy else self.in_a_row + 1
-        wait = min(WAIT_MOST_SECONDS, WAIT_FIRST_SECONDS * 2.0 ** min(in_a_row - 1, 16))
+        wait = min(MAX_BACKOFF_SECONDS, INITIAL_BACKOFF_SECONDS * 2.0 ** min(in_a_row - 1, 16))
         return replace(
             self,
             began_at=now + wait,
@@ -43,9 +43,9 @@ class Task:
             error=error,
         )
 
-    def is_ill(self, now: float) -> bool:
-        """Return whether the task failed within the last :data:`WELL_SECONDS`."""
-        return self.failed_at is not None and now - self.failed_at <= WELL_SECONDS
+    def is_unhealthy(self, now: float) -> bool:
+        """Return whether the task failed within the last :data:`HEALTHY_AFTER_SECONDS`."""
+        return self.failed_at is not None and now - self.failed_at <= HEALTHY_AFTER_SECONDS
 
     def view(self, now: float) -> dict[str, Any]:
         """Return this task's entry in the status API's ``tasks`` list."""
@@ -54,23 +54,23 @@ class Task:
             "failures": self.failures,
             "failed_at": self.failed_at,
             "error": self.error,
-            "ill": self.is_ill(now),
+            "ill": self.is_unhealthy(now),
             "begins_again_in_seconds": round(max(0.0, self.began_at - now), 3),
         }
 
 
-def is_of_task(incident: Incident) -> bool:
+def is_about_task(incident: Incident) -> bool:
     """Return whether an incident is about a failing background task."""
     return incident.category == "monitoring" and "task" in incident.scope
 
 
-def evaluate(tasks: Mapping[str, Task], known: Iterable[Incident], now: float) -> list[IncidentEvent]:
-    """Open a ticket for each recently failed task, and close it once the task is healthy for :data:`WELL_SECONDS`.
+def evaluate(tasks: Mapping[str, TaskStatus], known: Iterable[Incident], now: float) -> list[IncidentEvent]:
+    """Open a ticket for each recently failed task, and close it once the task is healthy for :data:`HEALTHY_AFTER_SECONDS`.
 
     ``known`` holds the open and closed incidents of that period. A ticket resolved by hand reopens only after a new
     failure.
     """
-    tickets = [ticket for ticket in known if is_of_task(ticket)]
+    tickets = [ticket for ticket in known if is_about_task(ticket)]
     open_now = {ticket.scope["task"]: ticket for ticket in tickets if ticket.state == "open"}
     resolved_at = {
         ticket.scope["task"]: ticket.closed_at or 0.0
@@ -80,17 +80,17 @@ def evaluate(tasks: Mapping[str, Task], known: Iterable[Incident], now: float) -
     events = [
         event
         for name, task in tasks.items()
-        if task.is_ill(now) and name not in open_now and (task.failed_at or 0.0) > resolved_at.get(name, 0.0)
-        for event in _opened(task, now)
+        if task.is_unhealthy(now) and name not in open_now and (task.failed_at or 0.0) > resolved_at.get(name, 0.0)
+        for event in _open_ticket(task, now)
     ]
     for name, incident in open_now.items():
         task = tasks.get(name)
-        if task is None or (not task.is_ill(now) and now - task.began_at > WELL_SECONDS):
-            events.append(ended(incident, now, WORKS))
+        if task is None or (not task.is_unhealthy(now) and now - task.began_at > HEALTHY_AFTER_SECONDS):
+            events.append(close_incident(incident, now, WORKS))
     return events
 
 
-def _opened(task: Task, now: float) -> list[IncidentEvent]:
+def _open_ticket(task: TaskStatus, now: float) -> list[IncidentEvent]:
     summary = f"a task of the judgement fails and is begun again: {task.name} ({task.error}); pages are judged as ever"
-    details = machinery({"task": task.name}, task.failed_at or now, summary)
-    return begun(Detection(Signal.TICKET, FAILED, now, details))
+    details = internal_problem_details({"task": task.name}, task.failed_at or now, summary)
+    return open_incident(Detection(AlarmSignal.TICKET, FAILED, now, details))

@@ -11,19 +11,19 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.detectors.store.scan import Explanation, mask_of
-from cfa.incidents.incident import Incident, Servers
-from cfa.incidents.lifecycle import State
-from cfa.statistics.attempts import Failure, Rows
+from cfa.detectors.store.scan import Explanation, scope_mask
+from cfa.incidents.incident import Incident, ServerAssessment
+from cfa.incidents.lifecycle import AlarmState
+from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import Cube
-from cfa.statistics.impact import Run, failing_run
+from cfa.statistics.impact import FailureRun, latest_failure_run
 from fivenines_core.wire.observation import OperationClass
 
-EXAMPLES = 5
+MAX_EXAMPLES = 5
 
 
 @dataclass(slots=True, kw_only=True)
-class Tally:
+class ProbeAlertCounts:
     """The attempts counted within an alert's scope; ``tail`` is the successes since the last failure.
 
     All attempts count towards what fails, how badly, and whether it is over. ``looks`` are the confirmation probes
@@ -51,7 +51,7 @@ class Tally:
     wrong_hosts: Counter[str] = field(default_factory=Counter)
     failed_places: Counter[int] = field(default_factory=Counter)
     tail_hosts: Counter[str] = field(default_factory=Counter)
-    examples: list[Failure] = field(default_factory=list)
+    examples: list[FailedAttempt] = field(default_factory=list)
 
     @property
     def attempts(self) -> int:
@@ -59,7 +59,7 @@ class Tally:
         return self.failures + self.successes
 
     @property
-    def share(self) -> float:
+    def failure_ratio(self) -> float:
         """The fraction of the attempts that failed."""
         return self.failures / self.attempts if self.failures else 0.0
 
@@ -69,11 +69,11 @@ class Tally:
         return self.failures - self.failed_looks, self.attempts + self.tail - self.looks
 
     @property
-    def haste(self) -> float:
+    def rate_multiplier(self) -> float:
         """The number of attempts made divided by the number scheduled."""
         return (self.attempts + self.tail) / max(1, self.planned[1])
 
-    def fail(self, row: Rows, cube: Cube) -> None:
+    def add_failures(self, row: Rows, cube: Cube) -> None:
         """Count the failures of one row."""
         at, bad, place = float(row["at"]), int(row["bad"]), int(row["place"])
         if not self.failures:
@@ -99,7 +99,7 @@ class Tally:
             self.wrong += int(row["wrong"])
             self.wrong_hosts[path.host] += int(row["wrong"])
 
-    def reach_back(self, at: float, bad: int, good: int) -> None:
+    def extend_back(self, at: float, bad: int, good: int) -> None:
         """Extend the counts back to ``at``, beyond the retained rows, given the failures and successes since then.
 
         The confirmation probes are scaled up in proportion.
@@ -114,7 +114,7 @@ class Tally:
         self.tail = 0
         self.tail_hosts.clear()
 
-    def succeed(self, row: Rows, cube: Cube) -> None:
+    def add_successes(self, row: Rows, cube: Cube) -> None:
         """Count the successes of one row, unless they precede the first failure."""
         at, good = float(row["at"]), int(row["good"])
         if not self.failures or at < self.first_failure_at:
@@ -130,7 +130,7 @@ class Tally:
 
 
 @dataclass(slots=True, kw_only=True)
-class Case:
+class ProbeAlert:
     """An alert on one failing scope, with its counts (``tally``) and the latest version of its incident.
 
     ``servers`` keeps the last unhealthy server report, so that a recovery does not hide that the servers were failing.
@@ -143,11 +143,11 @@ class Case:
     kind: str
     connection: str | None
     side: str | None
-    state: State = State.OK
-    tally: Tally = field(default_factory=Tally)
+    state: AlarmState = AlarmState.OK
+    tally: ProbeAlertCounts = field(default_factory=ProbeAlertCounts)
     incident: Incident | None = None
     returns: int = 0
-    servers: Servers | None = None
+    servers: ServerAssessment | None = None
     answered_until: float = 0.0
     scoped_at: float = 0.0
     told_at: float = 0.0
@@ -157,7 +157,7 @@ class Case:
     @property
     def is_open(self) -> bool:
         """True in the states ALARM and INSUFFICIENT_DATA."""
-        return self.state is not State.OK
+        return self.state is not AlarmState.OK
 
     @property
     def paged(self) -> bool:
@@ -165,58 +165,60 @@ class Case:
         return self.is_open and self.incident is not None and self.incident.paged_at is not None
 
     @property
-    def told_until(self) -> float:
+    def covers_until(self) -> float:
         """The time up to which failures belong to this alert and cannot open another."""
         return max(self.tally.last_failure_at, self.answered_until)
 
-    def follow(self, cube: Cube, rows: Rows, failures: list[Failure], others: Collection[Explanation] = ()) -> bool:
+    def count_new_rows(
+        self, cube: Cube, rows: Rows, failures: list[FailedAttempt], others: Collection[Explanation] = ()
+    ) -> bool:
         """Count the new rows in this alert's scope that ``others`` do not explain; return whether any had failures."""
         new = rows[int(np.searchsorted(rows["sequence"], self.tally.sequence, side="right")) :]
         if not len(new):
             return False
-        mask = mask_of(cube, new["place"], self.node, self.connection, self.side) & ~explained_by(others, new, cube)
+        mask = scope_mask(cube, new["place"], self.node, self.connection, self.side) & ~explained_by(others, new, cube)
         before = self.tally.failures
         for row in new[mask]:
             if row["bad"]:
-                self.tally.fail(row, cube)
+                self.tally.add_failures(row, cube)
             if row["good"]:
-                self.tally.succeed(row, cube)
+                self.tally.add_successes(row, cube)
         self.tally.sequence = int(new["sequence"][-1])
         if self.tally.failures > before:
-            self._note(new[mask], failures)
+            self._record_failure_details(new[mask], failures)
         return self.tally.failures > before
 
-    def _note(self, counted: Rows, failures: list[Failure]) -> None:
+    def _record_failure_details(self, counted: Rows, failures: list[FailedAttempt]) -> None:
         """Record the reasons, phases and examples of the failures in the rows just counted, and of no others."""
         failed = set(counted["sequence"][counted["bad"] > 0].tolist())
         for failure in (f for f in failures if f.sequence in failed):
             self.tally.reasons[failure.reason] += 1
             self.tally.phases[failure.phase] += 1
-            if len(self.tally.examples) < EXAMPLES:
+            if len(self.tally.examples) < MAX_EXAMPLES:
                 self.tally.examples.append(failure)
 
     def recount(
         self,
         cube: Cube,
         rows: Rows,
-        failures: list[Failure],
+        failures: list[FailedAttempt],
         others: Collection[Explanation] = (),
         *,
         since: float,
     ) -> None:
         """Recount from the retained rows of attempts made at or after ``since``, after the explanation has changed."""
-        self.tally = Tally()
-        self.follow(cube, rows.compress(rows["at"] >= since), failures, others)
+        self.tally = ProbeAlertCounts()
+        self.count_new_rows(cube, rows.compress(rows["at"] >= since), failures, others)
 
-    def run(self, cube: Cube, rows: Rows, now: float) -> Run | None:
+    def latest_run(self, cube: Cube, rows: Rows, now: float) -> FailureRun | None:
         """Return the latest run of failures in scope, including confirmation probes, which are the most current."""
-        inside = rows.compress(mask_of(cube, rows["place"], self.node, self.connection, self.side))
-        return failing_run(inside["at"], inside["good"], inside["bad"], now) if len(inside) else None
+        inside = rows.compress(scope_mask(cube, rows["place"], self.node, self.connection, self.side))
+        return latest_failure_run(inside["at"], inside["good"], inside["bad"], now) if len(inside) else None
 
 
 def explained_by(others: Collection[Explanation], rows: Rows, cube: Cube) -> NDArray[np.bool_]:
     """Return a mask of the rows that any of these explanations covers."""
     mask = np.zeros(len(rows), np.bool_)
     for e in others:
-        mask |= mask_of(cube, rows["place"], e.node, e.connection, e.side)
+        mask |= scope_mask(cube, rows["place"], e.node, e.connection, e.side)
     return mask

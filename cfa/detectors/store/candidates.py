@@ -11,17 +11,19 @@ from dataclasses import dataclass, field
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.config.policy import FOLD_SHARE, FOLD_STABLE_SECONDS, KINDS
-from cfa.detectors.store.alert import Case
-from cfa.detectors.store.context import Scene
-from cfa.detectors.store.scan import Explanation, answered_for, mask_of
+from cfa.config.policy import FOLD_COVERAGE, FOLD_STABLE_SECONDS, KINDS
+from cfa.detectors.store.alert import ProbeAlert
+from cfa.detectors.store.context import EvaluationContext
+from cfa.detectors.store.scan import Explanation, affected_mask, scope_mask
 from cfa.statistics.attempts import Rows
 
 OVERLAP = 0.5
 """Two explanations belong to one incident if they share at least this fraction of either one's failures."""
 
 
-def matched(explanations: tuple[Explanation, ...], alerts: list[Case], context: Scene) -> dict[int, Case]:
+def match_alerts(
+    explanations: tuple[Explanation, ...], alerts: list[ProbeAlert], context: EvaluationContext
+) -> dict[int, ProbeAlert]:
     """Map each explanation's node to the open alert with the same scope, or else to the first overlapping one.
 
     Alerts that have paged come first, then the oldest, so that those keep their incident id.
@@ -30,7 +32,7 @@ def matched(explanations: tuple[Explanation, ...], alerts: list[Case], context: 
     rows = context.rows.compress((context.rows["bad"] > 0) & (context.rows["at"] >= context.since))
     ordered = sorted(alerts, key=lambda alert: not alert.paged)
     for e in explanations:
-        in_explanation = mask_of(context.cube, rows["place"], e.node, e.connection, e.side)
+        in_explanation = scope_mask(context.cube, rows["place"], e.node, e.connection, e.side)
         for alert in ordered:
             if e.node not in matches and _overlaps(in_explanation, alert, rows, context):
                 matches[e.node] = alert
@@ -38,19 +40,23 @@ def matched(explanations: tuple[Explanation, ...], alerts: list[Case], context: 
     return matches
 
 
-def others_than(case: Case, explanations: tuple[Explanation, ...], taken: dict[int, Case]) -> tuple[Explanation, ...]:
+def preceding_explanations(
+    alert: ProbeAlert, explanations: tuple[Explanation, ...], matches: dict[int, ProbeAlert]
+) -> tuple[Explanation, ...]:
     """Return the explanations ranked before this alert's own; their failures must not page for it or keep it open."""
-    own = (i for i, e in enumerate(explanations) if taken.get(e.node) is case)
+    own = (i for i, e in enumerate(explanations) if matches.get(e.node) is alert)
     return explanations[: next(own, len(explanations))]
 
 
-def _overlaps(in_explanation: NDArray[np.bool_], case: Case, rows: Rows, context: Scene) -> bool:
-    in_alert = mask_of(context.cube, rows["place"], case.node, case.connection, case.side)
+def _overlaps(in_explanation: NDArray[np.bool_], alert: ProbeAlert, rows: Rows, context: EvaluationContext) -> bool:
+    in_alert = scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side)
     both = (in_explanation & in_alert).sum()
     return bool(both and (both >= OVERLAP * in_explanation.sum() or both >= OVERLAP * in_alert.sum()))
 
 
-def absorbed(alerts: list[Case], explanations: tuple[Explanation, ...], context: Scene) -> Iterator[tuple[Case, Case]]:
+def find_folds(
+    alerts: list[ProbeAlert], explanations: tuple[Explanation, ...], context: EvaluationContext
+) -> Iterator[tuple[ProbeAlert, ProbeAlert]]:
     """Yield (broader, narrower) pairs of alerts to fold, with each narrower alert at most once."""
     named = {e.node for e in explanations}
     folded: set[int] = set()
@@ -62,13 +68,13 @@ def absorbed(alerts: list[Case], explanations: tuple[Explanation, ...], context:
                 narrow is not broad
                 and narrow.node not in named
                 and id(narrow) not in folded
-                and _inside(narrow, broad, context)
+                and _can_fold(narrow, broad, context)
             ):
                 folded.add(id(narrow))
                 yield broad, narrow
 
 
-def _inside(narrow: Case, broad: Case, context: Scene) -> bool:
+def _can_fold(narrow: ProbeAlert, broad: ProbeAlert, context: EvaluationContext) -> bool:
     """Return whether ``broad`` covers nearly all failures of ``narrow``, and may page if ``narrow`` may."""
     if KINDS[narrow.kind].pages and not KINDS[broad.kind].pages:
         return False
@@ -77,51 +83,51 @@ def _inside(narrow: Case, broad: Case, context: Scene) -> bool:
         return False
     places = np.array(list(failed), np.int32)
     counts = np.array(list(failed.values()))
-    covered = answered_for(context.cube, places, broad.node, broad.connection, broad.side)
-    return bool(counts[covered].sum() >= FOLD_SHARE * counts.sum())
+    covered = affected_mask(context.cube, places, broad.node, broad.connection, broad.side)
+    return bool(counts[covered].sum() >= FOLD_COVERAGE * counts.sum())
 
 
-What = tuple[int, str | None, str | None]
+ExplanationKey = tuple[int, str | None, str | None]
 """The node, connection type and side of an explanation."""
 
 
 @dataclass(slots=True, kw_only=True)
-class Candidate:
+class CandidateScope:
     """A scope that consecutive scans have named, with its provisional alert (``case``).
 
     ``since`` is when that streak began, and ``others`` are the explanations that the scan ranked before it.
     """
 
-    case: Case
+    case: ProbeAlert
     since: float
     evaluations: int = 1
-    others: list[What] = field(default_factory=list)
+    others: list[ExplanationKey] = field(default_factory=list)
 
 
-def observed(
-    known: dict[int, Candidate], explanations: tuple[Explanation, ...], rows: Rows, context: Scene
-) -> dict[int, Candidate]:
+def update_candidates(
+    previous: dict[int, CandidateScope], explanations: tuple[Explanation, ...], rows: Rows, context: EvaluationContext
+) -> dict[int, CandidateScope]:
     """Return the candidates after a scan. Each counts only the ``rows`` that higher-ranked explanations leave over."""
-    candidates: dict[int, Candidate] = {}
+    candidates: dict[int, CandidateScope] = {}
     for i, e in enumerate(explanations):
-        before, candidate = explanations[:i], known.get(e.node)
+        before, candidate = explanations[:i], previous.get(e.node)
         others = [(o.node, o.connection, o.side) for o in before]
         if candidate is None:
-            candidate = Candidate(
-                case=_counted(e, before, rows, context), since=context.at, evaluations=0, others=others
+            candidate = CandidateScope(
+                case=_new_alert(e, before, rows, context), since=context.at, evaluations=0, others=others
             )
         elif (candidate.case.connection, candidate.case.side) != (e.connection, e.side):
-            candidate.case = _counted(e, before, rows, context)
+            candidate.case = _new_alert(e, before, rows, context)
         elif not candidate.case.is_open and candidate.others != others:
             candidate.case.recount(context.cube, rows, context.failures, before, since=context.since)
         elif not candidate.case.is_open:
-            candidate.case.follow(context.cube, rows, context.failures, before)
+            candidate.case.count_new_rows(context.cube, rows, context.failures, before)
         candidate.evaluations, candidate.others = candidate.evaluations + 1, others
         candidates[e.node] = candidate
     return candidates
 
 
-def _counted(e: Explanation, before: tuple[Explanation, ...], rows: Rows, context: Scene) -> Case:
-    alert = Case(node=e.node, kind=e.kind, connection=e.connection, side=e.side)
+def _new_alert(e: Explanation, before: tuple[Explanation, ...], rows: Rows, context: EvaluationContext) -> ProbeAlert:
+    alert = ProbeAlert(node=e.node, kind=e.kind, connection=e.connection, side=e.side)
     alert.recount(context.cube, rows, context.failures, before, since=context.since)
     return alert

@@ -12,32 +12,32 @@ import numpy as np
 from numpy.typing import NDArray
 
 from cfa.config.policy import KINDS, SCAN_WINDOW_SECONDS
-from cfa.detectors.store.joins import Joins
-from cfa.detectors.store.scan import Scan
+from cfa.detectors.store.request_outcomes import RequestOutcomes
+from cfa.detectors.store.scan import ScopeScan
 from cfa.detectors.store.server_view import ServersView
 from cfa.incidents.incident import Severity
-from cfa.statistics.attempts import Failure, Rows
+from cfa.statistics.attempts import FailedAttempt, Rows
 from cfa.statistics.cube import SIDES, Cube
 
-HEARD_SECONDS = 2.0
+REPORT_DELAY_SECONDS = 2.0
 """The time after a first failure by which all live canaries have reported; successes come in one-second batches."""
 
-MISSED_AT_LEAST = 5.0
+MIN_MISSED_ATTEMPTS = 5.0
 """A host counts as absent once this many of its expected attempts are missing (probability by chance: e^-5 < 1 %)."""
 
-SLOWLY = frozenset(name for name, kind in KINDS.items() if kind.pages) - {"path"}
+SLOW_BURN_KINDS = frozenset(name for name, kind in KINDS.items() if kind.pages) - {"path"}
 """The scope kinds checked for burns too slow to show in one minute; a network path has too few attempts for that."""
 
 BURN_SEVERITIES: tuple[Severity | None, ...] = (None, "ticket", "page")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Scene:
+class EvaluationContext:
     """The data that the canary detector sees at time ``at``; the scan covers attempts from ``since`` on.
 
     ``change`` returns the estimated change point of a node and side. ``log_threshold`` is the evidence threshold,
-    lowered when nodes fail together (:func:`cfa.statistics.evidence.lent`); ``alone_log_threshold`` is not lowered.
-    ``burning`` is the result of :func:`cfa.statistics.burn_rate.severities` if burn-rate rules are enabled. ``joins``
+    lowered when nodes fail together (:func:`cfa.statistics.evidence.shared_threshold`); ``alone_log_threshold`` is not lowered.
+    ``burning`` is the result of :func:`cfa.statistics.burn_rate.burn_rate_severities` if burn-rate rules are enabled. ``joins``
     holds the routers' reports on failed requests, ``recused`` the untrusted hosts, and ``silent`` the zones whose
     canaries have stopped reporting.
     """
@@ -47,7 +47,7 @@ class Scene:
     region: str
     cube: Cube
     rows: Rows
-    failures: list[Failure]
+    failures: list[FailedAttempt]
     log_evidence: NDArray[np.float64]
     change: Callable[[int, int], tuple[float, int, int]]
     failing_since: Callable[[int, float, NDArray[np.float64]], float]
@@ -58,7 +58,7 @@ class Scene:
     allowed: Callable[[int], float]
     allowed_by_default: float
     servers: ServersView
-    joins: Joins
+    joins: RequestOutcomes
     recused: tuple[str, ...]
     silent: tuple[str, ...]
     blamed: tuple[int, ...]
@@ -69,14 +69,14 @@ class Scene:
         return self.rows[int(np.searchsorted(self.rows["received"], at)) :]
 
     @property
-    def lately(self) -> Rows:
+    def recent_rows(self) -> Rows:
         """The rows that arrived in the last minute."""
         return self.received_since(self.at - SCAN_WINDOW_SECONDS)
 
     @property
     def region_rate(self) -> float:
         """The scheduled attempts per second of all trusted canaries over the last minute."""
-        rows = self.lately
+        rows = self.recent_rows
         rows = rows.compress(~rows["confirm"])
         if not len(rows):
             return 0.0
@@ -95,7 +95,7 @@ class Scene:
         both = self.burning[node]
         return BURN_SEVERITIES[int(both.max() if side is None else both[SIDES.index(side)])]
 
-    def burn_rate(self) -> tuple[int, str] | None:
+    def worst_burn_rule_match(self) -> tuple[int, str] | None:
         """Return the node and side that meets the most severe burn-rate rule, or None.
 
         Ties go to the highest evidence minus the penalty for naming the node.
@@ -111,12 +111,12 @@ class Scene:
                 side,
             )
             for node, side in np.argwhere(self.burning > 0).tolist()
-            if families[node] in SLOWLY
+            if families[node] in SLOW_BURN_KINDS
         ]
         _, _, node, side = max(met, default=(0, 0.0, 1, 0))
         return None if node > 0 else (-node, SIDES[side])
 
-    def slow_burn(self) -> tuple[int, str] | None:
+    def strongest_slow_burn(self) -> tuple[int, str] | None:
         """Return the node and side above the threshold with the most evidence minus naming penalty, or None.
 
         This finds burns too slow to show in one minute. Only scope kinds that may page are considered.
@@ -124,7 +124,7 @@ class Scene:
         best: tuple[float, int, int] | None = None
         for node, side in np.argwhere(self.log_evidence >= self.log_threshold).tolist():
             kind = self.cube.nodes[node][0]
-            if kind not in SLOWLY:
+            if kind not in SLOW_BURN_KINDS:
                 continue
             peers = sum(family == kind for family, _ in self.cube.nodes)
             score = float(self.log_evidence[node, side]) - log(peers)
@@ -132,7 +132,7 @@ class Scene:
                 best = (score, node, side)
         return None if best is None else (best[1], SIDES[best[2]])
 
-    def scan(self, explained: NDArray[np.bool_], favoured: Collection[int] = ()) -> Scan | None:
+    def build_scan(self, explained: NDArray[np.bool_], favoured: Collection[int] = ()) -> ScopeScan | None:
         """Return a scan of the attempts since ``since`` without the ``explained`` rows, or None if none failed.
 
         Confirmation probes are included only if at least half of them fail. They locate a hard fault sooner than the
@@ -145,7 +145,7 @@ class Scene:
             rows = rows.compress(~rows["confirm"])
         if not len(rows) or not rows["bad"].any():
             return None
-        excluded_kinds = self._heard_alone(rows)
+        excluded_kinds = self._sole_observer_kinds(rows)
         if excluded_kinds:  # other hosts' earlier successes say nothing about what they would see now
             rows = rows.compress(rows["at"] >= rows["at"][rows["bad"] > 0].min())
         places, inverse = np.unique(rows["place"], return_inverse=True)
@@ -153,7 +153,7 @@ class Scene:
         good = np.bincount(inverse, rows["good"]).astype(np.int64)
         failed_at = rows["at"][rows["bad"] > 0]
         meanwhile = (rows["at"] >= failed_at.min()) & (rows["at"] <= failed_at.max())
-        return Scan(
+        return ScopeScan(
             self.cube,
             places,
             bad,
@@ -161,44 +161,46 @@ class Scene:
             allowed=self.allowed_by_default,
             meanwhile=np.bincount(inverse, (rows["good"] + rows["bad"]) * meanwhile).astype(np.int64),
             favoured=favoured,
-            unasked=excluded_kinds,
+            excluded_kinds=excluded_kinds,
         )
 
-    def _heard_alone(self, rows: Rows) -> tuple[str, ...]:
+    def _sole_observer_kinds(self, rows: Rows) -> tuple[str, ...]:
         """Return the observer kinds (zone, host) of which only one has reported since the failures began.
 
         The scan must not blame such an observer, because its failures may just as well be the service's. When two zones
         of three lose power, only the third zone's canaries remain, and most of their probes fail.
         """
         began = float(rows["at"][rows["bad"] > 0].min())
-        if self.at - began < HEARD_SECONDS:
+        if self.at - began < REPORT_DELAY_SECONDS:
             return ()
         zones: list[str] = []
-        for zone in self._still_heard(rows, began):
+        for zone in self._reporting_zones(rows, began):
             if zones and zone != zones[0]:
                 return ()
             zones.append(zone)
         return ("observer_zone",) if len(zones) > 1 else ("observer_zone", "observer")
 
-    def _still_heard(self, rows: Rows, began: float) -> Iterator[str]:
+    def _reporting_zones(self, rows: Rows, began: float) -> Iterator[str]:
         """Yield the zone of each host that has reported since ``began`` and was present for most of the failures.
 
         Two zones do not lose or regain power in the same instant, so a canary may report the first or last moment of an
         outage without having seen the rest.
         """
-        hosts, known = self.cube.witness.take(rows["place"]), list(self.cube.witnesses)
+        hosts, known = self.cube.observer.take(rows["place"]), list(self.cube.observer_indices)
         failed = rows["at"][rows["bad"] > 0]
         # Successes are dated by their second and sent when it ends, so a host that reported that second was alive at
         # its end.
         reporting = np.flatnonzero(np.bincount(hosts[rows["at"] >= int(began)])).tolist()
         return (known[n][1] for n in reporting if not self._missed_most(rows.compress(hosts == n), failed))
 
-    def _missed_most(self, told: Rows, failed: NDArray[np.float64]) -> bool:
+    def _missed_most(self, host_rows: Rows, failed: NDArray[np.float64]) -> bool:
         """Return whether most ``failed`` times fall into gaps in a host's reports too long to be chance at its rate."""
-        report_times = np.append(np.sort(told["received"]), self.at)
+        report_times = np.append(np.sort(host_rows["received"]), self.at)
         gaps = np.diff(report_times)
-        rate = float(told["good"].sum() + told["bad"].sum()) / max(1.0, float(gaps[gaps < HEARD_SECONDS].sum()))
-        silent = (gaps >= HEARD_SECONDS) & (rate * gaps >= MISSED_AT_LEAST)
+        rate = float(host_rows["good"].sum() + host_rows["bad"].sum()) / max(
+            1.0, float(gaps[gaps < REPORT_DELAY_SECONDS].sum())
+        )
+        silent = (gaps >= REPORT_DELAY_SECONDS) & (rate * gaps >= MIN_MISSED_ATTEMPTS)
         within = np.searchsorted(report_times, failed, side="right") - 1
         missed = (within >= 0) & (within < len(gaps)) & silent[np.clip(within, 0, len(gaps) - 1)]
         return bool(missed.sum() > len(failed) / 2)

@@ -7,236 +7,252 @@ import msgspec
 import numpy as np
 
 from cfa.config.policy import KINDS, SCAN_WINDOW_SECONDS
-from cfa.detectors.store.alert import Case
-from cfa.detectors.store.context import Scene
-from cfa.detectors.store.finding import Failed, fates_text, finding_of
-from cfa.detectors.store.recovery import share_at_most
-from cfa.detectors.store.scan import mask_of
-from cfa.detectors.store.server_view import is_unanswered, side_of, to_be_counted
-from cfa.detectors.store.service_summary import services_of, what_failed
+from cfa.detectors.store.alert import ProbeAlert
+from cfa.detectors.store.context import EvaluationContext
+from cfa.detectors.store.finding import FailureBreakdown, classify_failure, describe_outcomes
+from cfa.detectors.store.recovery import failure_ratio_upper_bound
+from cfa.detectors.store.scan import scope_mask
+from cfa.detectors.store.server_view import failures_reaching_servers, is_unanswered, side_of
+from cfa.detectors.store.service_summary import failure_headline, services_of
+from cfa.incidents.formatting import percent, time_of_day
 from cfa.incidents.incident import (
     BlastRadius,
-    Evidence,
-    Example,
-    Recovery,
-    Servers,
-    Witnesses,
+    FailureExample,
+    IncidentEvidence,
+    IncidentObservers,
+    RecoveryEvidence,
+    ServerAssessment,
     once_in_years,
 )
-from cfa.incidents.lifecycle import Details
-from cfa.incidents.share import percent, time_of_day
-from cfa.statistics.attempts import Failure, Rows
-from cfa.statistics.cube import NOWHERE, SIDES, scope_of
-from cfa.statistics.impact import OWN_BUDGET, Course, budget_burned, budget_foreseen, worst_stretch
-from cfa.statistics.objective import jeffreys
+from cfa.incidents.lifecycle import IncidentDetails
+from cfa.statistics.attempts import FailedAttempt, Rows
+from cfa.statistics.cube import NO_NODE, SIDES, scope_of
+from cfa.statistics.impact import (
+    KINDS_WITH_OWN_BUDGET,
+    FailureTrend,
+    budget_burned,
+    max_failures_in_burst,
+    projected_budget_burn,
+)
+from cfa.statistics.objective import jeffreys_interval
 
-SIDE_SHARE_AT_LEAST = 0.2
+MIN_SIDE_RATIO = 0.2
 """Reads or writes are listed as affected if they have at least this fraction of the other side's failures."""
 
 
-def operations_of(case: Case, context: Scene) -> tuple[str, ...]:
+def operations_of(alert: ProbeAlert, context: EvaluationContext) -> tuple[str, ...]:
     """Return the affected operations (``read``, ``write`` or both); once reported for a scope, one stays listed."""
-    if case.side is not None:
-        return (case.side,)
-    old, scope = case.incident, scope_of(context.cube.nodes[case.node])
+    if alert.side is not None:
+        return (alert.side,)
+    old, scope = alert.incident, scope_of(context.cube.nodes[alert.node])
     reported = old.operations if old is not None and old.scope == scope else ()
-    min_failures = SIDE_SHARE_AT_LEAST * max((1, *case.tally.sides.values()))
-    return tuple(s for i, s in enumerate(SIDES) if s in reported or case.tally.sides[i] >= min_failures) or SIDES
+    min_failures = MIN_SIDE_RATIO * max((1, *alert.tally.sides.values()))
+    return tuple(s for i, s in enumerate(SIDES) if s in reported or alert.tally.sides[i] >= min_failures) or SIDES
 
 
-def evidence_of(case: Case, context: Scene) -> Evidence:
+def evidence_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentEvidence:
     """Return the statistics that support the incident."""
-    counts = case.tally
-    low, high = jeffreys(counts.failures, counts.attempts) if counts.attempts else (0.0, 0.0)
-    log_m = context.evidence_of(case.node, case.side)
-    return Evidence(
+    counts = alert.tally
+    low, high = jeffreys_interval(counts.failures, counts.attempts) if counts.attempts else (0.0, 0.0)
+    log_m = context.evidence_of(alert.node, alert.side)
+    return IncidentEvidence(
         failures=counts.failures,
         attempts=counts.attempts,
-        share=counts.share,
+        share=counts.failure_ratio,
         share_low=low,
         share_high=high,
         log_evidence=log_m,
         log_threshold=context.log_threshold,
         hosts=tuple(sorted(counts.bad_hosts)),
-        budget_burned=burned_of(case, context),
+        budget_burned=budget_burned_by(alert, context),
         would_happen_once_in_years=once_in_years(log_m - log(context.updates_per_year)),
     )
 
 
-def burned_of(case: Case, context: Scene) -> float:
+def budget_burned_by(alert: ProbeAlert, context: EvaluationContext) -> float:
     """Return the fraction of the region's 30-day error budget that the alert has cost so far."""
-    allowed = context.allowed(case.node)
-    return budget_burned(*case.tally.planned, allowed, context.region_rate)
+    allowed = context.allowed(alert.node)
+    return budget_burned(*alert.tally.planned, allowed, context.region_rate)
 
 
-def strictest_of(case: Case, context: Scene) -> float:
+def strictest_allowed(alert: ProbeAlert, context: EvaluationContext) -> float:
     """Return the allowed failure ratio of the strictest objective that failed; the alert's own node has the loosest."""
-    members = np.unique(context.cube.membership[list(case.tally.failed_places)])
-    return min((context.allowed(node) for node in members.tolist() if node != NOWHERE), default=0.0)
+    members = np.unique(context.cube.membership[list(alert.tally.failed_places)])
+    return min((context.allowed(node) for node in members.tolist() if node != NO_NODE), default=0.0)
 
 
-def foreseen_of(case: Case, context: Scene, rows: Rows) -> float:
+def projected_burn_of(alert: ProbeAlert, context: EvaluationContext, rows: Rows) -> float:
     """Return the fraction of the 30-day budget that will be gone when someone can act, from the alert's ``rows``."""
-    counts, seconds = case.tally, context.at - case.tally.first_failure_at
+    counts, seconds = alert.tally, context.at - alert.tally.first_failure_at
     rows = rows.compress(
         rows["at"] >= counts.first_failure_at
     )  # earlier failures belong to another alert's worst stretch
-    inside = rows.compress(mask_of(context.cube, rows["place"], case.node, case.connection, case.side))
+    inside = rows.compress(scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side))
     rate = counts.planned[1] / max(seconds, 1.0)
-    trend = Course(
+    trend = FailureTrend(
         failures=counts.failures,
         attempts=counts.attempts + counts.tail,
         tail=counts.tail,
-        worst=worst_stretch(inside["at"], inside["bad"]),
+        worst=max_failures_in_burst(inside["at"], inside["bad"]),
         seconds=seconds,
-        part=1.0 if case.kind in OWN_BUDGET else min(1.0, rate / max(context.region_rate, 1e-9)),
+        part=1.0 if alert.kind in KINDS_WITH_OWN_BUDGET else min(1.0, rate / max(context.region_rate, 1e-9)),
     )
-    return budget_foreseen(trend, context.allowed(case.node))
+    return projected_budget_burn(trend, context.allowed(alert.node))
 
 
-def details_of(case: Case, context: Scene) -> Details:
+def details_of(alert: ProbeAlert, context: EvaluationContext) -> IncidentDetails:
     """Return the incident's current details, and remember an unhealthy server status on the alert."""
-    counts, scope = case.tally, scope_of(context.cube.nodes[case.node])
-    servers = _servers(case, scope, context)
+    counts, scope = alert.tally, scope_of(context.cube.nodes[alert.node])
+    servers = _assess_servers(alert, scope, context)
     if servers.verdict in ("bad", "silent"):
-        case.servers = servers
-    servers = case.servers or servers
-    evidence = evidence_of(case, context)
-    seen_by = Witnesses(
+        alert.servers = servers
+    servers = alert.servers or servers
+    evidence = evidence_of(alert, context)
+    seen_by = IncidentObservers(
         bad=evidence.hosts,
         good=tuple(sorted(set(counts.good_hosts) - set(counts.bad_hosts))),
         recused=context.recused,
     )
-    outcomes = context.joins.of(_failures_of(case, context))
-    return Details(
+    outcomes = context.joins.count_for(_failures_of(alert, context))
+    return IncidentDetails(
         scope=scope,
-        finding=finding_of(_failed(case, outcomes), servers),
+        finding=classify_failure(_failure_breakdown(alert, outcomes), servers),
         fates=dict(sorted(outcomes.items(), key=lambda item: (-item[1], item[0]))),
-        connection=case.connection,
-        operations=operations_of(case, context),
+        connection=alert.connection,
+        operations=operations_of(alert, context),
         side=side_of(servers, counts.phases),
-        first_failure_at=_first_failure(case, context),
-        summary="; ".join(filter(None, (summary(case, context, evidence, servers, seen_by), fates_text(outcomes)))),
+        first_failure_at=_first_failure(alert, context),
+        summary="; ".join(
+            filter(None, (build_summary(alert, context, evidence, servers, seen_by), describe_outcomes(outcomes)))
+        ),
         evidence=evidence,
         witnesses=seen_by,
         servers=servers,
         reasons=dict(sorted(counts.reasons.items(), key=lambda item: (-item[1], item[0]))),
-        examples=msgspec.convert(counts.examples, tuple[Example, ...], from_attributes=True),
-        blast_radius=blast_radius(case, context),
+        examples=msgspec.convert(counts.examples, tuple[FailureExample, ...], from_attributes=True),
+        blast_radius=blast_radius(alert, context),
     )
 
 
-def _servers(case: Case, scope: Mapping[str, str], context: Scene) -> Servers:
+def _assess_servers(alert: ProbeAlert, scope: Mapping[str, str], context: EvaluationContext) -> ServerAssessment:
     """Return the status of the servers in scope; unknown for checks, whose servers are not scraped."""
-    operations = {context.cube.paths[place].operation for place in case.tally.failed_places}
+    operations = {context.cube.paths[place].operation for place in alert.tally.failed_places}
     if operations == {"check"}:
-        return Servers(detail="none that this service runs on is scraped")
+        return ServerAssessment(detail="none that this service runs on is scraped")
     # All routers serve these scopes, so errors from a router's own incident say nothing about unanswered requests.
-    exclude_others = case.kind in ("endpoint", "table", "partition") and is_unanswered(case.tally.phases)
+    exclude_others = alert.kind in ("endpoint", "table", "partition") and is_unanswered(alert.tally.phases)
     others = [context.cube.nodes[node] for node in context.blamed] if exclude_others else []
     excluded_scopes = [scope_of(node) for node in others if node[0] in ("router", "zone", "version")]
-    failures = to_be_counted(_failures_lately(case, context), case.tally.phases)
-    return context.servers.about(scope, case.tally.first_failure_at, failures, excluded_scopes)
+    failures = failures_reaching_servers(_count_recent_failures(alert, context), alert.tally.phases)
+    return context.servers.assess(scope, alert.tally.first_failure_at, failures, excluded_scopes)
 
 
-def recovery_of(case: Case, context: Scene) -> Recovery:
+def recovery_of(alert: ProbeAlert, context: EvaluationContext) -> RecoveryEvidence:
     """Return the evidence that an alert is over."""
-    counts = case.tally
-    return Recovery(
+    counts = alert.tally
+    return RecoveryEvidence(
         last_failure_at=counts.last_failure_at,
         quiet_seconds=max(0.0, context.at - counts.last_failure_received),
         successes=counts.tail,
         hosts=tuple(sorted(counts.tail_hosts)),
-        share_at_most=share_at_most(counts.tail),
+        share_at_most=failure_ratio_upper_bound(counts.tail),
     )
 
 
-def _failures_of(case: Case, context: Scene) -> list[Failure]:
+def _failures_of(alert: ProbeAlert, context: EvaluationContext) -> list[FailedAttempt]:
     """Return the alert's recent individually reported failures; empty if there are no router outcomes to look up."""
-    recent = [f for f in context.failures if f.at >= case.tally.first_failure_at]
-    if not recent or not context.joins.any:
+    recent = [f for f in context.failures if f.at >= alert.tally.first_failure_at]
+    if not recent or not context.joins.has_outcomes:
         return []
     places = np.array([f.place for f in recent], np.int32)
-    inside = mask_of(context.cube, places, case.node, case.connection, case.side)
+    inside = scope_mask(context.cube, places, alert.node, alert.connection, alert.side)
     return [f for f, is_inside in zip(recent, inside.tolist(), strict=True) if is_inside]
 
 
-def _failed(case: Case, fates: Mapping[str, int]) -> Failed:
-    counts = case.tally
-    return Failed(
-        kind=case.kind,
+def _failure_breakdown(alert: ProbeAlert, outcomes: Mapping[str, int]) -> FailureBreakdown:
+    counts = alert.tally
+    return FailureBreakdown(
+        kind=alert.kind,
         failures=counts.failures,
         wrong=counts.wrong,
         phases=counts.phases,
         reasons=counts.reasons,
-        fates=fates,
+        fates=outcomes,
     )
 
 
-def _failures_lately(case: Case, context: Scene) -> int:
-    rows = context.lately.compress(context.lately["bad"] > 0)
-    return int(rows["bad"][mask_of(context.cube, rows["place"], case.node, case.connection, case.side)].sum())
+def _count_recent_failures(alert: ProbeAlert, context: EvaluationContext) -> int:
+    rows = context.recent_rows.compress(context.recent_rows["bad"] > 0)
+    return int(rows["bad"][scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side)].sum())
 
 
-def _first_failure(case: Case, context: Scene) -> float:
-    first = case.tally.first_failure_at
+def _first_failure(alert: ProbeAlert, context: EvaluationContext) -> float:
+    first = alert.tally.first_failure_at
     if context.at - first <= SCAN_WINDOW_SECONDS:  # after that, the preceding attempts are no longer retained
-        first = context.failing_since(case.node, first, context.rows["at"])
-    if case.incident is None:
+        first = context.failing_since(alert.node, first, context.rows["at"])
+    if alert.incident is None:
         return first
-    known = case.incident.first_failure_at
-    return min(known, first) if case.tally.failures else known
+    known = alert.incident.first_failure_at
+    return min(known, first) if alert.tally.failures else known
 
 
-def blast_radius(case: Case, context: Scene) -> BlastRadius:
+def blast_radius(alert: ProbeAlert, context: EvaluationContext) -> BlastRadius:
     """Return what the failed attempts touched, and the fraction of the region's attempts within the alert's scope."""
-    paths = [context.cube.paths[place] for place in case.tally.failed_places]
-    rows = context.lately
+    paths = [context.cube.paths[place] for place in alert.tally.failed_places]
+    rows = context.recent_rows
     rows = rows.compress(~rows["confirm"])
-    inside = mask_of(context.cube, rows["place"], case.node, case.connection, case.side)
+    inside = scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side)
     weight = rows["good"] + rows["bad"]
     total = int(weight.sum())
     return BlastRadius(
-        endpoints=_names(p.endpoint for p in paths),
-        operations=_names(p.operation for p in paths),
-        tables=_names(p.table for p in paths),
+        endpoints=_sorted_names(p.endpoint for p in paths),
+        operations=_sorted_names(p.operation for p in paths),
+        tables=_sorted_names(p.table for p in paths),
         partitions=len({(p.table, p.partition) for p in paths if p.partition}),
         share_of_region=round(int(weight[inside].sum()) / total, 4) if total else 0.0,
     )
 
 
-def summary(case: Case, context: Scene, evidence: Evidence, servers: Servers, seen_by: Witnesses) -> str:
+def build_summary(
+    alert: ProbeAlert,
+    context: EvaluationContext,
+    evidence: IncidentEvidence,
+    servers: ServerAssessment,
+    seen_by: IncidentObservers,
+) -> str:
     """Return the summary: what fails, for whom, how much and since when, then who disagrees and the server status."""
-    operations = " and ".join(f"{s}s" for s in operations_of(case, context))
-    fresh = {None: "", "fresh": " on new connections", "pooled": " on pooled connections"}[case.connection]
-    counted_from = case.tally.first_failure_at
-    first = counted_from if case.returns else _first_failure(case, context)
+    operations = " and ".join(f"{s}s" for s in operations_of(alert, context))
+    fresh = {None: "", "fresh": " on new connections", "pooled": " on pooled connections"}[alert.connection]
+    counted_from = alert.tally.first_failure_at
+    first = counted_from if alert.returns else _first_failure(alert, context)
     since, last = (time_of_day(first), "the last ") if counted_from - first >= 10 else (time_of_day(counted_from), "")
     statistics = f"{evidence.failures} of {last}{evidence.attempts} attempts ({percent(evidence.share_low)}–{percent(evidence.share_high)})"
-    paths = [context.cube.paths[place] for place in case.tally.failed_places]
-    zones = _list(_names(path.observer_zone for path in paths))
-    if not KINDS[case.kind].pages:
-        parts = [f"Only {_subject(case, context)} see {operations} fail{fresh}: {statistics} since {since} UTC"]
+    paths = [context.cube.paths[place] for place in alert.tally.failed_places]
+    zones = _join_names(_sorted_names(path.observer_zone for path in paths))
+    if not KINDS[alert.kind].pages:
+        parts = [f"Only {_describe_scope(alert, context)} see {operations} fail{fresh}: {statistics} since {since} UTC"]
     elif services_of(paths):
-        headline = what_failed(scope_of(context.cube.nodes[case.node]), paths, case.tally.reasons, case.tally.examples)
+        headline = failure_headline(
+            scope_of(context.cube.nodes[alert.node]), paths, alert.tally.reasons, alert.tally.examples
+        )
         parts = [f"{headline}, {percent(evidence.share)} since {since}", f"{statistics} by canaries in {zones}"]
     else:
         parts = [
-            f"{_subject(case, context)} fails {operations}{fresh} for canaries in {zones}: {statistics} since {since} UTC"
+            f"{_describe_scope(alert, context)} fails {operations}{fresh} for canaries in {zones}: {statistics} since {since} UTC"
         ]
-    if case.returns:
-        parts.append(f"back again soon after it was over, {case.returns} time{'s' if case.returns > 1 else ''} now")
+    if alert.returns:
+        parts.append(f"back again soon after it was over, {alert.returns} time{'s' if alert.returns > 1 else ''} now")
     if seen_by.good:
         parts.append(f"not seen by {', '.join(seen_by.good)}")
     if context.silent:
-        parts.append(f"no word from canaries in {_list(context.silent)}")
+        parts.append(f"no word from canaries in {_join_names(context.silent)}")
     if servers.verdict != "unknown":
         parts.append(f"servers {servers.verdict}: {servers.detail}")
     return "; ".join(parts)
 
 
-def _subject(case: Case, context: Scene) -> str:
-    family, values = context.cube.nodes[case.node]
+def _describe_scope(alert: ProbeAlert, context: EvaluationContext) -> str:
+    family, values = context.cube.nodes[alert.node]
     forms = {
         "service": "{0}",
         "zone_service": "{1} in {0}",
@@ -254,10 +270,10 @@ def _subject(case: Case, context: Scene) -> str:
     return forms.get(family, "{0}").format(*values)
 
 
-def _names(values: Iterable[str | None]) -> tuple[str, ...]:
+def _sorted_names(values: Iterable[str | None]) -> tuple[str, ...]:
     return tuple(sorted({v for v in values if v}))
 
 
-def _list(words: Iterable[str]) -> str:
-    words = list(words)
-    return words[0] if len(words) == 1 else ", ".join(words[:-1]) + f" and {words[-1]}" if words else "nowhere"
+def _join_names(names: Iterable[str]) -> str:
+    names = list(names)
+    return names[0] if len(names) == 1 else ", ".join(names[:-1]) + f" and {names[-1]}" if names else "nowhere"

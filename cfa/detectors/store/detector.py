@@ -15,27 +15,33 @@ from numpy.typing import NDArray
 from cfa.config.policy import (
     AFTERMATH_SECONDS,
     AFTERMATH_SUSTAINED_SECONDS,
-    CALM,
     KEEP_CLOSED_SECONDS,
     KINDS,
+    NORMAL_THRESHOLDS,
     RETENTION_SECONDS,
     RETURN_SECONDS,
     SCAN_WINDOW_SECONDS,
     SCOPE_SAMPLES,
     STABLE_TICKET_SECONDS,
-    Gates,
+    PageThresholds,
 )
-from cfa.detectors.store.alert import Case, explained_by
-from cfa.detectors.store.candidates import Candidate, absorbed, matched, observed, others_than
-from cfa.detectors.store.context import Scene
-from cfa.detectors.store.describe import burned_of, details_of, foreseen_of, recovery_of, strictest_of
-from cfa.detectors.store.recovery import clear_reason, quiet_needed, successes_needed
-from cfa.detectors.store.scan import Explanation, Scan, answered_for, mask_of
+from cfa.detectors.store.alert import ProbeAlert, explained_by
+from cfa.detectors.store.candidates import (
+    CandidateScope,
+    find_folds,
+    match_alerts,
+    preceding_explanations,
+    update_candidates,
+)
+from cfa.detectors.store.context import EvaluationContext
+from cfa.detectors.store.describe import budget_burned_by, details_of, projected_burn_of, recovery_of, strictest_allowed
+from cfa.detectors.store.recovery import clear_reason, quiet_seconds_needed, successes_needed
+from cfa.detectors.store.scan import Explanation, ScopeScan, affected_mask, scope_mask
 from cfa.incidents.incident import IncidentEvent
-from cfa.incidents.lifecycle import Detection, Signal, advanced, described, opened_again
+from cfa.incidents.lifecycle import AlarmSignal, Detection, apply_detection, reopen_incident, with_details
 from cfa.statistics.attempts import Rows
 from cfa.statistics.cube import SIDES, scope_of
-from cfa.statistics.impact import Decision, Weight, decide, time_failing
+from cfa.statistics.impact import SeverityDecision, SeverityInputs, decide_severity, time_failing
 
 RESCOPE_NATS = 5.0
 RESCOPE_NATS_LATER = 15.0
@@ -49,11 +55,11 @@ likely.
 REFRESH_SECONDS = 1.0
 """The interval at which an open incident's statistics are recomputed."""
 
-FIGURES_SECONDS = 5.0
+STATISTICS_EVENT_SECONDS = 5.0
 """The interval at which an open incident's statistics are recorded in an event that notifies nobody."""
 
 
-AGAIN = {"page": Signal.PAGE_AGAIN, "ticket": Signal.TICKET_AGAIN}
+REOPEN_SIGNALS = {"page": AlarmSignal.PAGE_AGAIN, "ticket": AlarmSignal.TICKET_AGAIN}
 
 
 class CanaryDetector:
@@ -62,39 +68,39 @@ class CanaryDetector:
     ``gates`` returns the materiality thresholds that a scope must exceed to page.
     """
 
-    def __init__(self, gates: Callable[[Mapping[str, str]], Gates] = lambda _: CALM) -> None:
+    def __init__(self, gates: Callable[[Mapping[str, str]], PageThresholds] = lambda _: NORMAL_THRESHOLDS) -> None:
         self._gates = gates
-        self.open: list[Case] = []
-        self.closed: list[Case] = []
-        self.candidates: dict[int, Candidate] = {}
+        self.open: list[ProbeAlert] = []
+        self.closed: list[ProbeAlert] = []
+        self.candidates: dict[int, CandidateScope] = {}
 
     @property
     def favoured(self) -> list[int]:
         """The nodes named by the last scan or by an open alert, which the next scan prefers."""
         return sorted({*self.candidates, *(alert.node for alert in self.open)})
 
-    def explained(self, context: Scene) -> NDArray[np.bool_]:
+    def closed_alert_mask(self, context: EvaluationContext) -> NDArray[np.bool_]:
         """Return a mask of the failed rows that a closed alert already accounts for."""
         mask = np.zeros(len(context.rows), np.bool_)
         failed = context.rows["bad"] > 0
         for alert in self.closed:
             if alert.closed_at is not None and alert.closed_at >= context.at - RETENTION_SECONDS:
-                old = failed & (context.rows["at"] <= alert.told_until)
+                old = failed & (context.rows["at"] <= alert.covers_until)
                 if old.any():
-                    mask |= old & answered_for(
+                    mask |= old & affected_mask(
                         context.cube, context.rows["place"], alert.node, alert.connection, alert.side
                     )
         return mask
 
-    def observe(self, explanations: tuple[Explanation, ...], context: Scene) -> None:
+    def track_candidates(self, explanations: tuple[Explanation, ...], context: EvaluationContext) -> None:
         """Update the candidates from a scan's result, tracking how long each has been named."""
-        self.candidates = observed(self.candidates, explanations, self._unexplained(context), context)
+        self.candidates = update_candidates(self.candidates, explanations, self._unexplained_rows(context), context)
 
-    def _unexplained(self, context: Scene) -> Rows:
+    def _unexplained_rows(self, context: EvaluationContext) -> Rows:
         """Return the rows that no open or closed alert accounts for; only these support and date a new explanation."""
-        rows = context.rows.compress(~self.explained(context))
+        rows = context.rows.compress(~self.closed_alert_mask(context))
         for alert in self.open:
-            rows = rows.compress(~answered_for(context.cube, rows["place"], alert.node, alert.connection, alert.side))
+            rows = rows.compress(~affected_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side))
         return rows
 
     def is_stable(self, node: int, at: float, seconds: float) -> bool:
@@ -106,64 +112,72 @@ class CanaryDetector:
         """Discard all candidates, for example after the set of trusted hosts has changed."""
         self.candidates = {}
 
-    def recount(self, context: Scene) -> None:
+    def recount(self, context: EvaluationContext) -> None:
         """Recount every open alert from the rows that are trusted now."""
         for alert in self.open:
             _recount(alert, context)
 
-    def evaluate(self, explanations: tuple[Explanation, ...], scan: Scan | None, context: Scene) -> list[IncidentEvent]:
+    def evaluate(
+        self, explanations: tuple[Explanation, ...], scan: ScopeScan | None, context: EvaluationContext
+    ) -> list[IncidentEvent]:
         """Apply a scan's result to the alerts, and return the resulting incident events in order."""
         events: list[IncidentEvent] = []
-        matches, unexplained = matched(explanations, self.open, context), self._unexplained(context)
+        matches, unexplained = match_alerts(explanations, self.open, context), self._unexplained_rows(context)
         for alert in self.open:
-            alert.follow(context.cube, context.rows, context.failures, others_than(alert, explanations, matches))
+            alert.count_new_rows(
+                context.cube, context.rows, context.failures, preceding_explanations(alert, explanations, matches)
+            )
         for i, e in enumerate(explanations):
             if e.node in matches:
                 events += self._rescope(matches[e.node], e, scan, context)
                 continue
             rows = unexplained[~explained_by(explanations[:i], unexplained, context.cube)]
             if not self._is_aftermath(e, rows, context):
-                events += self._consider(e, rows, context)
+                events += self._maybe_open(e, rows, context)
         events += self._fold(explanations, context)
         for alert in list(self.open):
-            events += self._judge(alert, others_than(alert, explanations, matches), context)
+            events += self._evaluate_open(alert, preceding_explanations(alert, explanations, matches), context)
         if not (self.open or events):
-            events += self._slow_burn(context, beside=bool(explanations))
-        self._forget(context.at)
+            events += self._open_slow_burn(context, has_explanations=bool(explanations))
+        self._prune_closed(context.at)
         return events
 
-    def blind(self, context: Scene, *, blind: bool) -> list[IncidentEvent]:
+    def set_blind(self, context: EvaluationContext, *, set_blind: bool) -> list[IncidentEvent]:
         """Move the open alerts into INSUFFICIENT_DATA when all canaries go silent, or out of it when they return."""
-        signal = Signal.BLIND if blind else Signal.SIGHTED
-        reason = "no_canary_data" if blind else "canary_data_again"
+        signal = AlarmSignal.BLIND if set_blind else AlarmSignal.SIGHTED
+        reason = "no_canary_data" if set_blind else "canary_data_again"
         return [event for alert in self.open for event in self._apply(alert, signal, reason, context)]
 
-    def _rescope(self, case: Case, e: Explanation, scan: Scan | None, context: Scene) -> list[IncidentEvent]:
+    def _rescope(
+        self, alert: ProbeAlert, e: Explanation, scan: ScopeScan | None, context: EvaluationContext
+    ) -> list[IncidentEvent]:
         """Change an open alert's scope to ``e`` if that has been a clearly better explanation for long enough."""
-        if (case.node, case.connection, case.side) == (e.node, e.connection, e.side) or scan is None:
+        if (alert.node, alert.connection, alert.side) == (e.node, e.connection, e.side) or scan is None:
             return []
-        if any(other.node == e.node for other in self.open if other is not case):
+        if any(other.node == e.node for other in self.open if other is not alert):
             return []
-        if case.paged and not KINDS[e.kind].pages:
+        if alert.paged and not KINDS[e.kind].pages:
             return []
-        improvement = scan.gain_of(e.node, e.connection, e.side) - scan.gain_of(case.node, case.connection, case.side)
-        is_old = context.at - case.tally.first_failure_at > SCAN_WINDOW_SECONDS
+        improvement = scan.gain_of(e.node, e.connection, e.side) - scan.gain_of(
+            alert.node, alert.connection, alert.side
+        )
+        is_old = context.at - alert.tally.first_failure_at > SCAN_WINDOW_SECONDS
         # Successes on a node's other partitions do not add to the partition's gain, but they do rule out the node.
-        node_ruled_out = (case.kind, e.kind) == ("node", "partition")
+        node_ruled_out = (alert.kind, e.kind) == ("node", "partition")
         enough = node_ruled_out or improvement >= (RESCOPE_NATS_LATER if is_old else RESCOPE_NATS)
         if not enough or not self.is_stable(e.node, context.at, RESCOPE_STABLE_SECONDS):
             return []
-        case.node, case.kind, case.connection, case.side = e.node, e.kind, e.connection, e.side
-        case.scoped_at = context.at
-        _recount(case, context)
-        return self._apply(case, Signal.NEWS, "rescoped", context)
+        alert.node, alert.kind, alert.connection, alert.side = e.node, e.kind, e.connection, e.side
+        alert.scoped_at = context.at
+        _recount(alert, context)
+        return self._apply(alert, AlarmSignal.NEWS, "rescoped", context)
 
-    def _is_aftermath(self, e: Explanation, rows: Rows, context: Scene) -> bool:
+    def _is_aftermath(self, e: Explanation, rows: Rows, context: EvaluationContext) -> bool:
         """Return whether ``e`` is a brief storage failure caused by a larger incident, judging by its ``rows``."""
         if not KINDS[e.kind].storage:
             return False
         counts = self.candidates[e.node].case.tally
-        inside = mask_of(context.cube, rows["place"], e.node, e.connection, e.side)
+        inside = scope_mask(context.cube, rows["place"], e.node, e.connection, e.side)
         if time_failing(rows["at"][inside & (rows["bad"] > 0)]) >= AFTERMATH_SUSTAINED_SECONDS:
             return False
         for alert in (*self.open, *self.closed):
@@ -175,7 +189,7 @@ class CanaryDetector:
                 return True
         return False
 
-    def _consider(self, e: Explanation, rows: Rows, context: Scene) -> list[IncidentEvent]:
+    def _maybe_open(self, e: Explanation, rows: Rows, context: EvaluationContext) -> list[IncidentEvent]:
         """Open an alert for a candidate that deserves a page or a ticket and whose scope is stable."""
         alert = self.candidates[e.node].case
         decision = self._decide(alert, context, rows)
@@ -188,184 +202,192 @@ class CanaryDetector:
             return []  # the sequential test includes the open incident's failures, so the scan's gain must suffice
         if e.kind == "observer" and decision.severity == "ticket" and len(alert.tally.bad_hosts) < 2:
             return []  # a single failing host is marked untrusted or has no peer in its zone; it opens no incident
-        if self._over(alert, context) is not None:
+        if self._close_reason(alert, context) is not None:
             return []
         alert.scoped_at = context.at
         return self._open(alert, decision, context)
 
-    def _open(self, case: Case, decision: Decision, context: Scene) -> list[IncidentEvent]:
+    def _open(self, alert: ProbeAlert, decision: SeverityDecision, context: EvaluationContext) -> list[IncidentEvent]:
         """Open a new incident, or reopen a recently closed one of the same scope under its old id."""
         if decision.severity is None:
             return []
-        signal = Signal(decision.severity)
-        earlier = self._returned(case, context)
+        signal = AlarmSignal(decision.severity)
+        earlier = self._find_recently_closed(alert, context)
         if earlier is not None:
-            case.returns = earlier.returns + 1
+            alert.returns = earlier.returns + 1
             if earlier.incident is not None:
-                signal = AGAIN[decision.severity]
-                case.incident, earlier.incident = (
-                    opened_again(earlier.incident, context.at, case.tally.first_failure_at),
+                signal = REOPEN_SIGNALS[decision.severity]
+                alert.incident, earlier.incident = (
+                    reopen_incident(earlier.incident, context.at, alert.tally.first_failure_at),
                     None,
                 )
-        self.open.append(case)
-        return self._apply(case, signal, decision.reason, context)
+        self.open.append(alert)
+        return self._apply(alert, signal, decision.reason, context)
 
-    def _slow_burn(self, context: Scene, *, beside: bool) -> list[IncidentEvent]:
+    def _open_slow_burn(self, context: EvaluationContext, *, has_explanations: bool) -> list[IncidentEvent]:
         """Open an alert for a burn too slow to show in one minute, dated and counted from the test's CUSUM path.
 
         If the scan of the last minute has explanations, only a burn that began before that minute counts.
         """
-        burning = context.slow_burn() or context.burn_rate()
+        burning = context.strongest_slow_burn() or context.worst_burn_rule_match()
         if burning is None:
             return []
         node, side = burning
         at, bad, good = context.change(node, SIDES.index(side))
-        if beside and context.at - at <= SCAN_WINDOW_SECONDS:
+        if has_explanations and context.at - at <= SCAN_WINDOW_SECONDS:
             return []
-        alert = Case(node=node, kind=context.cube.nodes[node][0], connection=None, side=side, scoped_at=context.at)
-        alert.recount(context.cube, context.rows.compress(~self.explained(context)), context.failures, since=at)
+        alert = ProbeAlert(
+            node=node, kind=context.cube.nodes[node][0], connection=None, side=side, scoped_at=context.at
+        )
+        alert.recount(context.cube, context.rows.compress(~self.closed_alert_mask(context)), context.failures, since=at)
         counts = alert.tally
         if bad:
-            counts.reach_back(at, bad, good)
-        if not counts.last_failure_received or self._over(alert, context) is not None:
+            counts.extend_back(at, bad, good)
+        if not counts.last_failure_received or self._close_reason(alert, context) is not None:
             return []
         decision = self._decide(alert, context)
         return self._open(alert, decision, context) if decision.severity in ("page", "ticket") else []
 
-    def _returned(self, case: Case, context: Scene) -> Case | None:
+    def _find_recently_closed(self, alert: ProbeAlert, context: EvaluationContext) -> ProbeAlert | None:
         """Return the alert with the same scope that closed within ``RETURN_SECONDS``, if any."""
         recent = (
             old
             for old in reversed(self.closed)
-            if old.node == case.node and old.closed_at is not None and context.at - old.closed_at <= RETURN_SECONDS
+            if old.node == alert.node and old.closed_at is not None and context.at - old.closed_at <= RETURN_SECONDS
         )
         return next(recent, None)
 
-    def _gates_of(self, case: Case, context: Scene) -> Gates:
-        return self._gates(scope_of(context.cube.nodes[case.node]))
+    def _gates_of(self, alert: ProbeAlert, context: EvaluationContext) -> PageThresholds:
+        return self._gates(scope_of(context.cube.nodes[alert.node]))
 
-    def _decide(self, case: Case, context: Scene, rows: Rows | None = None) -> Decision:
-        counts = case.tally
-        return decide(
-            Weight(
-                kind=case.kind,
-                gates=self._gates_of(case, context),
-                log_evidence=context.evidence_of(case.node, case.side),
+    def _decide(self, alert: ProbeAlert, context: EvaluationContext, rows: Rows | None = None) -> SeverityDecision:
+        counts = alert.tally
+        return decide_severity(
+            SeverityInputs(
+                kind=alert.kind,
+                gates=self._gates_of(alert, context),
+                log_evidence=context.evidence_of(alert.node, alert.side),
                 log_threshold=context.log_threshold,
-                run=case.run(context.cube, context.rows if rows is None else rows, context.at),
+                run=alert.latest_run(context.cube, context.rows if rows is None else rows, context.at),
                 span=counts.last_failure_at - counts.first_failure_at,
-                burned=burned_of(case, context),
-                foreseen=foreseen_of(case, context, context.rows if rows is None else rows),
-                allowed=strictest_of(case, context),
-                burn_rule=context.burn_rule(case.node, case.side),
+                burned=budget_burned_by(alert, context),
+                foreseen=projected_burn_of(alert, context, context.rows if rows is None else rows),
+                allowed=strictest_allowed(alert, context),
+                burn_rule=context.burn_rule(alert.node, alert.side),
                 wrong=counts.wrong,
                 wrong_hosts=len(counts.wrong_hosts),
                 by_nodes=all(context.cube.paths[place].node for place in counts.failed_places),
             )
         )
 
-    def _judge(self, case: Case, others: tuple[Explanation, ...], context: Scene) -> list[IncidentEvent]:
+    def _evaluate_open(
+        self, alert: ProbeAlert, others: tuple[Explanation, ...], context: EvaluationContext
+    ) -> list[IncidentEvent]:
         """Close, escalate or refresh an open alert. Failures explained by ``others`` cannot escalate it."""
-        if not case.tally.failures:
-            close_reason = "witnesses_recused" if self._is_disproved(case, context) else None
-            return self._apply(case, Signal.CLEAR, close_reason, context) if close_reason else []
-        close_reason = self._over(case, context)
+        if not alert.tally.failures:
+            close_reason = "witnesses_recused" if self._is_disproved(alert, context) else None
+            return self._apply(alert, AlarmSignal.CLEAR, close_reason, context) if close_reason else []
+        close_reason = self._close_reason(alert, context)
         if close_reason is not None:
-            return self._apply(case, Signal.CLEAR, close_reason, context)
+            return self._apply(alert, AlarmSignal.CLEAR, close_reason, context)
         events = []
-        if not case.paged:
+        if not alert.paged:
             decision = self._decide(
-                case, context, context.rows.compress(~explained_by(others, context.rows, context.cube))
+                alert, context, context.rows.compress(~explained_by(others, context.rows, context.cube))
             )
-            stable = context.at - case.scoped_at >= self._gates_of(case, context).stable_seconds
+            stable = context.at - alert.scoped_at >= self._gates_of(alert, context).stable_seconds
             if decision.severity == "page" and stable:
-                events = self._apply(case, Signal.PAGE, decision.reason, context)
-        return events or self._refresh(case, context)
+                events = self._apply(alert, AlarmSignal.PAGE, decision.reason, context)
+        return events or self._refresh(alert, context)
 
-    def _is_disproved(self, case: Case, context: Scene) -> bool:
+    def _is_disproved(self, alert: ProbeAlert, context: EvaluationContext) -> bool:
         """Return whether trusted hosts have reported for long enough to show that the scope is healthy.
 
         A lack of data does not end an alert.
         """
-        rows, needed = context.rows, quiet_needed(case.returns)
+        rows, needed = context.rows, quiet_seconds_needed(alert.returns)
         if not len(context.received_since(context.at - 10)) or context.at - float(rows["received"][0]) < needed:
             return False
-        inside = rows.compress(mask_of(context.cube, rows["place"], case.node, case.connection, case.side))
-        failure_ratio = case.incident.evidence.share if case.incident else 1.0
-        return not len(inside) or int(inside["good"].sum()) >= successes_needed(failure_ratio, case.returns)
+        inside = rows.compress(scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side))
+        failure_ratio = alert.incident.evidence.share if alert.incident else 1.0
+        return not len(inside) or int(inside["good"].sum()) >= successes_needed(failure_ratio, alert.returns)
 
-    def _over(self, case: Case, context: Scene) -> str | None:
+    def _close_reason(self, alert: ProbeAlert, context: EvaluationContext) -> str | None:
         rows = context.received_since(context.at - 30)
-        mask = mask_of(context.cube, rows["place"], case.node, case.connection, case.side)
+        mask = scope_mask(context.cube, rows["place"], alert.node, alert.connection, alert.side)
         elsewhere = context.received_since(context.at - 10)
         return clear_reason(
-            quiet=context.at - case.tally.last_failure_received,
-            successes=case.tally.tail,
-            share=case.tally.share,
-            returns=case.returns,
-            haste=case.tally.haste,
-            attempts_lately=int((rows["good"] + rows["bad"])[mask].sum()),
-            region_well=not elsewhere["bad"].any() and len(elsewhere) > 0,
+            quiet=context.at - alert.tally.last_failure_received,
+            successes=alert.tally.tail,
+            failure_ratio=alert.tally.failure_ratio,
+            returns=alert.returns,
+            rate_multiplier=alert.tally.rate_multiplier,
+            recent_attempts=int((rows["good"] + rows["bad"])[mask].sum()),
+            region_healthy=not elsewhere["bad"].any() and len(elsewhere) > 0,
         )
 
-    def resolve(self, incident_id: str, context: Scene, reason: str) -> list[IncidentEvent]:
+    def resolve(self, incident_id: str, context: EvaluationContext, reason: str) -> list[IncidentEvent]:
         """Close an incident on request; only failures of attempts made after now can reopen it."""
         for alert in self.open:
             if alert.incident is not None and alert.incident.id == incident_id:
                 alert.answered_until = context.at
                 self.forget_candidates()
-                return self._apply(alert, Signal.CLEAR, reason, context)
+                return self._apply(alert, AlarmSignal.CLEAR, reason, context)
         return []
 
-    def _fold(self, explanations: tuple[Explanation, ...], context: Scene) -> list[IncidentEvent]:
+    def _fold(self, explanations: tuple[Explanation, ...], context: EvaluationContext) -> list[IncidentEvent]:
         """Fold open incidents into a broader open incident that explains them, as its children."""
         events: list[IncidentEvent] = []
-        for broad, narrow in absorbed(self.open, explanations, context):
+        for broad, narrow in find_folds(self.open, explanations, context):
             if broad.incident is None or narrow.incident is None:
                 continue
             child, paged = narrow.incident.id, narrow.paged
             narrow.incident = replace(narrow.incident, folded_into=broad.incident.id)
             broad.incident = replace(broad.incident, children=(*broad.incident.children, child))
-            events += self._apply(narrow, Signal.FOLD, "folded", context)
+            events += self._apply(narrow, AlarmSignal.FOLD, "folded", context)
             # If the narrower incident had paged, the broader one must page too.
-            signal = Signal.PAGE if paged and not broad.paged else Signal.NEWS
+            signal = AlarmSignal.PAGE if paged and not broad.paged else AlarmSignal.NEWS
             events += self._apply(broad, signal, "took_over", context)
         return events
 
-    def _refresh(self, case: Case, context: Scene) -> list[IncidentEvent]:
+    def _refresh(self, alert: ProbeAlert, context: EvaluationContext) -> list[IncidentEvent]:
         """Recompute an incident's details; emit an event if its classification changed, and also periodically."""
-        old = case.incident
-        if old is None or context.at - case.refreshed_at < REFRESH_SECONDS:
+        old = alert.incident
+        if old is None or context.at - alert.refreshed_at < REFRESH_SECONDS:
             return []
-        case.refreshed_at = context.at
-        new = described(old, details_of(case, context))
+        alert.refreshed_at = context.at
+        new = with_details(old, details_of(alert, context))
         if (new.side, new.finding, new.operations) != (old.side, old.finding, old.operations):
             reason = "side" if new.side != old.side else "finding" if new.finding != old.finding else "operations"
-            return self._apply(case, Signal.NEWS, reason, context)
-        case.incident = new
-        if context.at - case.told_at < FIGURES_SECONDS:
+            return self._apply(alert, AlarmSignal.NEWS, reason, context)
+        alert.incident = new
+        if context.at - alert.told_at < STATISTICS_EVENT_SECONDS:
             return []
-        case.told_at = context.at
+        alert.told_at = context.at
         return [IncidentEvent(incident=new, event="updated", at=context.at, reason="figures")]
 
-    def _apply(self, case: Case, signal: Signal, reason: str, context: Scene) -> list[IncidentEvent]:
+    def _apply(
+        self, alert: ProbeAlert, signal: AlarmSignal, reason: str, context: EvaluationContext
+    ) -> list[IncidentEvent]:
         """Apply a lifecycle signal to an alert, and return the resulting events."""
-        details = details_of(case, context)
-        if signal is Signal.CLEAR:
-            details["recovery"] = recovery_of(case, context)
-        case.state, events = advanced(case.incident, case.state, Detection(signal, reason, context.at, details))
+        details = details_of(alert, context)
+        if signal is AlarmSignal.CLEAR:
+            details["recovery"] = recovery_of(alert, context)
+        alert.state, events = apply_detection(
+            alert.incident, alert.state, Detection(signal, reason, context.at, details)
+        )
         if events:
-            case.incident, case.told_at = events[-1].incident, context.at
-        if not case.is_open:
-            case.closed_at = context.at
-            self.open.remove(case)
-            self.closed.append(case)
+            alert.incident, alert.told_at = events[-1].incident, context.at
+        if not alert.is_open:
+            alert.closed_at = context.at
+            self.open.remove(alert)
+            self.closed.append(alert)
         return events
 
-    def _forget(self, at: float) -> None:
+    def _prune_closed(self, at: float) -> None:
         self.closed = [c for c in self.closed if c.closed_at is not None and at - c.closed_at < KEEP_CLOSED_SECONDS]
 
 
-def _recount(case: Case, context: Scene) -> None:
-    since = case.incident.first_failure_at - 1 if case.incident else context.since
-    case.recount(context.cube, context.rows, context.failures, since=since)
+def _recount(alert: ProbeAlert, context: EvaluationContext) -> None:
+    since = alert.incident.first_failure_at - 1 if alert.incident else context.since
+    alert.recount(context.cube, context.rows, context.failures, since=since)

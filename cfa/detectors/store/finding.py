@@ -20,10 +20,10 @@ from dataclasses import dataclass
 from types import MappingProxyType
 
 from cfa.config.policy import KINDS, WRONG_ANSWERS_PAGE
-from cfa.incidents.incident import Finding, Servers
+from cfa.incidents.incident import Finding, ServerAssessment
 from fivenines_core.wire.observation import Phase
 
-MOST = 0.5
+MAJORITY = 0.5
 """The fraction of the failures that must be alike to characterize the whole incident."""
 
 NOT_SENT = frozenset({str(Phase.DNS), str(Phase.TCP), str(Phase.TLS)})
@@ -31,14 +31,14 @@ NOT_SENT = frozenset({str(Phase.DNS), str(Phase.TCP), str(Phase.TLS)})
 
 NOT_SEEN, SEEN_AND_FAILED = "not_seen", "seen_and_failed"
 ARRIVED = frozenset({"seen_late", SEEN_AND_FAILED, "seen_and_refused", "seen_and_answered"})
-"""The router outcomes (:class:`collector.ingest.request_fate.Fate`) that show that a request arrived."""
+"""The router outcomes (:class:`collector.ingest.server_outcome.ServerOutcome`) that show that a request arrived."""
 
 SERVER_ERROR = "http_5"
 """The prefix of a failure reason when the server responded with a 5xx error."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Failed:
+class FailureBreakdown:
     """An incident's failed attempts, counted in total, by phase, by reason and by router outcome (``fates``).
 
     ``kind`` is the kind of scope, and ``wrong`` the number of wrong answers.
@@ -52,37 +52,37 @@ class Failed:
     fates: Mapping[str, int]
 
 
-def finding_of(failed: Failed, servers: Servers) -> Finding:
+def classify_failure(failed: FailureBreakdown, servers: ServerAssessment) -> Finding:
     """Return the finding by the module's table, unless the scope is a canary host or zone rather than the service."""
     if not KINDS[failed.kind].pages:
         return "canaries_in_trouble"
-    if failed.wrong >= WRONG_ANSWERS_PAGE or failed.wrong >= MOST * max(1, failed.failures):
+    if failed.wrong >= WRONG_ANSWERS_PAGE or failed.wrong >= MAJORITY * max(1, failed.failures):
         return "correctness"
     if servers.verdict == "silent":
         return "never_arrived"
     if servers.verdict == "bad":
         return "outage"
-    return _by_requests(failed, servers)
+    return _classify_by_requests(failed, servers)
 
 
-def _by_requests(failed: Failed, servers: Servers) -> Finding:
+def _classify_by_requests(failed: FailureBreakdown, servers: ServerAssessment) -> Finding:
     detailed = sum(failed.phases.values())
     not_sent = sum(n for phase, n in failed.phases.items() if phase in NOT_SENT)
     arrived = sum(n for outcome, n in failed.fates.items() if outcome in ARRIVED)
     not_seen = failed.fates.get(NOT_SEEN, 0)
     errors = sum(n for reason, n in failed.reasons.items() if reason.startswith(SERVER_ERROR))
-    if detailed and not_sent >= MOST * detailed:
+    if detailed and not_sent >= MAJORITY * detailed:
         return "never_arrived"
-    if not_seen and not_seen > arrived and not_seen + not_sent >= MOST * (not_seen + not_sent + arrived):
+    if not_seen and not_seen > arrived and not_seen + not_sent >= MAJORITY * (not_seen + not_sent + arrived):
         return "never_arrived"
-    if (detailed and errors >= MOST * detailed) or failed.fates.get(SEEN_AND_FAILED, 0) > MOST * max(
+    if (detailed and errors >= MAJORITY * detailed) or failed.fates.get(SEEN_AND_FAILED, 0) > MAJORITY * max(
         1, arrived + not_seen
     ):
         return "outage"
     return "gray_failure" if servers.verdict == "ok" else "unknown"
 
 
-def fates_text(fates: Mapping[str, int]) -> str:
+def describe_outcomes(outcomes: Mapping[str, int]) -> str:
     """Describe the routers' outcomes of failed requests in one sentence; return "" if there are none."""
     texts = {
         NOT_SEEN: "never arrived",
@@ -91,7 +91,7 @@ def fates_text(fates: Mapping[str, int]) -> str:
         "seen_and_refused": "arrived and were refused",
         "seen_and_answered": "were answered, but the answer was lost, late or wrong",
     }
-    known = Counter({outcome: n for outcome, n in fates.items() if outcome in texts})
+    known = Counter({outcome: n for outcome, n in outcomes.items() if outcome in texts})
     if not known:
         return ""
     parts = ", ".join(f"{n} {texts[outcome]}" for outcome, n in known.most_common())
@@ -99,7 +99,7 @@ def fates_text(fates: Mapping[str, int]) -> str:
 
 
 @dataclass(frozen=True, slots=True)
-class Words:
+class FindingText:
     """The display name of a finding, its meaning and the recommended first step.
 
     A ``step`` that ends in "; " is followed by advice for the scope, and an empty one leaves only that advice.
@@ -112,50 +112,52 @@ class Words:
     begun: str = "first failed attempt"
 
 
-WORDS: MappingProxyType[Finding, Words] = MappingProxyType(
+FINDING_TEXTS: MappingProxyType[Finding, FindingText] = MappingProxyType(
     {
-        "unknown": Words("Failing", "the servers have not been heard since, so it is not known how far requests come"),
-        "outage": Words("Outage", "clients fail and the servers fail requests, too"),
-        "gray_failure": Words(
+        "unknown": FindingText(
+            "Failing", "the servers have not been heard since, so it is not known how far requests come"
+        ),
+        "outage": FindingText("Outage", "clients fail and the servers fail requests, too"),
+        "gray_failure": FindingText(
             "Gray failure",
             "clients fail while the servers call themselves well",
             "do not trust the servers' dashboards; ",
         ),
-        "never_arrived": Words(
+        "never_arrived": FindingText(
             "Requests never arrive",
             "clients fail before any server has their request",
             "look at what lies before the servers (DNS, load balancer, network, power); ",
         ),
-        "correctness": Words(
+        "correctness": FindingText(
             "Wrong answers",
             "requests are answered, but wrongly: lost or stale writes, deletes that came back, or damaged values",
             "stop what changes data there (deployments, repairs, clean-ups), keep every replica as it is and compare them (scrub)",
         ),
-        "masked_by_retries": Words(
+        "masked_by_retries": FindingText(
             "Hidden from customers",
             "requests fail, and succeed when customers' programs try again",
             "nobody is known to be hurt yet, so look before retries no longer help; ",
         ),
-        "not_covered": Words(
+        "not_covered": FindingText(
             "Customers hurt, canaries do not cover it",
             "customers' requests fail, and no canary asks this",
         ),
-        "slow": Words(
+        "slow": FindingText(
             "Slow",
             "answers come, but later than promised",
             "nothing is down; look at load, at what it waits for, and at its last deployment",
             begun="first late answer",
         ),
-        "monitoring_blind": Words(
+        "monitoring_blind": FindingText(
             "Monitoring down",
             "no canary is heard, or the service refuses them: nobody knows what customers get",
             "mend what is named above, or check the collector's disk and start the collector and the canaries again; until then the servers' own metrics are all there is",
             begun="a canary was last heard",
         ),
-        "canaries_in_trouble": Words(
+        "canaries_in_trouble": FindingText(
             "Canaries in trouble", "only witnesses of one place see it: their own trouble, not the customers'"
         ),
-        "durability": Words(
+        "durability": FindingText(
             "Durability at risk",
             "nobody is hurt yet, but what is stored is in danger",
             "look why the log does not reach the archive (its store, the network to it, its credentials); ",

@@ -15,27 +15,27 @@ from typing import Any
 
 import msgspec
 
-from cfa.incidents.incident import Servers, Side
+from cfa.incidents.incident import ServerAssessment, Side
 from fivenines_core.wire.observation import Outcome, Phase
 from fivenines_core.wire.series import FeedEntry, TargetState
 
 REMEMBERED_SECONDS = 60.0
-BAD_COUNT_AT_LEAST = 3
-BAD_PART_OF_CLIENTS = 0.25
+MIN_SERVER_FAILURES = 3
+MIN_RATIO_OF_CLIENT_FAILURES = 0.25
 """Servers count as bad if they report at least this fraction of the failures that canaries saw in the same minute."""
 
-WELL_AFTER_SECONDS = 2.5
+HEALTHY_AFTER_SECONDS = 2.5
 """Only a scrape this long after the first failure can show healthy servers; an earlier one mostly predates it."""
 
 BEFORE_SERVERS = frozenset({str(Phase.DNS), str(Phase.TLS)})
 """Phases that fail before a server can count a request."""
 
-BEFORE_AN_ANSWER = BEFORE_SERVERS | {str(Phase.TCP), str(Phase.SEND), str(Phase.WAIT)}
+BEFORE_RESPONSE = BEFORE_SERVERS | {str(Phase.TCP), str(Phase.SEND), str(Phase.WAIT)}
 NEARLY_ALL = 0.9
 
 
 @dataclass(frozen=True, slots=True)
-class Counted:
+class ScrapedCounts:
     """The good and bad requests that one server counted in one series since its previous scrape."""
 
     at: float
@@ -55,10 +55,10 @@ class ServersView:
 
     def __init__(self) -> None:
         self.targets: dict[str, TargetState] = {}
-        self.counted: deque[Counted] = deque()
-        self.heard_at: dict[str, float] = {}
+        self.recent_counts: deque[ScrapedCounts] = deque()
+        self.last_seen_at: dict[str, float] = {}
 
-    def take(self, entry: FeedEntry) -> None:
+    def ingest(self, entry: FeedEntry) -> None:
         """Store the target states and request counts from a feed entry of server metrics."""
         for state in entry.targets:
             self.targets[state.target] = state
@@ -66,11 +66,11 @@ class ServersView:
             series, counts = reading.series, reading.counts
             bad = sum(n for outcome, n in counts.items() if outcome.is_bad)
             target = series.router or series.node or series.host
-            self.heard_at[target] = entry.received_at
+            self.last_seen_at[target] = entry.received_at
             good = counts.get(Outcome.SUCCESS, 0)
             by_router = series.node is None
-            self.counted.append(
-                Counted(
+            self.recent_counts.append(
+                ScrapedCounts(
                     entry.received_at,
                     target,
                     series.zone,
@@ -84,89 +84,100 @@ class ServersView:
                 )
             )
 
-    def forget(self, at: float) -> None:
+    def prune(self, at: float) -> None:
         """Drop counts older than a minute."""
-        while self.counted and self.counted[0].at < at - REMEMBERED_SECONDS:
-            self.counted.popleft()
+        while self.recent_counts and self.recent_counts[0].at < at - REMEMBERED_SECONDS:
+            self.recent_counts.popleft()
 
-    def about(
-        self, scope: Mapping[str, str], since: float, client_failures: float, beside: Sequence[Mapping[str, str]] = ()
-    ) -> Servers:
+    def assess(
+        self,
+        scope: Mapping[str, str],
+        since: float,
+        client_failures: float,
+        excluded_scopes: Sequence[Mapping[str, str]] = (),
+    ) -> ServerAssessment:
         """Return the servers' status in ``scope``, from scrapes after ``since`` and outside ``excluded_scopes``."""
-        members = [t for t in self._latest() if _is_asked(t, scope)]
+        members = [t for t in self._current_targets() if _is_target_in_scope(t, scope)]
         scraped = [t for t in members if t.at > since]
         if not scraped:
-            return Servers(verdict="unknown", detail="not scraped since")
+            return ServerAssessment(verdict="unknown", detail="not scraped since")
         silent = sorted(t.target for t in scraped if not t.up)
         # Require half of all targets, not of those scraped so far, so that one slow scrape does not count as silence.
         if 2 * len(silent) >= len(members):
-            return Servers(
-                verdict="silent", detail=f"{_some(silent)} {'does' if len(silent) == 1 else 'do'} not answer"
+            return ServerAssessment(
+                verdict="silent",
+                detail=f"{_abbreviate_names(silent)} {'does' if len(silent) == 1 else 'do'} not answer",
             )
-        bad, valid = self._counts(scope, since, beside)
+        bad, valid = self._counts(scope, since, excluded_scopes)
         detail = f"{len(scraped) - len(silent)} of {len(scraped)} answer; by their own count {bad} of {valid} requests failed"
-        if bad >= max(BAD_COUNT_AT_LEAST, BAD_PART_OF_CLIENTS * client_failures):
-            return Servers(verdict="bad", detail=detail)
-        known = any(t.at >= since + WELL_AFTER_SECONDS for t in scraped) and (valid > 0 or not beside)
-        return Servers(verdict="ok" if known else "unknown", detail=detail)
+        if bad >= max(MIN_SERVER_FAILURES, MIN_RATIO_OF_CLIENT_FAILURES * client_failures):
+            return ServerAssessment(verdict="bad", detail=detail)
+        known = any(t.at >= since + HEALTHY_AFTER_SECONDS for t in scraped) and (valid > 0 or not excluded_scopes)
+        return ServerAssessment(verdict="ok" if known else "unknown", detail=detail)
 
-    def _counts(self, scope: Mapping[str, str], since: float, beside: Sequence[Mapping[str, str]]) -> tuple[int, int]:
+    def _counts(
+        self, scope: Mapping[str, str], since: float, excluded_scopes: Sequence[Mapping[str, str]]
+    ) -> tuple[int, int]:
         """Return the failed and valid requests of routers or of nodes, whichever saw more failures; never both."""
-        views, within = [], [c for c in self.counted if c.at > since and _matches(c, scope)]
-        for other in beside:
+        views, within = [], [c for c in self.recent_counts if c.at > since and _matches(c, scope)]
+        for other in excluded_scopes:
             within = [c for c in within if not (_matches(c, other) and other.get("zone") in (None, c.zone))]
         for by_router in (True, False):
             selected = [c for c in within if c.by_router is by_router]
             views.append((sum(c.bad for c in selected), sum(c.bad + c.good for c in selected)))
         return max(views)
 
-    def _latest(self) -> list[TargetState]:
+    def _current_targets(self) -> list[TargetState]:
         """Return each target's latest state. States are sent only on change, so newer counts mean that it is up."""
         states = []
         for name, state in sorted(self.targets.items()):
-            last_seen = self.heard_at.get(name, 0.0)
+            last_seen = self.last_seen_at.get(name, 0.0)
             states.append(replace(state, up=True, at=last_seen) if last_seen > state.at else state)
         return states
 
     def state(self) -> dict[str, Any]:
         """Return the state to store in a snapshot."""
-        return {"targets": list(self.targets.values()), "counted": list(self.counted), "heard_at": dict(self.heard_at)}
+        return {
+            "targets": list(self.targets.values()),
+            "counted": list(self.recent_counts),
+            "heard_at": dict(self.last_seen_at),
+        }
 
     def load(self, state: dict[str, Any]) -> None:
         """Restore the state returned by :meth:`state`."""
-        self.heard_at = state["heard_at"]
+        self.last_seen_at = state["heard_at"]
         self.targets = {t.target: t for t in msgspec.convert(state["targets"], list[TargetState])}
-        self.counted = deque(msgspec.convert(state["counted"], list[Counted]))
+        self.recent_counts = deque(msgspec.convert(state["counted"], list[ScrapedCounts]))
 
 
-def side_of(servers: Servers, phases: Mapping[str | None, int]) -> Side:
+def side_of(servers: ServerAssessment, phases: Mapping[str | None, int]) -> Side:
     """Return ``client`` or ``both`` by the module's table; without server data, the failed request phases decide."""
     if servers.verdict in ("bad", "silent"):
         return "both"
     if servers.verdict == "ok":
         return "client"
-    return "client" if _share(phases, BEFORE_SERVERS) >= NEARLY_ALL else "both"
+    return "client" if _fraction_in_phases(phases, BEFORE_SERVERS) >= NEARLY_ALL else "both"
 
 
-def to_be_counted(failures: int, phases: Mapping[str | None, int]) -> float:
+def failures_reaching_servers(failures: int, phases: Mapping[str | None, int]) -> float:
     """Return the number of canary failures to compare with the servers' count: those that reached a server.
 
     If almost none did, return all failures, so that a few stray server errors do not mark the servers as bad.
     """
-    before = _share(phases, BEFORE_SERVERS)
+    before = _fraction_in_phases(phases, BEFORE_SERVERS)
     return failures if before >= NEARLY_ALL else failures * (1 - before)
 
 
 def is_unanswered(phases: Mapping[str | None, int]) -> bool:
     """Return whether nearly all failures are requests that got no response."""
-    return _share(phases, BEFORE_AN_ANSWER) >= NEARLY_ALL
+    return _fraction_in_phases(phases, BEFORE_RESPONSE) >= NEARLY_ALL
 
 
-def _share(phases: Mapping[str | None, int], among: frozenset[str]) -> float:
+def _fraction_in_phases(phases: Mapping[str | None, int], among: frozenset[str]) -> float:
     return sum(n for phase, n in phases.items() if phase in among) / max(1, sum(phases.values()))
 
 
-def _is_asked(target: TargetState, scope: Mapping[str, str]) -> bool:
+def _is_target_in_scope(target: TargetState, scope: Mapping[str, str]) -> bool:
     if "from" in scope:
         return target.role == "router" and target.zone == scope["from"]
     for name in ("router", "node"):
@@ -177,7 +188,7 @@ def _is_asked(target: TargetState, scope: Mapping[str, str]) -> bool:
     return target.role == "router"
 
 
-def _matches(counted: Counted, scope: Mapping[str, str]) -> bool:
+def _matches(counted: ScrapedCounts, scope: Mapping[str, str]) -> bool:
     if "from" in scope:
         return counted.by_router and counted.zone == scope["from"]
     name = scope.get("router") or scope.get("node")
@@ -188,5 +199,5 @@ def _matches(counted: Counted, scope: Mapping[str, str]) -> bool:
     return scope.get("partition") in (None, counted.partition) or counted.partition is None
 
 
-def _some(names: list[str]) -> str:
+def _abbreviate_names(names: list[str]) -> str:
     return ", ".join(names[:4]) + (f" and {len(names) - 4} more" if len(names) > 4 else "")

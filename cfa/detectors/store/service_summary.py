@@ -7,11 +7,11 @@ mails, the status and the console.
 import re
 from collections.abc import Collection, Iterable, Mapping
 
-from cfa.statistics.attempts import Failure
-from cfa.statistics.cube import Path
+from cfa.statistics.attempts import FailedAttempt
+from cfa.statistics.cube import AttemptPath
 from fivenines_core.wire.series import service_of
 
-ANSWERS: tuple[tuple[str, str], ...] = (
+REASON_TEXTS: tuple[tuple[str, str], ...] = (
     ("dns_", "the name does not resolve"),
     ("connect_refused", "connection refused"),
     ("connect_timeout", "no connection in time"),
@@ -22,22 +22,27 @@ ANSWERS: tuple[tuple[str, str], ...] = (
 _URL = re.compile(r"(\S+) https?://[^/]+(/.*)?")
 
 
-def services_of(paths: Iterable[Path]) -> frozenset[str]:
+def services_of(paths: Iterable[AttemptPath]) -> frozenset[str]:
     """Return the services of these paths, or an empty set if any path belongs to the bundled store."""
     services = {service_of(path.table, path.operation) for path in paths}
     return frozenset() if None in services else frozenset(name for name in services if name)
 
 
-def what_failed(
-    scope: Mapping[str, str], paths: Collection[Path], reasons: Mapping[str, int], failures: Collection[Failure]
+def failure_headline(
+    scope: Mapping[str, str],
+    paths: Collection[AttemptPath],
+    reasons: Mapping[str, int],
+    failures: Collection[FailedAttempt],
 ) -> str:
     """Return the headline, without statistics. ``paths`` covers all failures; ``failures`` holds some examples."""
     top_reason = max(reasons, key=lambda reason: (reasons[reason], reason), default="")
     example = next((f for f in failures if f.reason == top_reason), None)
-    return f"{_where(scope, paths, failures)}: {_came_back(top_reason, example)}{_question(failures)}"
+    return f"{_describe_location(scope, paths, failures)}: {_describe_response(top_reason, example)}{_describe_request(failures)}"
 
 
-def _where(scope: Mapping[str, str], paths: Collection[Path], failures: Collection[Failure]) -> str:
+def _describe_location(
+    scope: Mapping[str, str], paths: Collection[AttemptPath], failures: Collection[FailedAttempt]
+) -> str:
     """Return the service names, plus the zone and address if all failures share them."""
     services = sorted(services_of(paths))
     name = " and ".join(services) if len(services) < 3 else f"{len(services)} services"
@@ -50,13 +55,13 @@ def _where(scope: Mapping[str, str], paths: Collection[Path], failures: Collecti
     return name + (f", {zone}" if zone else "") + (f" ({address})" if address else "")
 
 
-def _came_back(reason: str, failure: Failure | None) -> str:
+def _describe_response(reason: str, failure: FailedAttempt | None) -> str:
     if failure is not None and failure.status is not None and reason.startswith(("unexpected_status", "http_")):
         return f"HTTP {failure.status}"
-    return next((text for prefix, text in ANSWERS if reason.startswith(prefix)), reason.replace("_", " "))
+    return next((text for prefix, text in REASON_TEXTS if reason.startswith(prefix)), reason.replace("_", " "))
 
 
-def _question(failures: Collection[Failure]) -> str:
+def _describe_request(failures: Collection[FailedAttempt]) -> str:
     """Return " on <request>" if all failures are of one request, or else " on <n> checks"."""
     checks = {f.asked or f.endpoint for f in failures}
     if len(checks) != 1:

@@ -17,10 +17,10 @@ import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
-from cfa.detectors.counters.block import Block
-from cfa.detectors.counters.columns import Column
-from cfa.detectors.counters.fleet import Fleet
-from cfa.detectors.counters.rings import Part, Slots
+from cfa.detectors.counters.block import RowBlock
+from cfa.detectors.counters.columns import PackedColumn
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.rings import SlotPart, Slots
 from fivenines_core.io.durable_files import replace_durably
 
 logger = logging.getLogger("cfa.tables")
@@ -31,7 +31,7 @@ MANIFEST = "manifest.bin"
 BLOCKS = ("tables", "rollups")
 
 
-class Checkpoints:
+class CheckpointFolder:
     """A folder that holds at most one checkpoint."""
 
     def __init__(self, folder: Path) -> None:
@@ -41,24 +41,24 @@ class Checkpoints:
 
     # --- Writing ---
 
-    def write(self, fleet: Fleet, incidents: dict[str, Any], notifications: bytes) -> None:
+    def write(self, counter_set: CounterSet, incidents: dict[str, Any], notifications: bytes) -> None:
         """Write a checkpoint; call it only between a tick and the next entry, when no counts are pending.
 
         Raises ``OSError``, in which case the previous checkpoint remains valid.
         """
-        names, state = self._names(fleet), f"state-{fleet.cursor}-{fleet.at}.bin"
+        names, state = self._write_names(counter_set), f"state-{counter_set.cursor}-{counter_set.at}.bin"
         manifest: dict[str, Any] = {
-            "version": VERSION, "cursor": fleet.cursor, "received_at": fleet.received_at, "at": fleet.at,
+            "version": VERSION, "cursor": counter_set.cursor, "received_at": counter_set.received_at, "at": counter_set.at,
             "names": names, "state": state, "incidents": incidents, "notices": notifications,
         }  # fmt: skip
         arrays: list[NDArray[Any]] = []
         for name in BLOCKS:
-            block: Block = getattr(fleet, name)
-            manifest[name] = self._block(name, block)
-            arrays += block.arrays()
+            block: RowBlock = getattr(counter_set, name)
+            manifest[name] = self._write_block(name, block)
+            arrays += block.evidence_arrays()
         write_arrays(self._folder / state, None, arrays)
         write_arrays(self._folder / MANIFEST, manifest, [])
-        self._forget({MANIFEST, names, state, *_parts_of(manifest)})
+        self._delete_unneeded({MANIFEST, names, state, *_part_files(manifest)})
 
     def set_aside(self, folder: Path) -> None:
         """Move all files to ``folder`` and start again with an empty folder."""
@@ -66,23 +66,23 @@ class Checkpoints:
         self._folder.mkdir(parents=True)
         self._written = set()
 
-    def _names(self, fleet: Fleet) -> str:
+    def _write_names(self, counter_set: CounterSet) -> str:
         """Write the table names and series rows if their numbers have changed, and return the file's name."""
-        table_index = fleet.roster
+        table_index = counter_set.table_index
         name = f"names-{len(table_index.tables)}-{table_index.series}.bin"
         if name not in self._written:
             write_arrays(self._folder / name, [table_index.tables, table_index.vantage], [table_index.row_of_series])
             self._written.add(name)
         return name
 
-    def _block(self, name: str, block: Block) -> dict[str, Any]:
+    def _write_block(self, name: str, block: RowBlock) -> dict[str, Any]:
         slot_files = [
-            {slot: [self._part(name, part) for part in parts] for slot, parts in slots.items() if parts}
+            {slot: [self._write_part(name, part) for part in parts] for slot, parts in slots.items() if parts}
             for slots in block.rings.slots
         ]
         return {"rows": block.rows, "now": block.rings.now, "made": block.rings.parts_made, "slots": slot_files}
 
-    def _part(self, block: str, part: Part) -> str:
+    def _write_part(self, block: str, part: SlotPart) -> str:
         name = f"{block}-{part.number}.part"
         if name not in self._written:
             arrays = [a for c in part.columns if c is not None for a in (c.narrow, c.rows, c.extra)]
@@ -90,7 +90,7 @@ class Checkpoints:
             self._written.add(name)
         return name
 
-    def _forget(self, needed: set[str]) -> None:
+    def _delete_unneeded(self, needed: set[str]) -> None:
         for path in self._folder.iterdir():
             if path.name not in needed:
                 path.unlink(missing_ok=True)
@@ -98,7 +98,7 @@ class Checkpoints:
 
     # --- Reading ---
 
-    def read(self, fleet: Fleet) -> tuple[dict[str, Any], bytes] | None:
+    def read(self, counter_set: CounterSet) -> tuple[dict[str, Any], bytes] | None:
         """Load the checkpoint into a new counter set; return its incident and notification state, or None if absent.
 
         Raises ``OSError``, or ``ValueError`` if it is damaged or of an unsupported version.
@@ -109,37 +109,38 @@ class Checkpoints:
         if manifest.get("version") not in (1, VERSION):
             raise ValueError(f"a checkpoint of version 1 or {VERSION} is needed")
         (tables, vantages), (rows,) = read_arrays(self._folder / manifest["names"])
-        fleet.roster.restore(tables, vantages, rows)
-        fleet.reserve()
+        counter_set.table_index.restore(tables, vantages, rows)
+        counter_set.reserve()
         _, arrays = read_arrays(self._folder / manifest["state"])
         remaining = iter(arrays)
         for name in BLOCKS:
-            self._restore(name, getattr(fleet, name), manifest[name], remaining)
-        fleet.resume(manifest["cursor"], manifest["received_at"], manifest["at"])
-        self._written = {manifest["names"], *_parts_of(manifest)}
+            self._restore(name, getattr(counter_set, name), manifest[name], remaining)
+        counter_set.resume(manifest["cursor"], manifest["received_at"], manifest["at"])
+        self._written = {manifest["names"], *_part_files(manifest)}
         return manifest["incidents"], manifest["notices"]
 
-    def _restore(self, name: str, block: Block, kept: dict[str, Any], arrays: Iterator[NDArray[Any]]) -> None:
-        rows = kept["rows"]
+    def _restore(self, name: str, block: RowBlock, saved: dict[str, Any], arrays: Iterator[NDArray[Any]]) -> None:
+        rows = saved["rows"]
         if rows != block.rows:
             raise ValueError(f"{rows} rows of {name} were kept, their names make {block.rows}")
-        block.take_back(arrays)
+        block.restore_evidence(arrays)
         slots: list[Slots] = [
             {slot: [self._read_part(part) for part in parts] for slot, parts in segment_slots.items()}
-            for segment_slots in kept["slots"]
+            for segment_slots in saved["slots"]
         ]
-        block.rings.restore(kept["now"], slots, kept["made"], rows)
+        block.rings.restore(saved["now"], slots, saved["made"], rows)
 
-    def _read_part(self, name: str) -> Part:
+    def _read_part(self, name: str) -> SlotPart:
         has_column, arrays = read_arrays(self._folder / name)
         remaining = iter(arrays)
         columns = tuple(
-            Column(next(remaining), next(remaining), next(remaining)) if present else None for present in has_column
+            PackedColumn(next(remaining), next(remaining), next(remaining)) if present else None
+            for present in has_column
         )
-        return Part(int(name.rpartition("-")[2].partition(".")[0]), columns)
+        return SlotPart(int(name.rpartition("-")[2].partition(".")[0]), columns)
 
 
-def _parts_of(manifest: dict[str, Any]) -> set[str]:
+def _part_files(manifest: dict[str, Any]) -> set[str]:
     return {
         part for name in BLOCKS for slots in manifest[name]["slots"] for parts in slots.values() for part in parts
     }  # fmt: skip

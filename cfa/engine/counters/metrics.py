@@ -11,13 +11,13 @@ from prometheus_client.core import Metric
 from prometheus_client.registry import Collector
 
 from cfa.detectors.counters.assessment import VERDICTS
-from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.policy import SEGMENTS
 from cfa.statistics.metric_families import counter, gauge
 
 
 @dataclass(eq=False)
-class Figures(Collector):
+class CounterPipelineMetrics(Collector):
     """The values that the pipeline records, exposed as a Prometheus collector."""
 
     ticks: int = 0
@@ -36,19 +36,19 @@ class Figures(Collector):
     checkpoint_failures: int = 0
     verdicts: tuple[tuple[int, ...], ...] = ()
 
-    def took(self, counters: int) -> None:
+    def record_entry(self, counters: int) -> None:
         """Record that a feed entry with ``counters`` increments was counted."""
         self.entries, self.counters = self.entries + 1, self.counters + counters
         self.fed_at = time.monotonic()
 
-    def ticked(self, seconds: float, fleet: Fleet) -> None:
+    def record_tick(self, seconds: float, counter_set: CounterSet) -> None:
         """Record a tick's CPU time, and the counter set's size and verdicts after it."""
         self.ticks, self.last_tick_seconds = self.ticks + 1, seconds
         self.tick_seconds += seconds
-        self.tables = len(fleet.roster.tables)
-        self.memory_bytes = fleet.tables.rings.nbytes + fleet.tables.detector.r.nbytes
-        self.hot_rows = len(fleet.tables.hot)
-        self.verdicts = tuple(map(tuple, fleet.tables.assessment.tally.tolist()))
+        self.tables = len(counter_set.table_index.tables)
+        self.memory_bytes = counter_set.tables.rings.nbytes + counter_set.tables.detector.r.nbytes
+        self.hot_rows = len(counter_set.tables.hot)
+        self.verdicts = tuple(map(tuple, counter_set.tables.assessment.verdict_counts.tolist()))
 
     def collect(self) -> Iterator[Metric]:
         """Yield all metric families."""

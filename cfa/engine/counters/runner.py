@@ -18,14 +18,14 @@ import msgspec
 from cfa.delivery.commit import Committer
 from cfa.delivery.planning import Planner
 from cfa.delivery.routes import Routes
-from cfa.detectors.counters.causes import AFTER_SECONDS, causes_of
-from cfa.detectors.counters.describe import is_of_tables
-from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.causes import CAUSE_LINGER_SECONDS, causes_of
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.describe import is_from_bulk_counters
 from cfa.detectors.counters.incidents import TableIncidents
-from cfa.detectors.counters.inputs import Causes, Place, TableInputs
-from cfa.detectors.counters.operator_actions import Operated
-from cfa.engine.counters.checkpoint import Checkpoints
-from cfa.engine.counters.metrics import Figures
+from cfa.detectors.counters.inputs import ActionPosition, CausesAtTick, TableInputs
+from cfa.detectors.counters.operator_actions import CounterTriage
+from cfa.engine.counters.checkpoint import CheckpointFolder
+from cfa.engine.counters.metrics import CounterPipelineMetrics
 from cfa.engine.counters.source import CountersSource, Entry
 from cfa.engine.state.database import Commit, StateStore
 from cfa.feeds.port import FeedGap, FeedUnavailable
@@ -36,216 +36,230 @@ logger = logging.getLogger("cfa.tables")
 
 WAIT_SECONDS = 10.0
 CHECKPOINT_SECONDS = 60.0
-CHECKPOINT_SHARE = 0.05
+MAX_CHECKPOINT_TIME_FRACTION = 0.05
 """The most time that checkpoints may take, as a fraction; large ones are written less often."""
 BACKOFF_SECONDS = (0.2, 0.5, 1.0, 2.0, 5.0)
-ACT_SECONDS = 2.0
+ACTION_WAIT_SECONDS = 2.0
 """The time that an operator's request waits for the pipeline; after that the action is applied in the background."""
 
 
-Judged = tuple[str, Objective, float, str | None]
+CounterSettings = tuple[str, Objective, float, str | None]
 """The region, objective, false pages per year and table group pattern."""
 
 
-class TableLane:
+class CounterPipeline:
     """The running pipeline. Create it with :meth:`open`, and hold :attr:`lock` while reading its counter set."""
 
-    def __init__(self, folder: Path, store: StateStore, source: CountersSource, judged: Judged, routes: Routes) -> None:
-        self.figures = Figures()
+    def __init__(
+        self, folder: Path, store: StateStore, source: CountersSource, settings: CounterSettings, routes: Routes
+    ) -> None:
+        self.metrics = CounterPipelineMetrics()
         self.lock = asyncio.Lock()
-        self._folder, self._store, self._source, self._judged, self._routes = folder, store, source, judged, routes
+        self._folder, self._store, self._source, self._settings, self._routes = folder, store, source, settings, routes
         self._committer = Committer(store)
         self._saved_at = time.monotonic()
-        self._period = CHECKPOINT_SECONDS
-        self._acting: set[asyncio.Task[None]] = set()
-        self._fails = False
+        self._checkpoint_interval = CHECKPOINT_SECONDS
+        self._action_tasks: set[asyncio.Task[None]] = set()
+        self._has_run = False
 
     @classmethod
     async def open(
-        cls, folder: Path, store: StateStore, source: CountersSource, judged: Judged, routes: Routes
+        cls, folder: Path, store: StateStore, source: CountersSource, settings: CounterSettings, routes: Routes
     ) -> Self:
         """Create a pipeline, restored from the last checkpoint if there is one."""
-        pipeline = cls(folder, store, source, judged, routes)
-        await pipeline._begin()
+        pipeline = cls(folder, store, source, settings, routes)
+        await pipeline._restore()
         return pipeline
 
-    async def _begin(self) -> None:
+    async def _restore(self) -> None:
         """Load the last checkpoint, moving an unusable one aside. Readers see the old state until this completes."""
-        store, self._checkpoints = self._store, Checkpoints(self._folder)
+        store, self._checkpoints = self._store, CheckpointFolder(self._folder)
         try:
-            counter_set, incidents, counter_triage, planner = await asyncio.to_thread(self._read)
+            counter_set, incidents, counter_triage, planner = await asyncio.to_thread(self._read_checkpoint)
         except (ValueError, KeyError, TypeError, StopIteration, FileNotFoundError, msgspec.MsgspecError) as error:
             aside = self._folder.with_name(f"{self._folder.name}.unusable-{time.time():.0f}")
             await asyncio.to_thread(self._checkpoints.set_aside, aside)
             logger.error("the tables' windows begin anew, what was kept is in %s: %s", aside, error)  # noqa: TRY400
-            counter_set, incidents, counter_triage, planner = self._read()
+            counter_set, incidents, counter_triage, planner = self._read_checkpoint()
         applied, at = counter_triage.triage.applied, float(counter_set.at or 0)
         inputs = await store.run(store.table_inputs, applied, at)
-        counter_triage.follow(await store.run(store.actions_after, applied), inputs, at)
+        counter_triage.start_replay(await store.run(store.actions_after, applied), inputs, at)
         logger.info(
-            "judging %d tables from entry %d of the counters", len(counter_set.roster.tables), counter_set.cursor
+            "judging %d tables from entry %d of the counters", len(counter_set.table_index.tables), counter_set.cursor
         )
-        self._told_before = tuple(filter(is_of_tables, await store.run(store.open_incidents)))
-        self.fleet, self.incidents, self.operated, self._planner = counter_set, incidents, counter_triage, planner
+        self._open_before_restart = tuple(filter(is_from_bulk_counters, await store.run(store.open_incidents)))
+        self.counter_set, self.incidents, self.counter_triage, self._planner = (
+            counter_set,
+            incidents,
+            counter_triage,
+            planner,
+        )
         self._committer.plan = planner.plan
 
-    def _read(self) -> tuple[Fleet, TableIncidents, Operated, Planner]:
-        region, counter_set = self._judged[0], Fleet(*self._judged[1:])
+    def _read_checkpoint(self) -> tuple[CounterSet, TableIncidents, CounterTriage, Planner]:
+        region, counter_set = self._settings[0], CounterSet(*self._settings[1:])
         incidents = TableIncidents(region)
-        counter_triage = Operated(region, incidents, counter_set.roster.group_name)
+        counter_triage = CounterTriage(region, incidents, counter_set.table_index.group_name)
         if (saved := self._checkpoints.read(counter_set)) is None:
             return counter_set, incidents, counter_triage, Planner(self._routes, region)
         incidents.load(saved[0])
         counter_triage.load(saved[0].get("desk"))
         return counter_set, incidents, counter_triage, Planner.restore(self._routes, region, saved[1])
 
-    async def live(self) -> None:
+    async def run_from_checkpoint(self) -> None:
         """Run until cancelled or failed. A later call restarts from the last checkpoint, like a new process."""
-        if self._fails:
+        if self._has_run:
             async with self.lock:
-                await self._begin()
-        self._fails = True
+                await self._restore()
+        self._has_run = True
         await self.run()
 
-    def on_told(self, told: Callable[[], None]) -> None:
+    def on_notifications(self, callback: Callable[[], None]) -> None:
         """Set the callback to run when new notifications have been committed."""
-        self._committer.wake = told
+        self._committer.wake = callback
 
     def open_incidents(self) -> list[Incident]:
         """Return the open incidents, so that no other component closes them.
 
         This includes those that the previous process run opened at ticks that have not been replayed yet.
         """
-        current = self.operated.open()
-        current_ids, reached = {incident.id for incident in current}, self.fleet.at or 0
+        current = self.counter_triage.open_incidents()
+        current_ids, reached = {incident.id for incident in current}, self.counter_set.at or 0
         return [
             *current,
             *(
                 incident
-                for incident in self._told_before
+                for incident in self._open_before_restart
                 if incident.opened_at > reached and incident.id not in current_ids
             ),
         ]
 
-    async def act(self) -> None:
+    async def apply_actions(self) -> None:
         """Apply newly journaled operator actions, waiting only briefly; a journaled action is never lost."""
-        task = asyncio.ensure_future(self._act_now())
-        self._acting.add(task)
-        task.add_done_callback(self._acting.discard)
-        await asyncio.wait({task}, timeout=ACT_SECONDS)
+        task = asyncio.ensure_future(self._apply_actions_with_lock())
+        self._action_tasks.add(task)
+        task.add_done_callback(self._action_tasks.discard)
+        await asyncio.wait({task}, timeout=ACTION_WAIT_SECONDS)
 
-    async def _act_now(self) -> None:
+    async def _apply_actions_with_lock(self) -> None:
         async with self.lock:
-            await self._act()
+            await self._apply_pending_actions()
 
-    async def _act(self) -> None:
+    async def _apply_pending_actions(self) -> None:
         """Apply and commit the pending operator actions, positioned after the latest tick."""
-        await self._commit(self.operated.replay(self.fleet))
-        if not self.operated.may_take(self.fleet):
+        await self._commit(self.counter_triage.replay_actions(self.counter_set))
+        if not self.counter_triage.accepts_new_actions(self.counter_set):
             return
-        new = await self._store.run(self._store.actions_after, self.operated.triage.applied)
-        events = [event for recorded in new for event in self.operated.take(recorded, self.fleet)]
-        await self._commit(events, placed=tuple((recorded.number, float(self.fleet.at or 0)) for recorded in new))
+        new = await self._store.run(self._store.actions_after, self.counter_triage.triage.applied)
+        events = [event for recorded in new for event in self.counter_triage.apply_action(recorded, self.counter_set)]
+        await self._commit(events, placed=tuple((recorded.number, float(self.counter_set.at or 0)) for recorded in new))
 
     async def run(self) -> None:
         """Read and process the feed until cancelled, backing off while it is unavailable."""
         failures = 0
         while True:
             try:
-                for entry in await self._source.read(self.fleet.cursor, WAIT_SECONDS):
-                    await self._take(entry)
+                for entry in await self._source.read(self.counter_set.cursor, WAIT_SECONDS):
+                    await self._ingest(entry)
             except FeedGap as gap:
-                await self._jump(gap.oldest)
+                await self._skip_to(gap.oldest)
             except FeedUnavailable as error:
                 if not failures:
                     logger.warning("no counters: %s", error)
-                self.figures.feed_error = str(error)
+                self.metrics.feed_error = str(error)
                 failures += 1
                 await asyncio.sleep(BACKOFF_SECONDS[min(failures, len(BACKOFF_SECONDS)) - 1])
             else:
-                failures, self.figures.feed_error = 0, None
+                failures, self.metrics.feed_error = 0, None
 
-    async def _take(self, entry: Entry) -> None:
+    async def _ingest(self, entry: Entry) -> None:
         header, increments = entry
-        while not self.fleet.knows(increments):
-            await self._learn()
-        if back := self.fleet.was_set_back(header.received_at):
+        while not self.counter_set.has_all_series(increments):
+            await self._fetch_series()
+        if back := self.counter_set.seconds_set_back(header.received_at):
             async with self.lock:
-                self.operated.set_back(back, float(self.fleet.at or 0))
+                self.counter_triage.set_back(back, float(self.counter_set.at or 0))
                 self.incidents.set_back(back)
-                self.fleet.set_back(back)
-        if self.fleet.due(header.received_at):
+                self.counter_set.set_back(back)
+        if self.counter_set.is_tick_due(header.received_at):
             await self._tick(header.received_at)
         async with self.lock:
-            await asyncio.to_thread(self.fleet.count, header, increments)
-        self.figures.took(sum(len(increment.values) for increment in increments))
+            await asyncio.to_thread(self.counter_set.ingest, header, increments)
+        self.metrics.record_entry(sum(len(increment.values) for increment in increments))
 
-    async def _learn(self) -> None:
-        page = await self._source.series(self.fleet.roster.series)
+    async def _fetch_series(self) -> None:
+        page = await self._source.series(self.counter_set.table_index.series)
         if page is None or not len(page.numbers):
             raise FeedUnavailable("the feed tells of series that have no names")
         async with self.lock:
-            await asyncio.to_thread(self.fleet.learn, page)
+            await asyncio.to_thread(self.counter_set.add_series, page)
 
     async def _tick(self, received_at: float) -> None:
         async with self.lock:
-            await self._commit(self.operated.replay(self.fleet))
-            events = await asyncio.to_thread(self._judge, received_at)
-            at = float(self.fleet.at or 0)
-            new_causes = await self._look_beside(at)
-            await self._commit(self.operated.triage.tell(events, at), causes=new_causes)
-            await self._act()
-            if time.monotonic() - self._saved_at >= self._period:
-                await self._save()
+            await self._commit(self.counter_triage.replay_actions(self.counter_set))
+            events = await asyncio.to_thread(self._evaluate, received_at)
+            at = float(self.counter_set.at or 0)
+            new_causes = await self._update_causes(at)
+            await self._commit(self.counter_triage.triage.process_events(events, at), causes=new_causes)
+            await self._apply_pending_actions()
+            if time.monotonic() - self._saved_at >= self._checkpoint_interval:
+                await self._write_checkpoint()
 
-    async def _look_beside(self, at: float) -> tuple[Causes, ...]:
+    async def _update_causes(self, at: float) -> tuple[CausesAtTick, ...]:
         """Look up the evaluator's incidents that have paged; return them, to be stored with this tick, if changed."""
-        if self.operated.recall(at):
+        if self.counter_triage.replay_causes(at):
             return ()
-        incidents = await self._store.run(self._store.incidents, at - AFTER_SECONDS)
-        causes = causes_of((incident for incident in incidents if not is_of_tables(incident)), at)
-        if causes == self.operated.causes:
+        incidents = await self._store.run(self._store.incidents, at - CAUSE_LINGER_SECONDS)
+        causes = causes_of((incident for incident in incidents if not is_from_bulk_counters(incident)), at)
+        if causes == self.counter_triage.causes:
             return ()
-        self.operated.causes = causes
+        self.counter_triage.causes = causes
         return ((at, causes),)
 
-    def _judge(self, received_at: float) -> list[IncidentEvent]:
+    def _evaluate(self, received_at: float) -> list[IncidentEvent]:
         began = time.thread_time()
-        events = self.incidents.evaluate(self.fleet.tick(received_at), self.fleet)
-        self.figures.ticked(time.thread_time() - began, self.fleet)
+        events = self.incidents.evaluate(self.counter_set.tick(received_at), self.counter_set)
+        self.metrics.record_tick(time.thread_time() - began, self.counter_set)
         return events
 
     async def _commit(
-        self, events: list[IncidentEvent], placed: tuple[Place, ...] = (), causes: tuple[Causes, ...] = ()
+        self,
+        events: list[IncidentEvent],
+        placed: tuple[ActionPosition, ...] = (),
+        causes: tuple[CausesAtTick, ...] = (),
     ) -> None:
         if events or placed or causes:
-            inputs = TableInputs(placed=placed, causes=causes, reached=float(self.fleet.at or 0))
+            inputs = TableInputs(placed=placed, causes=causes, reached=float(self.counter_set.at or 0))
             await self._committer.commit(events, lambda: Commit(tables=inputs))
 
-    async def _save(self) -> None:
+    async def _write_checkpoint(self) -> None:
         began = time.monotonic()
         try:
             await asyncio.to_thread(
                 self._checkpoints.write,
-                self.fleet,
-                {**self.incidents.state(), "desk": self.operated.state()},
+                self.counter_set,
+                {**self.incidents.state(), "desk": self.counter_triage.state()},
                 self._planner.snapshot(),
             )
         except OSError as error:  # retried at the usual interval; until then a restart must replay more
             logger.error("no checkpoint of the tables: %s", error)  # noqa: TRY400
-            self.figures.checkpoint_failures += 1
+            self.metrics.checkpoint_failures += 1
         self._saved_at = time.monotonic()
-        self.figures.checkpoint_seconds = self._saved_at - began
-        self._period = max(CHECKPOINT_SECONDS, self.figures.checkpoint_seconds / CHECKPOINT_SHARE)
+        self.metrics.checkpoint_seconds = self._saved_at - began
+        self._checkpoint_interval = max(
+            CHECKPOINT_SECONDS, self.metrics.checkpoint_seconds / MAX_CHECKPOINT_TIME_FRACTION
+        )
 
-    async def _jump(self, oldest: int) -> None:
+    async def _skip_to(self, oldest: int) -> None:
         """Continue at the collector's oldest entry, which is later after a gap or earlier if its log was replaced."""
         async with self.lock:
-            if oldest <= self.fleet.cursor:
-                logger.warning("the collector has other counters: from entry %d back to %d", self.fleet.cursor, oldest)
-                self.fleet.roster.forget_series()
-            elif self.fleet.cursor:
-                logger.warning("counters of entries %d to %d are gone", self.fleet.cursor + 1, oldest - 1)
-            self.figures.gaps += 1
-            self.fleet.resume(oldest - 1, self.fleet.received_at, self.fleet.at)
+            if oldest <= self.counter_set.cursor:
+                logger.warning(
+                    "the collector has other counters: from entry %d back to %d", self.counter_set.cursor, oldest
+                )
+                self.counter_set.table_index.forget_series()
+            elif self.counter_set.cursor:
+                logger.warning("counters of entries %d to %d are gone", self.counter_set.cursor + 1, oldest - 1)
+            self.metrics.gaps += 1
+            self.counter_set.resume(oldest - 1, self.counter_set.received_at, self.counter_set.at)
         await asyncio.sleep(0.1)

@@ -1,10 +1,10 @@
 """Fetch a collector's bulk counter feed, and the names of its series, over HTTP (shell)."""
 
-from cfa.feeds.feed import CollectorClient
+from cfa.feeds.collector_client import CollectorClient
 from fivenines_core.wire.column_batch import Frame, Increments, Told, decode, decode_told
 
-ANSWER_SECONDS = 30.0
-PAGE = 65_536
+RESPONSE_TIMEOUT_SECONDS = 30.0
+SERIES_PAGE_SIZE = 65_536
 
 Entry = tuple[Told, tuple[Increments, ...]]
 
@@ -18,13 +18,13 @@ class CountersSource:
     async def read(self, after: int, wait_seconds: float) -> list[Entry]:
         """Long-poll for the entries after the cursor; this can also raise :class:`cfa.feeds.port.FeedGap`."""
         query = {"after": str(after), "wait": f"{wait_seconds:g}"}
-        return await self._collector.ask(
-            "/v1/counters/feed", query, wait_seconds + ANSWER_SECONDS, lambda body: list(decode_told(body))
+        return await self._collector.fetch(
+            "/v1/counters/feed", query, wait_seconds + RESPONSE_TIMEOUT_SECONDS, lambda body: list(decode_told(body))
         )
 
     async def series(self, first: int) -> Frame | None:
         """Return a page of series names starting at id ``first``, or None if there are none yet."""
-        query = {"first": str(first), "limit": str(PAGE)}
-        return await self._collector.ask(
-            "/v1/counters/series", query, ANSWER_SECONDS, lambda body: decode(body) if body else None
+        query = {"first": str(first), "limit": str(SERIES_PAGE_SIZE)}
+        return await self._collector.fetch(
+            "/v1/counters/series", query, RESPONSE_TIMEOUT_SECONDS, lambda body: decode(body) if body else None
         )

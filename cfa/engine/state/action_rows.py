@@ -8,7 +8,7 @@ import sqlite3
 
 import msgspec
 
-from cfa.incidents.actions import Action, Recorded
+from cfa.incidents.actions import OperatorAction, RecordedAction
 
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS actions (
@@ -21,31 +21,31 @@ class ActionRows:
 
     _db: sqlite3.Connection
 
-    def _keep_actions(self, actions: tuple[Recorded, ...]) -> None:
+    def _save_actions(self, actions: tuple[RecordedAction, ...]) -> None:
         rows = [
             (recorded.number, recorded.after, recorded.at, msgspec.json.encode(recorded.action)) for recorded in actions
         ]
         self._db.executemany("INSERT OR IGNORE INTO actions VALUES (?, ?, ?, ?)", rows)
 
-    def actions_after(self, number: int, limit: int = 1_000_000) -> list[Recorded]:
+    def actions_after(self, number: int, limit: int = 1_000_000) -> list[RecordedAction]:
         """Return the actions after the ``number``-th, in order."""
         rows = self._db.execute(
             "SELECT number, after, at, body FROM actions WHERE number > ? ORDER BY number LIMIT ?", (number, limit)
         )
-        return [_recorded(row) for row in rows]
+        return [_decode_action(row) for row in rows]
 
-    def newest_actions(self, since: float, limit: int = 1_000) -> list[Recorded]:
+    def newest_actions(self, since: float, limit: int = 1_000) -> list[RecordedAction]:
         """Return the actions at or after the time ``since``, newest first."""
         rows = self._db.execute(
             "SELECT number, after, at, body FROM actions WHERE at >= ? ORDER BY number DESC LIMIT ?", (since, limit)
         )
-        return [_recorded(row) for row in rows]
+        return [_decode_action(row) for row in rows]
 
-    def _place_actions_first(self) -> None:
+    def _reset_action_positions(self) -> None:
         """Move all actions before the first feed entry, for when the collector's ledger has been replaced."""
         self._db.execute("UPDATE actions SET after = 0")
 
 
-def _recorded(row: tuple[int, int, float, bytes]) -> Recorded:
+def _decode_action(row: tuple[int, int, float, bytes]) -> RecordedAction:
     number, after, at, body = row
-    return Recorded(number=number, after=after, at=at, action=msgspec.json.decode(body, type=Action))
+    return RecordedAction(number=number, after=after, at=at, action=msgspec.json.decode(body, type=OperatorAction))

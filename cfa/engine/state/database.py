@@ -25,12 +25,12 @@ from cfa.engine.state.replica_rows import ReplicaRows
 from cfa.engine.state.report_rows import ReportRows
 from cfa.engine.state.table_rows import SCHEMA as _TABLES
 from cfa.engine.state.table_rows import TableRows
-from cfa.feeds.merging import Run
-from cfa.incidents.actions import Recorded
+from cfa.feeds.merging import FeedRun
+from cfa.incidents.actions import RecordedAction
 from cfa.incidents.incident import Incident
-from cfa.incidents.notification import Notification, Pending
+from cfa.incidents.notification import Notification, PendingNotification
 
-__all__ = ["Commit", "Pending", "Snapshot", "StateStore"]
+__all__ = ["Commit", "PendingNotification", "Snapshot", "StateStore"]
 
 ALL = -1
 """The ``LIMIT`` value that selects every row (https://www.sqlite.org/lang_select.html#the_limit_clause)."""
@@ -57,7 +57,7 @@ CREATE INDEX IF NOT EXISTS incidents_open ON incidents (id) WHERE closed_at IS N
 CREATE TABLE IF NOT EXISTS merged (number INTEGER PRIMARY KEY, feed TEXT NOT NULL, cursor INTEGER NOT NULL);
 PRAGMA user_version = 3;
 """
-_ADDED = """
+_LATER_INDEXES = """
 CREATE INDEX IF NOT EXISTS outbox_second_route ON outbox (incident) WHERE origin IS NOT NULL;
 CREATE INDEX IF NOT EXISTS incidents_over ON incidents (COALESCE(closed_at, 9e18));
 """
@@ -93,9 +93,9 @@ class Commit:
     incidents: tuple[tuple[float, Incident], ...] = ()
     notifications: tuple[Notification, ...] = ()
     snapshot: Snapshot | None = None
-    runs: tuple[Run, ...] = ()
+    runs: tuple[FeedRun, ...] = ()
     forget_runs_after: int | None = None
-    actions: tuple[Recorded, ...] = ()
+    actions: tuple[RecordedAction, ...] = ()
     tables: TableInputs = field(default_factory=TableInputs)
 
 
@@ -114,7 +114,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
         self._db.executescript(_SCHEMA)
         if "origin" not in {row[1] for row in self._db.execute("PRAGMA table_info(outbox)")}:
             self._db.execute("ALTER TABLE outbox ADD COLUMN origin TEXT")
-        self._db.executescript(_ADDED)
+        self._db.executescript(_LATER_INDEXES)
         self._db.executescript(_ACTIONS + _TABLES)
 
     async def run(self, work: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
@@ -144,16 +144,16 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
                 [("cursor", commit.cursor), ("received_at", commit.received_at), ("tables_at", commit.tables.reached)],
             )
             for changed_at, incident in commit.incidents:
-                self._keep_incident(changed_at, incident)
-            new = sum(self._keep_notice(notification, now) for notification in commit.notifications)
-            self._keep_runs(commit)
-            self._keep_actions(commit.actions)
-            self._keep_table_inputs(commit.tables)
+                self._save_incident(changed_at, incident)
+            new = sum(self._save_notification(notification, now) for notification in commit.notifications)
+            self._save_merge_order(commit)
+            self._save_actions(commit.actions)
+            self._save_table_inputs(commit.tables)
             if commit.snapshot is not None:
-                self._keep_snapshot(commit.snapshot)
+                self._save_snapshot(commit.snapshot)
         return new
 
-    def _keep_runs(self, commit: Commit) -> None:
+    def _save_merge_order(self, commit: Commit) -> None:
         """Save the merge order of several feeds (:mod:`cfa.feeds.merging`), and drop rows that no snapshot needs."""
         if commit.forget_runs_after is not None:
             self._db.execute("DELETE FROM merged WHERE number > ?", (commit.forget_runs_after,))
@@ -165,11 +165,11 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
                 "FROM merged WHERE number <= (SELECT MIN(cursor) FROM snapshots) GROUP BY feed)"
             )
 
-    def merged(self) -> list[Run]:
+    def merge_order(self) -> list[FeedRun]:
         """Return the merge order of the feeds since the oldest snapshot, and each feed's position at that time."""
-        return [Run(*row) for row in self._db.execute("SELECT number, feed, cursor FROM merged ORDER BY number")]
+        return [FeedRun(*row) for row in self._db.execute("SELECT number, feed, cursor FROM merged ORDER BY number")]
 
-    def _keep_incident(self, changed_at: float, incident: Incident) -> None:
+    def _save_incident(self, changed_at: float, incident: Incident) -> None:
         """Save an incident unless a newer state is stored, as during a replay.
 
         Closing is always saved, because the clock may have been set back since the incident opened.
@@ -182,7 +182,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
             (*row, msgspec.json.encode(incident)),
         )
 
-    def _keep_snapshot(self, snapshot: Snapshot) -> None:
+    def _save_snapshot(self, snapshot: Snapshot) -> None:
         self._db.execute(
             "INSERT INTO snapshots (cursor, received_at, judgement, notices, answered) VALUES (?, ?, ?, ?, ?)",
             (
@@ -206,39 +206,43 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
         """Drop the cursor and the snapshots, because the collector has a new ledger whose cursors start over."""
         self._db.execute("DELETE FROM meta WHERE key = 'cursor'")
         self._db.execute("DELETE FROM snapshots")
-        self._place_actions_first()
+        self._reset_action_positions()
 
     def snapshots(self) -> list[Snapshot]:
         """Return the stored snapshots, newest first, so that the caller can fall back on an older one."""
         rows = self._db.execute(
             "SELECT cursor, received_at, judgement, notices, answered FROM snapshots ORDER BY number DESC"
         )
-        return [Snapshot(cursor, at, _inflated(judgement), *rest) for cursor, at, judgement, *rest in rows]
+        return [Snapshot(cursor, at, _decompress(judgement), *rest) for cursor, at, judgement, *rest in rows]
 
     def incidents(self, since: float = 0.0, until: float = 1e18, limit: int = 1000) -> list[Incident]:
         """Return the incidents that were open at any time in ``[since, until)``, newest first, without fire drills."""
-        return self._incidents("opened_at < ? AND (closed_at IS NULL OR closed_at >= ?)", until, since, limit=limit)
+        return self._select_incidents(
+            "opened_at < ? AND (closed_at IS NULL OR closed_at >= ?)", until, since, limit=limit
+        )
 
     def open_incidents(self) -> list[Incident]:
         """Return all open incidents, newest first, without fire drills."""
-        return self._incidents("closed_at IS NULL", limit=ALL)
+        return self._select_incidents("closed_at IS NULL", limit=ALL)
 
-    def incidents_after(self, name: str, since: float) -> list[Incident]:
+    def incidents_after(self, after_id: str, since: float) -> list[Incident]:
         """Return the next batch, in id order, of the incidents open at any time since ``since``. Omits fire drills."""
-        return self._incidents("id > ? AND (closed_at IS NULL OR closed_at >= ?)", name, since, limit=200, order="id")
+        return self._select_incidents(
+            "id > ? AND (closed_at IS NULL OR closed_at >= ?)", after_id, since, limit=200, order="id"
+        )
 
-    def _incidents(
+    def _select_incidents(
         self, where: str, *values: float | str, limit: int, order: str = "opened_at DESC, id DESC"
     ) -> list[Incident]:
         query = f"SELECT body FROM incidents WHERE {where} AND id NOT LIKE 't-%' ORDER BY {order} LIMIT ?"  # noqa: S608 -- constants
         return [msgspec.json.decode(body, type=Incident) for (body,) in self._db.execute(query, (*values, limit))]
 
-    def incident(self, name: str) -> Incident | None:
+    def incident(self, incident_id: str) -> Incident | None:
         """Return the incident with this id, or None."""
-        row = self._db.execute("SELECT body FROM incidents WHERE id = ?", (name,)).fetchone()
+        row = self._db.execute("SELECT body FROM incidents WHERE id = ?", (incident_id,)).fetchone()
         return None if row is None else msgspec.json.decode(row[0], type=Incident)
 
-    def forget_old(self, now: float) -> None:
+    def delete_expired(self, now: float) -> None:
         """Delete the rows that are older than the retention period."""
         cutoff = (now - RETENTION_SECONDS,)
         with self._db:
@@ -250,7 +254,7 @@ class StateStore(OutboxRows, ActionRows, TableRows, FireDrillRows, ReportRows, R
             self._db.execute("DELETE FROM tables_causes WHERE at < ?", cutoff)
 
 
-def _inflated(data: bytes) -> bytes:
+def _decompress(data: bytes) -> bytes:
     """Decompress a snapshot. Damaged data gives empty bytes, which the evaluator rejects."""
     try:
         return zlib.decompress(data)

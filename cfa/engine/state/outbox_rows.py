@@ -11,12 +11,12 @@ from typing import Any
 import msgspec
 
 from cfa.incidents.incident import Incident
-from cfa.incidents.notification import ABANDON_AFTER_SECONDS, Notification, Pending, Standing
+from cfa.incidents.notification import ABANDON_AFTER_SECONDS, DeliveryBacklog, Notification, PendingNotification
 
-_WAITS = "delivered_at IS NULL AND abandoned_at IS NULL"
-_PENDING = "number, created_at, attempts, next_at, body"
+_IS_PENDING = "delivered_at IS NULL AND abandoned_at IS NULL"
+_PENDING_COLUMNS = "number, created_at, attempts, next_at, body"
 _UNANSWERED = "no answer yet"
-_COUNTED = f"attempts = attempts + (last_error IS NOT '{_UNANSWERED}')"
+_COUNT_ATTEMPT = f"attempts = attempts + (last_error IS NOT '{_UNANSWERED}')"
 """Counts an attempt, unless it was already counted when it was marked as unanswered."""
 
 
@@ -25,7 +25,7 @@ class OutboxRows:
 
     _db: sqlite3.Connection
 
-    def _keep_notice(self, notification: Notification, now: float, origin: str | None = None) -> int:
+    def _save_notification(self, notification: Notification, now: float, origin: str | None = None) -> int:
         identity = (notification.incident.id, notification.notify, notification.n, notification.destination)
         return self._db.execute(
             "INSERT OR IGNORE INTO outbox (incident, notify, n, destination, at, created_at, body, origin) "
@@ -33,61 +33,63 @@ class OutboxRows:
             (*identity, notification.at, now, msgspec.json.encode(notification), origin),
         ).rowcount
 
-    def tell_too(self, notifications: Iterable[Notification], origin: str, now: float) -> int:
+    def add_notifications(self, notifications: Iterable[Notification], origin: str, now: float) -> int:
         """Add notifications that the planner did not produce, and return how many were new. ``origin`` says why."""
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
-            return sum(self._keep_notice(notification, now, origin) for notification in notifications)
+            return sum(self._save_notification(notification, now, origin) for notification in notifications)
 
-    def heads(self, destination: str, limit: int = 200) -> list[Pending]:
+    def oldest_pending_per_incident(self, destination: str, limit: int = 200) -> list[PendingNotification]:
         """Return each incident's oldest pending notification, due or not. Later ones must not overtake it."""
         rows = self._db.execute(
-            f"SELECT MIN(number), created_at, attempts, next_at, body FROM outbox WHERE destination = ? AND {_WAITS} "  # noqa: S608 -- a constant
+            f"SELECT MIN(number), created_at, attempts, next_at, body FROM outbox WHERE destination = ? AND {_IS_PENDING} "  # noqa: S608 -- a constant
             "GROUP BY incident ORDER BY next_at LIMIT ?",
             (destination, limit),
         )
-        return [_pending(row) for row in rows]
+        return [_decode_pending(row) for row in rows]
 
-    def waiting(self, destination: str, limit: int = 200) -> list[Pending]:
+    def waiting(self, destination: str, limit: int = 200) -> list[PendingNotification]:
         """Return the pending notifications of a destination, oldest first."""
         rows = self._db.execute(
-            f"SELECT {_PENDING} FROM outbox WHERE destination = ? AND {_WAITS} ORDER BY number LIMIT ?",  # noqa: S608
+            f"SELECT {_PENDING_COLUMNS} FROM outbox WHERE destination = ? AND {_IS_PENDING} ORDER BY number LIMIT ?",  # noqa: S608
             (destination, limit),
         )
-        return [_pending(row) for row in rows]
+        return [_decode_pending(row) for row in rows]
 
-    def triggers_waiting(self, limit: int = 500) -> list[Pending]:
+    def triggers_waiting(self, limit: int = 500) -> list[PendingNotification]:
         """Return the pages that their destination has not accepted yet, oldest first."""
         rows = self._db.execute(
-            f"SELECT {_PENDING} FROM outbox INDEXED BY outbox_pending WHERE notify = 'trigger' AND {_WAITS} ORDER BY number LIMIT ?",  # noqa: S608
+            f"SELECT {_PENDING_COLUMNS} FROM outbox INDEXED BY outbox_pending WHERE notify = 'trigger' AND {_IS_PENDING} ORDER BY number LIMIT ?",  # noqa: S608
             (limit,),
         )
-        return [_pending(row) for row in rows]
+        return [_decode_pending(row) for row in rows]
 
-    def delivered(self, numbers: Iterable[int] | int, now: float, remark: str | None = None) -> None:
+    def mark_delivered(self, numbers: Iterable[int] | int, now: float, remark: str | None = None) -> None:
         """Mark notifications as accepted by their destination. ``remark`` records a problem despite the success."""
         rows = [(now, remark, number) for number in ([numbers] if isinstance(numbers, int) else numbers)]
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
             self._db.executemany(
-                f"UPDATE outbox SET {_COUNTED}, delivered_at = ?, last_error = ? WHERE number = ?",  # noqa: S608
+                f"UPDATE outbox SET {_COUNT_ATTEMPT}, delivered_at = ?, last_error = ? WHERE number = ?",  # noqa: S608
                 rows,
             )
 
-    def unanswered(self, numbers: Iterable[int]) -> None:
+    def mark_unanswered(self, numbers: Iterable[int]) -> None:
         """Mark notifications as waiting for a slow destination's response rather than for a retry."""
         self._db.executemany(
-            f"UPDATE outbox SET {_COUNTED}, last_error = '{_UNANSWERED}' WHERE number = ?",  # noqa: S608
+            f"UPDATE outbox SET {_COUNT_ATTEMPT}, last_error = '{_UNANSWERED}' WHERE number = ?",  # noqa: S608
             [(number,) for number in numbers],
         )
 
-    def failed(self, number: int, *, error: str, next_at: float, now: float, left: Notification | None = None) -> bool:
+    def mark_failed(
+        self, number: int, *, error: str, next_at: float, now: float, left: Notification | None = None
+    ) -> bool:
         """Record a failed attempt, and return True if the notification is so old that it is now abandoned.
 
         ``left`` replaces the notification with the part of it that still has to be sent.
         """
         self._db.execute(
-            f"UPDATE outbox SET {_COUNTED}, last_error = ?, next_at = ?, body = COALESCE(?, body), "  # noqa: S608
+            f"UPDATE outbox SET {_COUNT_ATTEMPT}, last_error = ?, next_at = ?, body = COALESCE(?, body), "  # noqa: S608
             "abandoned_at = CASE WHEN created_at < ? THEN ? END WHERE number = ?",
             (error[:500], next_at, left and msgspec.json.encode(left), now - ABANDON_AFTER_SECONDS, now, number),
         )
@@ -99,17 +101,19 @@ class OutboxRows:
         marks = ",".join("?" * len(destinations))
         return self._db.execute(
             "UPDATE outbox SET abandoned_at = ?, last_error = 'no longer configured' "  # noqa: S608 -- only marks are joined
-            f"WHERE {_WAITS} AND destination NOT IN ({marks})",
+            f"WHERE {_IS_PENDING} AND destination NOT IN ({marks})",
             (now, *destinations),
         ).rowcount
 
     def pending_counts(self) -> dict[str, int]:
         """Return the number of pending notifications by destination."""
         return dict(
-            self._db.execute(f"SELECT destination, COUNT(*) FROM outbox WHERE {_WAITS} GROUP BY destination").fetchall()  # noqa: S608
+            self._db.execute(
+                f"SELECT destination, COUNT(*) FROM outbox WHERE {_IS_PENDING} GROUP BY destination"  # noqa: S608
+            ).fetchall()
         )
 
-    def told(self, destination: str, since: float) -> list[tuple[Notification, Incident]]:
+    def last_delivered(self, destination: str, since: float) -> list[tuple[Notification, Incident]]:
         """Return the last notification delivered here, and the current state, of each incident open since ``since``."""
         rows = self._db.execute(
             "SELECT told.body, i.body, MAX(number) FROM incidents i INDEXED BY incidents_over CROSS JOIN outbox AS told "
@@ -145,7 +149,7 @@ class OutboxRows:
             for incident, trigger, _ in rows
         ]
 
-    def unfollowed(self, since: float = 0.0) -> list[Notification]:
+    def missing_follow_ups(self, since: float = 0.0) -> list[Notification]:
         """Return the updates and resolves still owed to destinations that were paged by fallback or escalation.
 
         The planner does not know about those destinations. Only pages created at or after ``since`` are considered.
@@ -163,15 +167,15 @@ class OutboxRows:
         )
         return [replace(msgspec.json.decode(body, type=Notification), destination=name) for name, _, body in rows]
 
-    def standings(self) -> dict[str, Standing]:
+    def failing_destinations(self) -> dict[str, DeliveryBacklog]:
         """Return the destinations that failed to accept a page and have not accepted it since."""
         rows = self._db.execute(
-            f"SELECT destination, MIN(created_at), last_error FROM outbox WHERE {_WAITS} AND notify != 'ticket' "  # noqa: S608
+            f"SELECT destination, MIN(created_at), last_error FROM outbox WHERE {_IS_PENDING} AND notify != 'ticket' "  # noqa: S608
             "AND attempts > 0 AND NOT COALESCE(json_array_length(CAST(body AS TEXT), '$.only'), 0) GROUP BY destination"
         )
-        return {name: Standing(waits_since=since, error=error or "") for name, since, error in rows}
+        return {name: DeliveryBacklog(waits_since=since, error=error or "") for name, since, error in rows}
 
-    def taken_at(self) -> dict[str, float]:
+    def last_delivery_times(self) -> dict[str, float]:
         """Return the time of each destination's last successful delivery."""
         return dict(
             self._db.execute(
@@ -221,7 +225,9 @@ class OutboxRows:
         )
 
 
-def _pending(row: tuple[Any, ...]) -> Pending:
+def _decode_pending(row: tuple[Any, ...]) -> PendingNotification:
     number, created_at, attempts, next_at, body = row[:5]
     notification = msgspec.json.decode(body, type=Notification)
-    return Pending(number=number, created_at=created_at, attempts=attempts, next_at=next_at, notification=notification)
+    return PendingNotification(
+        number=number, created_at=created_at, attempts=attempts, next_at=next_at, notification=notification
+    )

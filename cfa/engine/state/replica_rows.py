@@ -11,10 +11,10 @@ from typing import Any
 
 import msgspec
 
-ROWS_MOST, BYTES_MOST = 500, 4 * 1024 * 1024
+MAX_ROWS, MAX_BYTES = 500, 4 * 1024 * 1024
 PRUNE_EVERY, PRUNE_BEHIND = 20_000, 10_000
 """Every ``PRUNE_EVERY`` changes, entries for deleted rows are dropped, except in the last ``PRUNE_BEHIND`` changes."""
-_OWN = ("changes", "local")
+_UNTRACKED_TABLES = ("changes", "local")
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS changes (seq INTEGER PRIMARY KEY AUTOINCREMENT, tbl TEXT NOT NULL, pk NOT NULL, UNIQUE (tbl, pk));
 CREATE TABLE IF NOT EXISTS local (key TEXT PRIMARY KEY, value NOT NULL) WITHOUT ROWID;
@@ -36,7 +36,7 @@ class Changes(msgspec.Struct, frozen=True, kw_only=True):
     rows: list[Row] = []
 
 
-class Position(msgspec.Struct, frozen=True, kw_only=True):
+class ReplicaPosition(msgspec.Struct, frozen=True, kw_only=True):
     """A replica's progress: the id of the source database, the last change applied, and the lease epoch of the data."""
 
     source: str = ""
@@ -50,7 +50,7 @@ class ReplicaRows:
     _db: sqlite3.Connection
     _keys: dict[str, str]
 
-    def track(self) -> None:
+    def track_changes(self) -> None:
         """Start recording changes. Existing rows count as changed."""
         self._db.executescript(_SCHEMA)
         self._db.execute("INSERT OR IGNORE INTO local VALUES ('store', ?)", (uuid.uuid4().hex,))
@@ -58,7 +58,7 @@ class ReplicaRows:
         self._keys = {}
         for name in names:
             keys = [row[1] for row in self._db.execute(f"PRAGMA table_info({name})") if row[5]]
-            if name.startswith("sqlite_") or name in _OWN or len(keys) != 1:
+            if name.startswith("sqlite_") or name in _UNTRACKED_TABLES or len(keys) != 1:
                 continue
             self._keys[name] = keys[0]
             self._track_table(name, keys[0])
@@ -77,7 +77,7 @@ class ReplicaRows:
                 f"WHERE {key} NOT IN (SELECT pk FROM changes WHERE tbl = '{name}')"
             )
 
-    def writes(self) -> int:
+    def write_count(self) -> int:
         """Return a number that grows with every write. Safe to call from any thread."""
         return self._db.total_changes
 
@@ -86,10 +86,10 @@ class ReplicaRows:
         rows: list[Row] = []
         size = 0
         change_log = self._db.execute(
-            "SELECT seq, tbl, pk FROM changes WHERE seq > ? ORDER BY seq LIMIT ?", (after, ROWS_MOST)
+            "SELECT seq, tbl, pk FROM changes WHERE seq > ? ORDER BY seq LIMIT ?", (after, MAX_ROWS)
         )
         for seq, name, key in change_log.fetchall():
-            if size > BYTES_MOST or name not in self._keys:
+            if size > MAX_BYTES or name not in self._keys:
                 break
             cursor = self._db.execute(f"SELECT * FROM {name} WHERE {self._keys[name]} = ?", (key,))  # noqa: S608
             values = cursor.fetchone()
@@ -98,13 +98,13 @@ class ReplicaRows:
             rows.append((seq, name, key, row))
         newest = self._db.execute("SELECT COALESCE(MAX(seq), 0) FROM changes").fetchone()[0]
         pruned = self._prune(newest)
-        local = self._local()
+        local = self._read_local()
         epoch = int(local.get("epoch", 0))
         return Changes(store=str(local["store"]), epoch=epoch, active=active, newest=newest, pruned=pruned, rows=rows)
 
     def _prune(self, newest: int) -> int:
         """Drop old log entries of deleted rows (each discarded snapshot leaves one). Return the pruned position."""
-        pruned = int(self._local().get("pruned", 0))
+        pruned = int(self._read_local().get("pruned", 0))
         if newest - pruned < PRUNE_EVERY:
             return pruned
         limit = newest - PRUNE_BEHIND
@@ -114,32 +114,32 @@ class ReplicaRows:
                     f"DELETE FROM changes WHERE tbl = ? AND seq <= ? AND pk NOT IN (SELECT {key} FROM {name})",  # noqa: S608
                     (name, limit),
                 )
-            self._note(pruned=limit)
+            self._write_local(pruned=limit)
         return limit
 
-    def position(self) -> Position:
+    def position(self) -> ReplicaPosition:
         """Return this database's replication position."""
-        local = self._local()
-        return Position(
+        local = self._read_local()
+        return ReplicaPosition(
             source=str(local.get("source", "")), seq=int(local.get("seq", 0)), epoch=int(local.get("epoch", 0))
         )
 
-    def take_changes(self, rows: list[Row], position: Position, *, anew: bool) -> None:
+    def apply_changes(self, rows: list[Row], position: ReplicaPosition, *, full_copy: bool) -> None:
         """Apply replicated changes atomically. With ``full_copy`` they replace all existing rows."""
         with self._db:
             self._db.execute("BEGIN IMMEDIATE")
-            if anew:
+            if full_copy:
                 for name in self._keys:
                     self._db.execute(f"DELETE FROM {name}")  # noqa: S608
             for _, name, key, row in rows:
                 if name in self._keys:
                     self._put(name, key, row)
-            self._note(source=position.source, seq=position.seq, epoch=position.epoch)
+            self._write_local(source=position.source, seq=position.seq, epoch=position.epoch)
 
-    def lead(self, epoch: int) -> None:
+    def become_primary(self, epoch: int) -> None:
         """Mark this database as no longer a replica of another."""
         with self._db:
-            self._note(source="", seq=0, epoch=epoch)
+            self._write_local(source="", seq=0, epoch=epoch)
 
     def _put(self, name: str, key: Any, row: dict[str, Any] | None) -> None:
         if row is None:
@@ -154,8 +154,8 @@ class ReplicaRows:
             [row[column] for column in columns],
         )
 
-    def _local(self) -> dict[str, Any]:
+    def _read_local(self) -> dict[str, Any]:
         return dict(self._db.execute("SELECT key, value FROM local").fetchall())
 
-    def _note(self, **values: Any) -> None:
+    def _write_local(self, **values: Any) -> None:
         self._db.executemany("INSERT OR REPLACE INTO local VALUES (?, ?)", list(values.items()))

@@ -15,14 +15,14 @@ class ReportRows:
         rows = self._db.execute("SELECT key, value FROM meta WHERE key LIKE ?", (f"{PREFIX}%",))
         return {key.removeprefix(PREFIX): int(week) for key, week in rows}
 
-    def expect_reports(self, names: list[str], week: int) -> None:
+    def set_report_receivers(self, names: list[str], week: int) -> None:
         """Replace the set of receivers. A new receiver gets the reports after ``week``."""
         known = self.reports_sent()
         self._db.executemany(
             "DELETE FROM meta WHERE key = ?", [(PREFIX + name,) for name in known if name not in names]
         )
-        self.note_report([name for name in names if name not in known], week)
+        self.mark_reported([name for name in names if name not in known], week)
 
-    def note_report(self, names: list[str], week: int) -> None:
+    def mark_reported(self, names: list[str], week: int) -> None:
         """Record that these receivers need no more reports up to and including ``week``."""
         self._db.executemany("INSERT OR REPLACE INTO meta VALUES (?, ?)", [(PREFIX + name, week) for name in names])

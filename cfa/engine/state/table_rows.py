@@ -22,7 +22,7 @@ class TableRows:
 
     _db: sqlite3.Connection
 
-    def _keep_table_inputs(self, inputs: TableInputs) -> None:
+    def _save_table_inputs(self, inputs: TableInputs) -> None:
         self._db.executemany("INSERT OR IGNORE INTO tables_placed VALUES (?, ?)", inputs.placed)
         rows = [(at, msgspec.json.encode(causes)) for at, causes in inputs.causes]
         self._db.executemany("INSERT OR IGNORE INTO tables_causes VALUES (?, ?)", rows)

@@ -16,14 +16,14 @@ from cluster.replication.messages import (
     SnapshotInstalled,
 )
 from cluster.replication.watch import Watched
-from fivenines.simulation.checkers.verdict import Verdict
+from fivenines.simulation.checkers.verdict import RunVerdict
 
 COPIES = 2
 """An acknowledged write must be fsynced to this many WALs, in as many zones."""
 
 
 @dataclass(slots=True)
-class _Stored:
+class _DurableState:
     """The state that one replica has been told is on its disk.
 
     ``table`` is the LSN up to which the log is durably applied to the item table. ``under_way`` holds the appends that
@@ -37,7 +37,7 @@ class _Stored:
     ballot: Ballot = NO_BALLOT
     """The replica's ballot at the end of its previous step."""
 
-    def persisted(self, token: int) -> None:
+    def mark_persisted(self, token: int) -> None:
         """Record that the appends up to ``token`` are on disk."""
         while self.under_way and self.under_way[0].token <= token:
             append = self.under_way.pop(0)
@@ -48,37 +48,37 @@ class _Stored:
                     self.entries.popitem()
                 self.entries.update((entry.lsn, entry.ballot) for entry in append.entries)
 
-    def sure(self) -> dict[int, Ballot]:
+    def certain_entries(self) -> dict[int, Ballot]:
         """Return the entries that no append in progress at a power-off can have overwritten."""
         first = min((append.entries[0].lsn for append in self.under_way if append.entries), default=None)
         return {lsn: ballot for lsn, ballot in self.entries.items() if first is None or lsn < first}
 
 
-class Durability:
+class DurabilityChecker:
     """Tracks what is durable on every node of a region, as a :class:`cluster.replication.watch.Watch`.
 
     ``zone_of`` maps each node to its zone.
     """
 
-    def __init__(self, verdict: Verdict, now: Callable[[], float], zone_of: dict[str, str]) -> None:
+    def __init__(self, verdict: RunVerdict, now: Callable[[], float], zone_of: dict[str, str]) -> None:
         self._verdict, self._now, self._zone_of = verdict, now, zone_of
-        self._stored: dict[str, dict[str, _Stored]] = {}
-        self._excused: set[str] = set()
-        self._gone: dict[tuple[str, str], dict[int, Ballot]] = {}
+        self._stored: dict[str, dict[str, _DurableState]] = {}
+        self._exempt: set[str] = set()
+        self._lost_to_damage: dict[tuple[str, str], dict[int, Ballot]] = {}
         """Entries that a node had stored before its disk was damaged on purpose. They still count as one copy."""
-        self._deleted: dict[str, dict[str, _Stored]] = {}
+        self._deleted: dict[str, dict[str, _DurableState]] = {}
         """The state of members that dropped their group; a deleted table's leader may still acknowledge a write."""
         self.acknowledged = 0
 
-    def excuse(self, node: str, *, forget: bool) -> None:
+    def exempt(self, node: str, *, forget: bool) -> None:
         """Exempt a node whose disk is damaged on purpose from having to recover its data.
 
         With ``forget``, the node is down, and its tracked state is discarded.
         """
-        self._excused.add(node)
+        self._exempt.add(node)
         for group, stored in self._stored.items() if forget else ():
             if (gone := stored.pop(node, None)) is not None:
-                self._gone.setdefault((group, node), {}).update(gone.entries)
+                self._lost_to_damage.setdefault((group, node), {}).update(gone.entries)
 
     def dropped(self, group: Watched) -> None:
         """Stop tracking a dropped replica, but keep its state if it was still a member of the group."""
@@ -89,60 +89,62 @@ class Durability:
     def opened(self, group: Watched, recovered: Recovered | None) -> None:
         """Check that a reopened replica recovered all that was durable, then track what it actually recovered."""
         state = recovered or Recovered(NO_BALLOT, 0, ())
-        stored = self._of(group)
-        if group.node not in self._excused:
-            self._compare(group, stored, state)
+        stored = self._state_of(group)
+        if group.node not in self._exempt:
+            self._check_recovery(group, stored, state)
         stored.under_way.clear()
         stored.promised, stored.ballot = state.promised, state.promised
         stored.entries = {entry.lsn: entry.ballot for entry in state.entries}
         stored.table = state.applied
 
-    def _compare(self, group: Watched, stored: _Stored, found: Recovered) -> None:
+    def _check_recovery(self, group: Watched, stored: _DurableState, recovered: Recovered) -> None:
         replica = f"{group.node} {group.name}"
-        if found.promised < stored.promised:
-            self._break(
-                "durable_stays", f"{replica} has promised {stored.promised} and comes back with {found.promised}"
+        if recovered.promised < stored.promised:
+            self._record_violation(
+                "durable_stays", f"{replica} has promised {stored.promised} and comes back with {recovered.promised}"
             )
-        held = {entry.lsn: entry.ballot for entry in found.entries}
-        for lsn, ballot in stored.sure().items():
-            if lsn > max(found.applied, stored.table) and held.get(lsn, NO_BALLOT) < ballot:
-                last = found.entries[-1].lsn if found.entries else found.applied
-                self._break(
+        held = {entry.lsn: entry.ballot for entry in recovered.entries}
+        for lsn, ballot in stored.certain_entries().items():
+            if lsn > max(recovered.applied, stored.table) and held.get(lsn, NO_BALLOT) < ballot:
+                last = recovered.entries[-1].lsn if recovered.entries else recovered.applied
+                self._record_violation(
                     "durable_stays", f"{replica} had LSN {lsn} on its disk and comes back without it, up to {last}"
                 )
                 return
 
     def stepped(self, group: Watched, event: Input, effects: list[Effect]) -> None:
         """Track the appends of one replica step, and check each write that the step acknowledges."""
-        stored = self._of(group)
+        stored = self._state_of(group)
         if isinstance(event, Persisted):
-            stored.persisted(event.token)
+            stored.mark_persisted(event.token)
         elif isinstance(event, SnapshotInstalled):
             stored.table = max(stored.table, event.lsn)
         for effect in effects:
             if isinstance(effect, Append):
                 stored.under_way.append(effect)
             elif isinstance(effect, Accepted):
-                self._accepted(group, effect.lsn, stored.ballot)
+                self._check_copies(group, effect.lsn, stored.ballot)
         # A leader may accept a write and resign in one step, so the write belongs to the ballot from before the step.
         stored.ballot = group.replica.ballot
 
-    def _of(self, group: Watched) -> _Stored:
-        return self._stored.setdefault(group.name, {}).setdefault(group.node, _Stored())
+    def _state_of(self, group: Watched) -> _DurableState:
+        return self._stored.setdefault(group.name, {}).setdefault(group.node, _DurableState())
 
-    def _accepted(self, group: Watched, lsn: int, ballot: Ballot) -> None:
+    def _check_copies(self, group: Watched, lsn: int, ballot: Ballot) -> None:
         self.acknowledged += 1
         holders = {
             node: True
             for node, stored in (self._deleted.get(group.name, {}) | self._stored[group.name]).items()
             if stored.entries.get(lsn) == ballot or lsn <= stored.table
         }
-        holders |= {node: True for node in self._excused if self._gone.get((group.name, node), {}).get(lsn) == ballot}
+        holders |= {
+            node: True for node in self._exempt if self._lost_to_damage.get((group.name, node), {}).get(lsn) == ballot
+        }
         zones = {self._zone_of[node] for node in holders}
         if len(holders) < COPIES or len(zones) < COPIES:
-            self._break(
+            self._record_violation(
                 "two_copies", f"{group.name} acknowledges LSN {lsn} with copies on {sorted(holders) or 'no disk'} only"
             )
 
-    def _break(self, promise: str, text: str) -> None:
-        self._verdict.breaks(promise, self._now(), text)
+    def _record_violation(self, promise: str, text: str) -> None:
+        self._verdict.record_violation(promise, self._now(), text)

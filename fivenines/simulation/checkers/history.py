@@ -10,7 +10,7 @@ from enum import StrEnum
 UNRETURNED = float("inf")
 
 
-class Kind(StrEnum):
+class OperationKind(StrEnum):
     """The type of a client operation."""
 
     PUT = "put"
@@ -23,7 +23,7 @@ class Kind(StrEnum):
     """A strong read of all items of one partition key."""
 
 
-class Outcome(StrEnum):
+class OperationOutcome(StrEnum):
     """The outcome of an operation as far as the client knows. ``OPEN`` means that it has not returned yet."""
 
     OPEN = "open"
@@ -35,7 +35,7 @@ class Outcome(StrEnum):
     UNKNOWN = "unknown"
 
 
-WRITES = frozenset({Kind.PUT, Kind.PUT_IF, Kind.DELETE})
+WRITES = frozenset({OperationKind.PUT, OperationKind.PUT_IF, OperationKind.DELETE})
 
 
 @dataclass(slots=True)
@@ -48,23 +48,23 @@ class Operation:
 
     number: int
     client: str
-    kind: Kind
+    kind: OperationKind
     pk: str
     sk: str
     called_at: float
     value: str | None = None
     expected: str | None = None
     returned_at: float = UNRETURNED
-    outcome: Outcome = Outcome.OPEN
+    outcome: OperationOutcome = OperationOutcome.OPEN
     seen: dict[str, str | None] = field(default_factory=dict)
     reason: str = ""
 
     def __str__(self) -> str:
         """Format the operation as one line of a history."""
         description = {
-            Kind.PUT: f"{self.sk} := {self.value}",
-            Kind.PUT_IF: f"{self.sk} := {self.value} if it is {self.expected}",
-            Kind.DELETE: f"{self.sk} := nothing",
+            OperationKind.PUT: f"{self.sk} := {self.value}",
+            OperationKind.PUT_IF: f"{self.sk} := {self.value} if it is {self.expected}",
+            OperationKind.DELETE: f"{self.sk} := nothing",
         }.get(self.kind, self.sk)
         seen = ", ".join(f"{sk}={value or 'nothing'}" for sk, value in sorted(self.seen.items()))
         times = f"{self.called_at:.4f} .. {self.returned_at:.4f}"
@@ -77,12 +77,12 @@ class History:
 
     operations: list[Operation] = field(default_factory=list)
 
-    def call(self, client: str, kind: Kind, *, pk: str, sk: str, at: float) -> Operation:
+    def begin(self, client: str, kind: OperationKind, *, pk: str, sk: str, at: float) -> Operation:
         """Record the start of an operation and return it; the caller fills in the outcome."""
         operation = Operation(len(self.operations), client, kind, pk, sk, at)
         self.operations.append(operation)
         return operation
 
-    def of(self, pk: str) -> list[Operation]:
+    def for_key(self, pk: str) -> list[Operation]:
         """Return the operations on one partition key."""
         return [operation for operation in self.operations if operation.pk == pk]

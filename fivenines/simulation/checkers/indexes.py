@@ -12,18 +12,18 @@ from cluster.contract.store import Index, Item, KeyAttribute
 _TABLE_KEYS = (KeyAttribute("pk", "S"), KeyAttribute("sk", "S"))
 
 
-def difference(index: Index, table: Iterable[Item], scanned: Sequence[Item]) -> str | None:
+def index_difference(index: Index, table: Iterable[Item], scanned: Sequence[Item]) -> str | None:
     """Describe how an index scan differs from the table, or return None if items, projection and order match."""
     members = [item for item in table if all(item.get(key.name, {}).get(key.type) for key in index.keys)]
-    members.sort(key=lambda item: _values(item, index.keys + _TABLE_KEYS))
+    members.sort(key=lambda item: _key_values(item, index.keys + _TABLE_KEYS))
     projected = {*(key.name for key in index.keys + _TABLE_KEYS), *index.included}
     expected = [
         {name: item[name] for name in item if index.projection == "ALL" or name in projected} for item in members
     ]
     # Partition keys come in any order. The sort is stable, so it keeps the index's order within each.
-    actual = sorted(scanned, key=lambda item: _values(item, index.hash_keys))
+    actual = sorted(scanned, key=lambda item: _key_values(item, index.hash_keys))
     return None if actual == expected else f"{index.id} has {actual}, but the table makes {expected}"
 
 
-def _values(item: Item, keys: Iterable[KeyAttribute]) -> list[Any]:
+def _key_values(item: Item, keys: Iterable[KeyAttribute]) -> list[Any]:
     return [(Decimal if key.type == "N" else str)(item.get(key.name, {}).get(key.type, "0")) for key in keys]

@@ -13,14 +13,14 @@ for linearizability", 2017). Three things make it fast:
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from fivenines.simulation.checkers.history import UNRETURNED, WRITES, Kind, Operation, Outcome
+from fivenines.simulation.checkers.history import UNRETURNED, WRITES, Operation, OperationKind, OperationOutcome
 
 State = tuple[str | None, ...]
 """The values of a partition key's slots."""
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class SearchStep:
     """An operation as the search models it: it ``needs`` slots to hold given values, then puts ``value`` in ``slot``.
 
     ``slot`` is -1 for a read. An ``optional`` step may never have happened. ``of`` is the original operation.
@@ -38,19 +38,21 @@ class Step:
         """Return whether the step can take effect in ``state``."""
         return all(state[slot] == value for slot, value in self.needs)
 
-    def after(self, state: State) -> State:
+    def apply(self, state: State) -> State:
         """Return the state after the step has taken effect."""
         if self.slot < 0:
             return state
         return (*state[: self.slot], self.value, *state[self.slot + 1 :])
 
 
-def explain(operations: Iterable[Operation], slots: tuple[str, ...]) -> str | None:
+def check_linearizable(operations: Iterable[Operation], slots: tuple[str, ...]) -> str | None:
     """Return None if the operations on one partition key are linearizable, or else an explanation.
 
     ``slots`` are its sort keys, all of which are initially absent.
     """
-    steps = _settled([step for operation in operations if (step := _step(operation, slots)) is not None])
+    steps = _resolve_unknown_writes(
+        [step for operation in operations if (step := _to_step(operation, slots)) is not None]
+    )
     stuck = _search(steps, tuple(None for _ in slots))
     if stuck is None:
         return None
@@ -60,23 +62,23 @@ def explain(operations: Iterable[Operation], slots: tuple[str, ...]) -> str | No
     return f"not linearizable: in the longest order that fits, the items are {items}, and none of these can come next:\n{lines}"
 
 
-def _step(operation: Operation, slots: tuple[str, ...]) -> Step | None:
+def _to_step(operation: Operation, slots: tuple[str, ...]) -> SearchStep | None:
     """Convert an operation to a step; return None if it failed, or is an eventual read or a read without a response."""
-    unknown = operation.outcome in (Outcome.UNKNOWN, Outcome.OPEN)
-    if operation.outcome is Outcome.FAILED or operation.kind is Kind.EVENTUAL_READ:
+    unknown = operation.outcome in (OperationOutcome.UNKNOWN, OperationOutcome.OPEN)
+    if operation.outcome is OperationOutcome.FAILED or operation.kind is OperationKind.EVENTUAL_READ:
         return None
     needs = tuple((slots.index(sk), value) for sk, value in sorted(operation.seen.items()))
-    if operation.kind not in WRITES or operation.outcome is Outcome.CONDITION_FALSE:
-        return None if unknown else Step(operation.called_at, operation.returned_at, needs, of=operation)
+    if operation.kind not in WRITES or operation.outcome is OperationOutcome.CONDITION_FALSE:
+        return None if unknown else SearchStep(operation.called_at, operation.returned_at, needs, of=operation)
     slot = slots.index(operation.sk)
-    if operation.kind is Kind.PUT_IF:
+    if operation.kind is OperationKind.PUT_IF:
         # If the response shows a different value than the condition required, no state can ever match.
         needs = (*needs, (slot, operation.expected))
     returned_at = UNRETURNED if unknown else operation.returned_at
-    return Step(operation.called_at, returned_at, needs, slot, operation.value, unknown, operation)
+    return SearchStep(operation.called_at, returned_at, needs, slot, operation.value, unknown, operation)
 
 
-def _settled(steps: list[Step]) -> list[Step]:
+def _resolve_unknown_writes(steps: list[SearchStep]) -> list[SearchStep]:
     """Resolve writes of unknown outcome by whether their value was seen, and sort the steps by call time."""
     seen_at: dict[str, float] = {}
     for step in steps:
@@ -98,14 +100,14 @@ def _settled(steps: list[Step]) -> list[Step]:
     return sorted(resolved, key=lambda step: (step.called_at, step.returned_at))
 
 
-def _search(steps: list[Step], state: State) -> tuple[State, list[int]] | None:
+def _search(steps: list[SearchStep], state: State) -> tuple[State, list[int]] | None:
     """Return None if a valid order exists, or else the state and candidates at which the longest attempt got stuck."""
     visited: set[tuple[int, State]] = set()
     stack = [(0, 0, state)]
     best = (-1, state, list[int]())
     while stack:
         done, first, state = stack.pop()
-        done, first, candidates = _take_reads(steps, done, first, state)
+        done, first, candidates = _apply_reads(steps, done, first, state)
         if not any(not steps[i].optional for i in candidates):
             return None
         if (done, state) in visited:
@@ -113,12 +115,12 @@ def _search(steps: list[Step], state: State) -> tuple[State, list[int]] | None:
         visited.add((done, state))
         if done.bit_count() > best[0]:
             best = (done.bit_count(), state, candidates)
-        writes = _worth_trying(steps, candidates, state)
-        stack.extend((done | 1 << i, first, steps[i].after(state)) for i in reversed(writes))
+        writes = _candidate_writes(steps, candidates, state)
+        stack.extend((done | 1 << i, first, steps[i].apply(state)) for i in reversed(writes))
     return best[1], best[2]
 
 
-def _worth_trying(steps: list[Step], candidates: list[int], state: State) -> list[int]:
+def _candidate_writes(steps: list[SearchStep], candidates: list[int], state: State) -> list[int]:
     """Return the writes that may come next.
 
     Deletes of unknown outcome are interchangeable, so only the first is tried for each slot that holds a value.
@@ -137,7 +139,7 @@ def _worth_trying(steps: list[Step], candidates: list[int], state: State) -> lis
     return writes
 
 
-def _take_reads(steps: list[Step], done: int, first: int, state: State) -> tuple[int, int, list[int]]:
+def _apply_reads(steps: list[SearchStep], done: int, first: int, state: State) -> tuple[int, int, list[int]]:
     """Apply every read that may come next and matches the state.
 
     Return the bit mask of applied steps, the index of the first step not yet applied, and the steps that may come next.

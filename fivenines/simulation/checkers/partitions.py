@@ -9,29 +9,29 @@ from cluster.control import lineage
 from cluster.replication.messages import Entry
 from cluster.storage import split_rows
 from cluster.storage.records import changes_of
-from fivenines.simulation.checkers.verdict import Verdict
+from fivenines.simulation.checkers.verdict import RunVerdict
 
 
-def tiles(partitions: Sequence[Partition]) -> bool:
+def tiles_ring(partitions: Sequence[Partition]) -> bool:
     """Return whether the partitions are in order and cover each position of the ring exactly once."""
     edges = [0, *(partition.end for partition in partitions)]
     return edges == [*(partition.start for partition in partitions), RING_END] and edges == sorted(set(edges))
 
 
-class Succession:
+class SplitChecker:
     """Checks that the two children of a split open with exactly the rows of their sealed parent.
 
     It replays each group's chosen log entries into its own model of the rows, independent of any replica's storage.
     """
 
-    def __init__(self, verdict: Verdict, now: Callable[[], float]) -> None:
+    def __init__(self, verdict: RunVerdict, now: Callable[[], float]) -> None:
         self._verdict, self._now = verdict, now
         self._lsn: dict[str, int] = {}
         self._rows: dict[str, dict[Position, bytes]] = {}
         self._sealed: dict[str, dict[Position, bytes]] = {}
         self._inherited: dict[str, dict[Position, bytes]] = {}
 
-    def applied(self, group: str, entry: Entry) -> None:
+    def apply_entry(self, group: str, entry: Entry) -> None:
         """Apply a log entry to the model, unless another replica has already applied it."""
         if entry.lsn <= self._lsn.get(group, 0):
             return
@@ -45,15 +45,15 @@ class Succession:
             else:
                 rows[position] = change.body
         if (split_rows.SEALED in marks or group in self._sealed) and self._sealed.setdefault(group, dict(rows)) != rows:
-            self._break(f"{group} changes a row at LSN {entry.lsn}, after its seal")
+            self._record_violation(f"{group} changes a row at LSN {entry.lsn}, after its seal")
         if split_rows.OPEN in marks and group not in self._inherited:
             self._inherited[group] = dict(rows)
-            self._opened(group)
+            self._check_child(group)
 
-    def _opened(self, child: str) -> None:
+    def _check_child(self, child: str) -> None:
         parent = lineage.parent_id(child)
         if parent is None or parent not in self._sealed:
-            self._break(f"{child} serves, but its parent is not sealed")
+            self._record_violation(f"{child} serves, but its parent is not sealed")
             return
         lower, upper = (self._inherited.get(parent + half) for half in lineage.HALVES)
         if lower is None or upper is None:
@@ -61,7 +61,9 @@ class Succession:
         actual, expected = sorted(lower.items()) + sorted(upper.items()), sorted(self._sealed[parent].items())
         if actual != expected:
             wrong = sorted({*actual} ^ {*expected})
-            self._break(f"{parent} had {len(expected)} rows, its children have {len(actual)}; different: {wrong}")
+            self._record_violation(
+                f"{parent} had {len(expected)} rows, its children have {len(actual)}; different: {wrong}"
+            )
 
-    def _break(self, text: str) -> None:
-        self._verdict.breaks("split_keeps_rows", self._now(), text)
+    def _record_violation(self, text: str) -> None:
+        self._verdict.record_violation("split_keeps_rows", self._now(), text)

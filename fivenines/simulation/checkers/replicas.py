@@ -8,20 +8,20 @@ from collections.abc import Callable
 
 from cluster.replication.messages import Apply, Ballot, Effect, Entry, Input, Recovered, RoleChanged, SnapshotInstalled
 from cluster.replication.watch import Watched
-from fivenines.simulation.checkers.verdict import Verdict
+from fivenines.simulation.checkers.verdict import RunVerdict
 
-Place = tuple[str, str]
+ReplicaId = tuple[str, str]
 """The names of a replica's group and node."""
 
 
-class Agreement:
+class AgreementChecker:
     """Checks that the replicas of a region agree, as a :class:`cluster.replication.watch.Watch`."""
 
-    def __init__(self, verdict: Verdict, now: Callable[[], float]) -> None:
+    def __init__(self, verdict: RunVerdict, now: Callable[[], float]) -> None:
         self._verdict, self._now = verdict, now
         self._chosen: dict[tuple[str, int], tuple[object, ...]] = {}
-        self._applied: dict[Place, int] = {}
-        self._offices: dict[tuple[str, Ballot], str] = {}
+        self._applied: dict[ReplicaId, int] = {}
+        self._leader_by_ballot: dict[tuple[str, Ballot], str] = {}
         self._leaders: dict[str, dict[str, Watched]] = {}
         self.elections = 0
 
@@ -45,48 +45,50 @@ class Agreement:
         self._applied[replica_id] = max(self._applied[replica_id], snapshot)
         for effect in effects:
             if isinstance(effect, Apply):
-                self._apply(group, effect.entries, snapshot)
+                self._check_applied(group, effect.entries, snapshot)
             elif isinstance(effect, RoleChanged):
-                self._role(group, effect)
+                self._check_role_change(group, effect)
         if group.replica.role == "leader":
-            self._lease(group)
+            self._check_lease(group)
 
-    def _apply(self, group: Watched, entries: tuple[Entry, ...], snapshot: int) -> None:
+    def _check_applied(self, group: Watched, entries: tuple[Entry, ...], snapshot: int) -> None:
         """Check the entries' order and values. Those covered by this step's ``snapshot`` may be out of order."""
         replica_id = group.name, group.node
         for entry in entries:
             if entry.lsn != self._applied[replica_id] + 1 and entry.lsn > snapshot:
-                self._break("applied_in_order", f"{replica_id} applies {entry.lsn} after {self._applied[replica_id]}")
+                self._record_violation(
+                    "applied_in_order", f"{replica_id} applies {entry.lsn} after {self._applied[replica_id]}"
+                )
             self._applied[replica_id] = max(self._applied[replica_id], entry.lsn)
-            value = _value(entry)
+            value = _chosen_value(entry)
             known = self._chosen.setdefault((group.name, entry.lsn), value)
             if known != value:
-                self._break("one_value", f"{group.name} has two values at LSN {entry.lsn}: {known}, {value}")
+                self._record_violation("one_value", f"{group.name} has two values at LSN {entry.lsn}: {known}, {value}")
 
-    def _role(self, group: Watched, effect: RoleChanged) -> None:
+    def _check_role_change(self, group: Watched, effect: RoleChanged) -> None:
         leaders = self._leaders.setdefault(group.name, {})
         if effect.role != "leader":
             leaders.pop(group.node, None)
             return
         leaders[group.node] = group
         self.elections += 1
-        known = self._offices.setdefault((group.name, effect.ballot), group.node)
+        known = self._leader_by_ballot.setdefault((group.name, effect.ballot), group.node)
         if known != group.node or effect.ballot.node != group.node:
-            self._break("one_leader", f"{group.name}: {known} and {group.node} lead under {effect.ballot}")
+            self._record_violation("one_leader", f"{group.name}: {known} and {group.node} lead under {effect.ballot}")
 
-    def _lease(self, group: Watched) -> None:
+    def _check_lease(self, group: Watched) -> None:
         """Check for overlapping leases. Only a step of its holder starts or extends one, so no overlap is missed."""
         leaders = self._leaders[group.name]
         if len(leaders) < 2:
             return
         holders = [node for node, other in leaders.items() if other.holds_lease()]
         if len(holders) > 1:
-            self._break("one_lease", f"{group.name}: {' and '.join(holders)} hold a lease at the same time")
+            self._record_violation("one_lease", f"{group.name}: {' and '.join(holders)} hold a lease at the same time")
 
-    def _break(self, promise: str, text: str) -> None:
-        self._verdict.breaks(promise, self._now(), text)
+    def _record_violation(self, promise: str, text: str) -> None:
+        self._verdict.record_violation(promise, self._now(), text)
 
 
-def _value(entry: Entry) -> tuple[object, ...]:
+def _chosen_value(entry: Entry) -> tuple[object, ...]:
     """Return the fields on which replicas must agree: all but the ballot under which the entry was proposed."""
     return tuple(getattr(entry, name) for name in entry.__struct_fields__ if name != "ballot")

@@ -4,7 +4,7 @@ from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, slots=True)
-class Broken:
+class Violation:
     """A violated invariant. ``promise`` is its name, ``at`` the virtual time of detection, ``text`` the evidence."""
 
     promise: str
@@ -17,11 +17,11 @@ class Broken:
 
 
 @dataclass(slots=True)
-class Verdict:
+class RunVerdict:
     """All violations of a run in the order of detection. A run ends soon after the first."""
 
-    broken: list[Broken] = field(default_factory=list)
+    broken: list[Violation] = field(default_factory=list)
 
-    def breaks(self, promise: str, at: float, text: str) -> None:
+    def record_violation(self, promise: str, at: float, text: str) -> None:
         """Record a violation. Raising instead would only stop one replica, which looks like any other fault."""
-        self.broken.append(Broken(promise, at, text))
+        self.broken.append(Violation(promise, at, text))

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from cfa.config import CfaConfig
-from cfa.config.destinations import named
+from cfa.config.destinations import destinations_by_name
 from cfa.deployments.mitigation.mitigator import CallHook
 from cfa.engine.state.database import StateStore
 from cfa.feeds.port import Feed
@@ -17,7 +17,7 @@ from cfa.process import AlarmEngine, Ports, build
 DELIVERY_SECONDS = 0.02
 
 
-class _Destination:
+class _FakeDestination:
     """A notification destination that accepts and discards everything."""
 
     refresh_seconds = None
@@ -33,15 +33,15 @@ class _Destination:
         """Do nothing: there are no resources to release."""
 
 
-class SimulatedJudgement:
-    """A running alarm engine with the query methods of :class:`fivenines.clients.alarm_engine.JudgementClient`."""
+class SimulatedAlarmEngine:
+    """A running alarm engine with the query methods of :class:`fivenines.clients.alarm_engine.AlarmEngineClient`."""
 
-    def __init__(self, store: StateStore, built: AlarmEngine, stack: AsyncExitStack) -> None:
-        self._store, self._built, self._stack = store, built, stack
-        self._running = asyncio.create_task(built.run())
+    def __init__(self, store: StateStore, engine: AlarmEngine, stack: AsyncExitStack) -> None:
+        self._store, self._engine, self._stack = store, engine, stack
+        self._running = asyncio.create_task(engine.run())
 
     @classmethod
-    async def start(cls, config: CfaConfig, feed: Feed, call_hook: CallHook) -> "SimulatedJudgement":
+    async def start(cls, config: CfaConfig, feed: Feed, call_hook: CallHook) -> "SimulatedAlarmEngine":
         """Start an engine that reads ``feed``, without table counters, heartbeats, scheduled test pages or reports."""
 
         async def collectors(*_: object) -> Feed:
@@ -49,7 +49,7 @@ class SimulatedJudgement:
 
         ports = Ports(
             collectors=collectors,
-            destinations=lambda config: [_Destination(name) for name in named(config.destinations)],
+            destinations=lambda config: [_FakeDestination(name) for name in destinations_by_name(config.destinations)],
             call_hook=call_hook,
             clock=time.time,  # patched to virtual time by now, unlike the default in Ports
             monotonic=time.monotonic,
@@ -72,11 +72,11 @@ class SimulatedJudgement:
 
     def status(self) -> dict[str, Any]:
         """Return ``GET /v1/status``, with only the region's availability, which is all that a drill reads."""
-        return self._built.api.compute_status(most=1)
+        return self._engine.api.compute_status(limit=1)
 
     def incidents(self, state: str = "all", since: float | None = None) -> list[dict[str, Any]]:
         """Return the incidents of ``GET /v1/incidents``."""
-        return self._built.api.current_incidents(self._store.incidents(since or 0.0), state, since or 0.0)
+        return self._engine.api.current_incidents(self._store.incidents(since or 0.0), state, since or 0.0)
 
     def pages(self, since: float) -> list[dict[str, Any]]:
         """Return the pages of ``GET /v1/pages`` that have been delivered."""
@@ -84,11 +84,11 @@ class SimulatedJudgement:
 
     def gate(self, query: dict[str, Any]) -> dict[str, Any]:
         """Return the deployment gate's decision, as ``GET /v1/gate`` does."""
-        return self._built.api.gate.answer(query)
+        return self._engine.api.gate.evaluate(query)
 
     def mitigation(self) -> dict[str, Any]:
         """Return the response to ``GET /v1/mitigations``."""
-        return self._built.mitigator.view()
+        return self._engine.mitigator.view()
 
     def mitigations(self) -> list[dict[str, Any]]:
         """Return the automatic mitigation actions, newest first."""

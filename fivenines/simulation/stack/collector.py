@@ -6,20 +6,20 @@ import time
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 
-from canary.reporting.backlog import Bound
-from canary.reporting.confirmation_requests import Hear
-from canary.reporting.port import Answer
+from canary.reporting.backlog import BoundBatch
+from canary.reporting.confirmation_requests import RequestHandler
+from canary.reporting.transport import SendResult
 from cfa.feeds.port import FeedUnavailable
 from collector import process
 from collector.config import CollectorConfig
 from collector.customers.csm_server import FLUSH_SECONDS
-from collector.ingest.batch import RefusedError
-from fivenines.simulation.stack.pages import new_session
+from collector.ingest.batch import RejectedError
+from fivenines.simulation.stack.fake_http import new_session
 from fivenines_core.wire.codec import decode_feed
-from fivenines_core.wire.confirmation import Asks
+from fivenines_core.wire.confirmation import ConfirmationRequests
 from fivenines_core.wire.series import FeedEntry
 
-Note = Callable[[str, str], None]
+TraceWriter = Callable[[str, str], None]
 """Appends an event to the trace, given its kind and text."""
 COMMIT_SECONDS = (0.001, 0.006)
 """The range of time that a batch takes to arrive, be committed and be acknowledged."""
@@ -28,21 +28,21 @@ COMMIT_SECONDS = (0.001, 0.006)
 class SimulatedCollector:
     """A collector that can be stopped and restarted. Canaries send it batches, and the alarm engine reads its feed."""
 
-    def __init__(self, config: CollectorConfig, draw: random.Random, note: Note) -> None:
+    def __init__(self, config: CollectorConfig, rng: random.Random, note: TraceWriter) -> None:
         customers = config.customers.model_copy(
             update={"csm_port": None}
         )  # SDK events are passed in directly, not through a socket
         self._config = config.model_copy(update={"customers": customers})
-        self._draw, self._note = draw, note
-        self._parts: process.Collector | None = None
-        self._listeners: list[Hear] = []
+        self._rng, self._note = rng, note
+        self._collector: process.Collector | None = None
+        self._listeners: list[RequestHandler] = []
         self._ended: asyncio.Future[None]
         self._running: asyncio.Task[None]
 
     @property
     def down(self) -> bool:
         """True while the collector is stopped."""
-        return self._parts is None
+        return self._collector is None
 
     # --- lifecycle --------------------------------------------------------------------------------------------------
 
@@ -59,50 +59,50 @@ class SimulatedCollector:
         await asyncio.wait([self._running])
 
     @asynccontextmanager
-    async def _listening(self, parts: process.Collector) -> AsyncIterator[None]:
-        parts.board.listen(self._tell)
-        self._parts, self._ended = parts, asyncio.get_running_loop().create_future()
-        flushing = asyncio.create_task(self._keep_flushing(parts))
+    async def _listening(self, collector: process.Collector) -> AsyncIterator[None]:
+        collector.board.add_listener(self._notify_listeners)
+        self._collector, self._ended = collector, asyncio.get_running_loop().create_future()
+        flushing = asyncio.create_task(self._flush_periodically(collector))
         try:
             yield
         finally:
             flushing.cancel()
-            self._parts = None
+            self._collector = None
             self._ended.set_result(None)
 
     # --- customers ----------------------------------------------------------------------------------------------------------
 
-    def hear(self, datagram: bytes) -> None:
+    def receive_sdk_event(self, datagram: bytes) -> None:
         """Ingest an SDK's monitoring event, or drop it while the collector is down."""
-        if self._parts is not None:
-            self._parts.customers.csm.take(datagram, time.time())
+        if self._collector is not None:
+            self._collector.customers.csm.ingest(datagram, time.time())
 
-    async def _keep_flushing(self, parts: process.Collector) -> None:
+    async def _flush_periodically(self, collector: process.Collector) -> None:
         while True:
             await asyncio.sleep(FLUSH_SECONDS)
-            await parts.customers.csm.flush()
+            await collector.customers.csm.flush()
 
     # --- canaries -----------------------------------------------------------------------------------------------------------
 
-    async def take(self, body: bytes) -> Answer:
+    async def ingest_batch(self, body: bytes) -> SendResult:
         """Ingest a batch as ``POST /v1/batches`` does, and return the outcome as a canary would classify it."""
-        if self._parts is None:
-            return Answer.NOT_TAKEN
-        await asyncio.sleep(self._draw.uniform(*COMMIT_SECONDS))
-        if self._parts is None:
-            return Answer.IN_DOUBT
+        if self._collector is None:
+            return SendResult.NOT_TAKEN
+        await asyncio.sleep(self._rng.uniform(*COMMIT_SECONDS))
+        if self._collector is None:
+            return SendResult.IN_DOUBT
         try:
-            await self._parts.api.take(body)
-        except RefusedError:
-            return Answer.REFUSED
-        return Answer.TAKEN
+            await self._collector.api.ingest_batch(body)
+        except RejectedError:
+            return SendResult.REFUSED
+        return SendResult.TAKEN
 
-    def _tell(self, requests: Asks) -> None:
+    def _notify_listeners(self, requests: ConfirmationRequests) -> None:
         for request in requests.asks:
             for listener in self._listeners:
-                asyncio.get_running_loop().call_later(self._draw.uniform(*COMMIT_SECONDS), listener, request)
+                asyncio.get_running_loop().call_later(self._rng.uniform(*COMMIT_SECONDS), listener, request)
 
-    def listen(self, listener: Hear) -> Callable[[], None]:
+    def listen(self, listener: RequestHandler) -> Callable[[], None]:
         """Call ``listener`` with each new confirmation request, until the returned function is called."""
         self._listeners.append(listener)
         return lambda: self._listeners.remove(listener)
@@ -111,10 +111,10 @@ class SimulatedCollector:
 
     async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
         """Return the entries after the cursor; raise :class:`~cfa.feeds.port.FeedUnavailable` while stopped."""
-        await asyncio.sleep(self._draw.uniform(*COMMIT_SECONDS) / 2)
-        if self._parts is None:
+        await asyncio.sleep(self._rng.uniform(*COMMIT_SECONDS) / 2)
+        if self._collector is None:
             raise FeedUnavailable("connection refused")
-        reading = asyncio.create_task(_feed(self._parts, after, limit, wait_seconds))
+        reading = asyncio.create_task(_read_feed(self._collector, after, limit, wait_seconds))
         try:
             await asyncio.wait((reading, self._ended), return_when=asyncio.FIRST_COMPLETED)
             if self._ended.done():
@@ -128,24 +128,24 @@ class SimulatedCollector:
         return entries
 
 
-async def _feed(parts: process.Collector, after: int, limit: int, wait_seconds: float) -> list[FeedEntry]:
+async def _read_feed(collector: process.Collector, after: int, limit: int, wait_seconds: float) -> list[FeedEntry]:
     """Long-poll the feed as ``GET /v1/feed`` does."""
     with suppress(TimeoutError):
         async with asyncio.timeout(wait_seconds):
-            await parts.writer.grown(after)
-    _, entries = await parts.reader.feed(after, limit)
+            await collector.writer.wait_for_entry(after)
+    _, entries = await collector.reader.feed(after, limit)
     return decode_feed(b"[" + b",".join(entries) + b"]")
 
 
-class Stream:
-    """A canary's :class:`~canary.reporting.port.Transport` to the collector."""
+class SimulatedTransport:
+    """A canary's :class:`~canary.reporting.transport.Transport` to the collector."""
 
     def __init__(self, collector: SimulatedCollector, name: str) -> None:
         self._collector, self.name = collector, name
 
-    async def offer(self, bound: Bound) -> Answer:
+    async def offer(self, bound: BoundBatch) -> SendResult:
         """Deliver a batch to the collector and return the outcome."""
-        return await self._collector.take(bound.body)
+        return await self._collector.ingest_batch(bound.body)
 
     async def probe(self) -> bool:
         """Return whether the collector is up."""
@@ -156,13 +156,13 @@ class Stream:
         """Do nothing: there are no resources to release."""
 
 
-class Confirmations:
+class SimulatedConfirmationSource:
     """A :class:`~canary.reporting.confirmation_requests.ConfirmationSource` fed by the simulated collector."""
 
     def __init__(self, collector: SimulatedCollector) -> None:
         self._collector = collector
 
-    async def run(self, hear: Hear) -> None:
+    async def run(self, hear: RequestHandler) -> None:
         """Pass the collector's confirmation requests to the callback until cancelled."""
         unsubscribe = self._collector.listen(hear)
         try:

@@ -11,12 +11,12 @@ from cluster.faults.fault import Fault, FaultKind
 from cluster.zone.http import NotHere
 from fivenines.config import Config
 from fivenines.embedded.control import ControlError
-from fivenines.embedded.fault_routing import FaultRefused, Plan, plan
-from fivenines.simulation.stack.customers import Customers
-from fivenines.simulation.stack.region import Region
+from fivenines.embedded.fault_routing import FaultPlan, FaultRefused, plan_fault
+from fivenines.simulation.stack.customers import SimulatedCustomers
+from fivenines.simulation.stack.region import NetworkedRegion
 
 
-class Processes(Protocol):
+class ProcessControl(Protocol):
     """Kills and restarts simulated processes, as the supervisor does with real ones."""
 
     async def kill(self, name: str) -> None:
@@ -29,17 +29,17 @@ class Processes(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Active:
+class InjectedFault:
     """An active fault, with the plan by which it was applied and the time at which it took effect."""
 
     id: str
     fault: Fault
-    plan: Plan
+    plan: FaultPlan
     in_force_at: float
 
 
 class SimulatedControl:
-    """The simulated :class:`fivenines.drills.ground.Control`.
+    """The simulated :class:`fivenines.drills.environment.FaultInjector`.
 
     ``canaries`` holds the active faults of each canary process, by zone.
     """
@@ -49,17 +49,17 @@ class SimulatedControl:
         config: Config,
         topology: Topology,
         *,
-        processes: Processes,
-        region: Region,
-        customers: Customers,
+        processes: ProcessControl,
+        region: NetworkedRegion,
+        customers: SimulatedCustomers,
         canaries: dict[str, dict[str, CanaryFault]],
     ) -> None:
         self._config, self._topology = config, topology
         self._processes, self._region, self._customers, self._canaries = processes, region, customers, canaries
-        self._active: dict[str, Active] = {}
+        self._active: dict[str, InjectedFault] = {}
         self._ids = count(1)
 
-    def active(self) -> list[Active]:
+    def active(self) -> list[InjectedFault]:
         """Return the active faults, oldest first."""
         return list(self._active.values())
 
@@ -72,20 +72,20 @@ class SimulatedControl:
         assert lasts is None
         fault_id = f"f{next(self._ids)}"
         try:
-            fault_plan = plan(fault, self._config, self._topology)
+            fault_plan = plan_fault(fault, self._config, self._topology)
             for name in fault_plan.kill:
                 await self._processes.kill(name)
             for name in fault_plan.freeze:
-                self._region.freeze(_zone(name))
+                self._region.freeze(_zone_of_process(name))
             for name in fault_plan.tell:
-                await self._tell(name, fault_id, fault)
+                await self._add_to_process(name, fault_id, fault)
         except (FaultRefused, NotHere) as error:
             raise ControlError(str(error)) from error
         at = time.time()
         for name in fault_plan.restart:
-            await self._region.restart_zone(_zone(name))
+            await self._region.restart_zone(_zone_of_process(name))
         if not fault_plan.restart:
-            self._active[fault_id] = Active(fault_id, fault, fault_plan, at)
+            self._active[fault_id] = InjectedFault(fault_id, fault, fault_plan, at)
         self._region.note("fault", f"{fault_id} {fault.kind} in force")
         return {"id": fault_id, "in_force_at": at}
 
@@ -95,35 +95,35 @@ class SimulatedControl:
         if active is None:
             raise ControlError(f"no fault '{identity}' is in force")
         for name in active.plan.freeze:
-            self._region.thaw(_zone(name))
+            self._region.thaw(_zone_of_process(name))
         for name in active.plan.kill:
             await self._processes.release(name)
         for name in active.plan.tell:
-            await self._untell(name, identity, active.fault)
+            await self._remove_from_process(name, identity, active.fault)
         self._region.note("fault", f"{identity} {active.fault.kind} removed")
         return {"id": identity, "removed_at": time.time()}
 
-    async def _tell(self, part: str, fault_id: str, fault: Fault) -> None:
-        if part == "dns":
+    async def _add_to_process(self, process: str, fault_id: str, fault: Fault) -> None:
+        if process == "dns":
             self._region.names.admin.installed[fault_id] = fault
-        elif part == "traffic":
+        elif process == "traffic":
             self._customers.add(fault_id, fault)
-        elif part.startswith("canary-"):
-            self._canaries[_zone(part)][fault_id] = CanaryFault.model_validate(fault.as_told())
+        elif process.startswith("canary-"):
+            self._canaries[_zone_of_process(process)][fault_id] = CanaryFault.model_validate(fault.as_told())
         else:
-            await self._region.strike(_zone(part), fault_id, fault)
+            await self._region.add_fault(_zone_of_process(process), fault_id, fault)
 
-    async def _untell(self, part: str, fault_id: str, fault: Fault) -> None:
-        if part == "dns":
+    async def _remove_from_process(self, process: str, fault_id: str, fault: Fault) -> None:
+        if process == "dns":
             del self._region.names.admin.installed[fault_id]
-        elif part == "traffic":
+        elif process == "traffic":
             self._customers.remove(fault_id)
-        elif part.startswith("canary-"):
-            del self._canaries[_zone(part)][fault_id]
+        elif process.startswith("canary-"):
+            del self._canaries[_zone_of_process(process)][fault_id]
         elif fault.kind is not FaultKind.RESTART:
-            await self._region.relieve(_zone(part), fault_id, fault)
+            await self._region.remove_fault(_zone_of_process(process), fault_id, fault)
 
 
-def _zone(part: str) -> str:
+def _zone_of_process(process: str) -> str:
     """Return the zone in a process name such as ``canary-az1``."""
-    return part.partition("-")[2]
+    return process.partition("-")[2]

@@ -8,36 +8,40 @@ import aiohttp
 from cluster.faults.fault import Fault
 from fivenines.config import TrafficConfig
 from fivenines.embedded.sdk_events import SdkMonitor
-from fivenines.embedded.traffic import ATTEMPT_SECONDS, Application, load, steady
-from fivenines.simulation.stack.pages import new_session
+from fivenines.embedded.traffic import ATTEMPT_SECONDS, SampleApplication, generate_load, send_steady_traffic
+from fivenines.simulation.stack.fake_http import new_session
 
 NOWHERE = ("", 0)
 
 
-class _Wire:
+class _FakeUdpSocket:
     """Stands in for the UDP socket through which SDKs send monitoring events to the collector."""
 
     def __init__(self, on_event: Callable[[bytes], None]) -> None:
-        self._hear = on_event
+        self._on_event = on_event
 
     def sendto(self, data: bytes, _address: tuple[str, int]) -> int:
         """Pass one event to the callback."""
-        self._hear(data)
+        self._on_event(data)
         return len(data)
 
     def close(self) -> None:
         """Do nothing: there are no resources to release."""
 
 
-class Customers:
+class SimulatedCustomers:
     """Runs the sample applications as on the real stack. All send SDK monitoring events, which go to ``on_event``."""
 
     def __init__(self, config: TrafficConfig, on_event: Callable[[bytes], None]) -> None:
         self._config = config
         self._session = new_session(timeout=aiohttp.ClientTimeout(total=ATTEMPT_SECONDS))
         self._applications = [
-            Application(
-                table, config, self._session, SdkMonitor(f"{table}-service/{table}", NOWHERE, _Wire(on_event)), seed
+            SampleApplication(
+                table,
+                config,
+                self._session,
+                SdkMonitor(f"{table}-service/{table}", NOWHERE, _FakeUdpSocket(on_event)),
+                seed,
             )
             for seed, table in enumerate(config.tables)
         ]
@@ -45,12 +49,12 @@ class Customers:
 
     async def run(self) -> None:
         """Send steady traffic until cancelled."""
-        await steady(self._config, self._applications)
+        await send_steady_traffic(self._config, self._applications)
 
     def add(self, fault_id: str, fault: Fault) -> None:
         """Start the traffic of a ``load`` fault."""
-        loader = Application("", self._config, self._session, None, seed=0)
-        self._loads[fault_id] = asyncio.create_task(load(loader, fault.model_dump(mode="json")))
+        loader = SampleApplication("", self._config, self._session, None, seed=0)
+        self._loads[fault_id] = asyncio.create_task(generate_load(loader, fault.model_dump(mode="json")))
 
     def remove(self, fault_id: str) -> None:
         """Stop the traffic of a ``load`` fault."""

@@ -9,25 +9,25 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from fivenines.config import Config
-from fivenines.drills.ground import Ground
+from fivenines.drills.environment import DrillEnvironment
 from fivenines.drills.scenario import Scenario
-from fivenines.drills.start import run_one
+from fivenines.drills.start import run_scenario
 from fivenines.drills.verdict import Verdict, could_not_run
 from fivenines.drills.watch import DrillFailed, Progress
-from fivenines.simulation.checkers.verdict import Verdict as Promises
-from fivenines.simulation.stack.regions import prepared_regions, running_regions, with_two_regions
-from fivenines.simulation.store.clockwork import exchanged
+from fivenines.simulation.checkers.verdict import RunVerdict as Promises
+from fivenines.simulation.stack.regions import prepare_regions, running_regions, with_two_regions
+from fivenines.simulation.store.clock_patching import patched_clocks
 from fivenines.simulation.store.networked_loop import NetworkedLoop
-from fivenines.simulation.store.stage import Stage, act
+from fivenines.simulation.store.runner import RunRecorder, run_recorded
 from fivenines.simulation.store.trace import Trace
 from fivenines.simulation.store.world import WALL_CLOCK_EPOCH
 
-MEMORY = Path("/dev/shm")  # noqa: S108  # a folder in memory, where there is one: nothing in it need outlive the run
-ROOMS = ("canary", "cfa", "cluster", "collector", "traffic")
+RAM_FOLDER = Path("/dev/shm")  # noqa: S108  # a folder in memory, where there is one: nothing in it need outlive the run
+TRACED_LOGGERS = ("canary", "cfa", "cluster", "collector", "traffic")
 
 
 @dataclass(frozen=True, slots=True)
-class Lived:
+class SimulatedDrillResult:
     """The result of a simulated drill.
 
     ``digest`` is the hash of the trace, and ``lines`` the trace itself if it was kept. ``seconds`` is virtual time,
@@ -41,38 +41,46 @@ class Lived:
     cpu_seconds: float = 0.0
 
 
-def live(scenario: Scenario, config: Config, *, seed: int, progress: Progress, keeps_trace: bool = False) -> Lived:
+def simulate_drill(
+    scenario: Scenario, config: Config, *, seed: int, progress: Progress, keeps_trace: bool = False
+) -> SimulatedDrillResult:
     """Run the scenario on a stack of its own, in virtual time. The same seed gives the same history."""
     began = time.process_time()
-    stage = Stage(Trace(keeps=keeps_trace), Promises())
-    with tempfile.TemporaryDirectory(prefix="fivenines-drill-", dir=MEMORY if MEMORY.is_dir() else None) as folder:
+    stage = RunRecorder(Trace(keeps=keeps_trace), Promises())
+    with tempfile.TemporaryDirectory(
+        prefix="fivenines-drill-", dir=RAM_FOLDER if RAM_FOLDER.is_dir() else None
+    ) as folder:
         config = with_two_regions(config) if scenario.expect.region_loss else config
-        regions = prepared_regions(_acting(scenario, config), Path(folder))
+        regions = prepare_regions(_enable_mitigation(scenario, config), Path(folder))
 
-        async def main() -> Lived:
+        async def main() -> SimulatedDrillResult:
             loop = asyncio.get_running_loop()
-            with exchanged(loop.time, lambda: WALL_CLOCK_EPOCH + loop.time()):
+            with patched_clocks(loop.time, lambda: WALL_CLOCK_EPOCH + loop.time()):
                 async with running_regions(regions, seed, stage) as environment:
                     return await _run(scenario, environment, stage, seed=seed, progress=progress)
 
         random.seed(seed)
-        result: Lived = act(stage, main, NetworkedLoop, ROOMS)
+        result: SimulatedDrillResult = run_recorded(stage, main, NetworkedLoop, TRACED_LOGGERS)
     gc.collect()
     return replace(result, cpu_seconds=time.process_time() - began)
 
 
-async def _run(scenario: Scenario, environment: Ground, stage: Stage, *, seed: int, progress: Progress) -> Lived:
+async def _run(
+    scenario: Scenario, environment: DrillEnvironment, stage: RunRecorder, *, seed: int, progress: Progress
+) -> SimulatedDrillResult:
     loop = asyncio.get_running_loop()
     began = loop.time()
     try:
-        verdict = await run_one(scenario, environment, seed=seed, progress=progress)
+        verdict = await run_scenario(scenario, environment, seed=seed, progress=progress)
     except DrillFailed as error:
         verdict = could_not_run(scenario, seed, str(error))
     # Take the digest now: the shutdown that follows cancels tasks in a nondeterministic order.
-    return Lived(_with_promises(verdict, stage), stage.trace.digest, list(stage.trace.lines), loop.time() - began)
+    return SimulatedDrillResult(
+        _fail_on_violation(verdict, stage), stage.trace.digest, list(stage.trace.lines), loop.time() - began
+    )
 
 
-def _with_promises(verdict: Verdict, stage: Stage) -> Verdict:
+def _fail_on_violation(verdict: Verdict, stage: RunRecorder) -> Verdict:
     """Fail the drill if the store violated an invariant during it, whatever the alarm engine reported."""
     if not stage.verdict.broken:
         return verdict
@@ -80,7 +88,7 @@ def _with_promises(verdict: Verdict, stage: Stage) -> Verdict:
     return replace(verdict, passed=False, reason=problem if verdict.passed else f"{verdict.reason}; {problem}")
 
 
-def _acting(scenario: Scenario, config: Config) -> Config:
+def _enable_mitigation(scenario: Scenario, config: Config) -> Config:
     """Enable automatic mitigation if the scenario expects it, which is safe because nothing real is affected."""
     if scenario.expect.mitigated is None:
         return config

@@ -20,24 +20,24 @@ from cluster.node.node import StorageNode
 from cluster.process import Ports
 from cluster.routing.router import RouterBack
 from collector.scrape.exposition import NODE_FAMILY
-from fivenines.simulation.stack.pages import served
-from fivenines.simulation.store.network import Network
+from fivenines.simulation.stack.fake_http import serve_http
+from fivenines.simulation.store.network import SimulatedNetwork
 from fivenines.simulation.store.networked_loop import NetworkedLoop
-from fivenines.simulation.store.sockets import Certificates
-from fivenines.simulation.store.stage import Stage
-from fivenines.simulation.store.world import Size, World
+from fivenines.simulation.store.runner import RunRecorder
+from fivenines.simulation.store.sockets import CertificateSource
+from fivenines.simulation.store.world import RegionOptions, World
 from fivenines_core.wire.series import DURABILITY_GAUGES
 
-PAUSED_LOOK_SECONDS = 0.1
+PAUSED_POLL_SECONDS = 0.1
 _DOWN = frozenset({FaultKind.CRASH, FaultKind.POWER_OFF, FaultKind.RESTART})
 
 
-STARTED = "process_start_time_seconds"
-READ = ("store_requests", NODE_FAMILY, "store_build_info", STARTED, *DURABILITY_GAUGES)
+START_TIME_METRIC = "process_start_time_seconds"
+SCRAPED_METRICS = ("store_requests", NODE_FAMILY, "store_build_info", START_TIME_METRIC, *DURABILITY_GAUGES)
 """The metric families that the collector reads. Rendering the others would cost more than all the probes."""
 
 
-class WhatIsRead(CollectorRegistry):
+class ScrapedMetricsRegistry(CollectorRegistry):
     """A router's registry that exposes only the metrics that the collector reads; a second registry has them all.
 
     It has its own start time metric, because all simulated routers share one process.
@@ -45,51 +45,57 @@ class WhatIsRead(CollectorRegistry):
 
     def __init__(self, started: float) -> None:
         super().__init__()
-        self.whole = CollectorRegistry()
-        Gauge(STARTED, "UTC epoch seconds", registry=self).set(started)
+        self.unfiltered = CollectorRegistry()
+        Gauge(START_TIME_METRIC, "UTC epoch seconds", registry=self).set(started)
 
     def register(self, collector: Collector) -> None:
         """Register a metric with the unfiltered registry, and with this one only if it is scraped."""
-        self.whole.register(collector)
-        if any(metric.name in READ for metric in getattr(collector, "describe", list)()):
+        self.unfiltered.register(collector)
+        if any(metric.name in SCRAPED_METRICS for metric in getattr(collector, "describe", list)()):
             super().register(collector)
 
 
-class _Certificates:
+class _RouterCertificates:
     """Chooses a simulated certificate by server name and active faults, as ``cluster.api.certificates`` does."""
 
     def __init__(self, topology: Topology, faults: FaultSet) -> None:
         self._by_host = {host: endpoint for endpoint, host in topology.endpoint_hosts.items()}
         self._first, self._faults = next(iter(topology.endpoint_hosts)), faults
 
-    def shown(self, server_name: str) -> tuple[str, str | None]:
+    def certificate_for(self, server_name: str) -> tuple[str, str | None]:
         """Return the endpoint for this server name, and its certificate's problem, if any."""
         endpoint = self._by_host.get(server_name.lower(), self._first)
         return endpoint, self._faults.tls_problem(endpoint)
 
 
-class Region(World):
+class NetworkedRegion(World):
     """A simulated store region whose routers, DNS server and metrics endpoints listen on simulated sockets."""
 
-    def __init__(self, seed: int, stage: Stage, config: ClusterConfig, between: Network | None = None) -> None:
-        super().__init__(seed, Size(archived=True), stage, config, between)
+    def __init__(
+        self, seed: int, stage: RunRecorder, config: ClusterConfig, between: SimulatedNetwork | None = None
+    ) -> None:
+        super().__init__(seed, RegionOptions(archived=True), stage, config, between)
         loop = asyncio.get_running_loop()
         assert isinstance(loop, NetworkedLoop)
         self._registries: dict[str, CollectorRegistry] = {}
         self.sockets = loop.sockets
         self.sockets.note = self.note
         self.names = Responder(self.topology, config.domain)
-        self.sockets.answer(self.topology.dns.host, self.topology.dns.port, partial(self.names.respond, tcp=False))
-        self._certificates = cast("ssl.SSLContext", _Certificates(self.topology, self.faults))
+        self.sockets.serve_datagrams(
+            self.topology.dns.host, self.topology.dns.port, partial(self.names.respond, tcp=False)
+        )
+        self._certificates = cast("ssl.SSLContext", _RouterCertificates(self.topology, self.faults))
 
     def ports(self) -> Ports:
         """Return the ports of :class:`World`, plus listeners for the routers and the nodes' metrics."""
-        return dataclasses.replace(super().ports(), front=lambda _config, _topology: self._serve, metrics=self._metrics)
+        return dataclasses.replace(
+            super().ports(), front=lambda _config, _topology: self._serve, metrics=self._serve_node_metrics
+        )
 
     async def _serve(self, router: Router, back: RouterBack, faults: FaultSet) -> None:
         """Serve a router's customer-facing API."""
-        registry = WhatIsRead(self.wall_clock())
-        self._registries[router.name] = registry.whole
+        registry = ScrapedMetricsRegistry(self.wall_clock())
+        self._registries[router.name] = registry.unfiltered
         await serve_router(
             router,
             back,
@@ -99,23 +105,25 @@ class Region(World):
             tls=self._certificates,
             registry=registry,
             listen_tls=lambda accept, address, tls, _dropped: self.sockets.listen(
-                accept, address.host, address.port, cast("Certificates", tls)
+                accept, address.host, address.port, cast("CertificateSource", tls)
             ),
         )
 
-    def _metrics(self, node: StorageNode, faults: FaultSet, address: Address) -> AbstractAsyncContextManager[None]:
+    def _serve_node_metrics(
+        self, node: StorageNode, faults: FaultSet, address: Address
+    ) -> AbstractAsyncContextManager[None]:
         """Return a context manager that serves a node's metrics endpoint."""
-        registry = node.metrics.registry.restricted_registry(READ)
-        started = f"{STARTED} {self.wall_clock()}\n".encode()
+        registry = node.metrics.registry.restricted_registry(SCRAPED_METRICS)
+        started = f"{START_TIME_METRIC} {self.wall_clock()}\n".encode()
 
         async def page(_path: str) -> tuple[int, bytes]:
             while node.paused:
-                await asyncio.sleep(PAUSED_LOOK_SECONDS)
+                await asyncio.sleep(PAUSED_POLL_SECONDS)
             if faults.metrics_muted(node.name):
                 return 503, b"metrics are muted\n"
             return 200, generate_latest(registry) + started
 
-        return served(page, address)
+        return serve_http(page, address)
 
     # --- whole zones ----------------------------------------------------------------------------------------------------
 
@@ -166,25 +174,25 @@ class Region(World):
 
     # --- faults of single components ----------------------------------------------------------------------------------------
 
-    async def strike(self, zone: str, fault_id: str, fault: Fault) -> None:
+    async def add_fault(self, zone: str, fault_id: str, fault: Fault) -> None:
         """Apply a fault as the zone's process would. All zones share one fault set, so a duplicate is ignored."""
         if fault.node is not None and fault.kind in _DOWN:
             await self.take_down(fault.node, crash=fault.kind is not FaultKind.RESTART)
             if fault.kind is FaultKind.RESTART:
-                await self.let_up(fault.node)
+                await self.bring_up(fault.node)
         elif fault_id not in self.faults.installed():
             if fault.kind is FaultKind.CORRUPT:
-                self.damaging(str(fault.node))
+                self.expect_disk_damage(str(fault.node))
             running = self.zones.get(zone)
             if running is None:
                 self.faults.add(fault_id, fault)
             else:
                 await running.process.actions.add(fault_id, fault)
 
-    async def relieve(self, zone: str, fault_id: str, fault: Fault) -> None:
+    async def remove_fault(self, zone: str, fault_id: str, fault: Fault) -> None:
         """Undo a fault that was applied to a zone."""
         if fault.node is not None and fault.kind in _DOWN:
-            await self.let_up(fault.node)
+            await self.bring_up(fault.node)
         elif fault_id in self.faults.installed():
             running = self.zones.get(zone)
             if running is None:

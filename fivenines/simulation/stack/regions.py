@@ -8,14 +8,14 @@ from pathlib import Path
 
 from cluster.config.topology import Topology
 from fivenines.config import Config
-from fivenines.config.regions import is_witness, regions
-from fivenines.drills.ground import Ground
+from fivenines.config.regions import is_witness, region_configs
+from fivenines.drills.environment import DrillEnvironment
 from fivenines.embedded import secrets
-from fivenines.simulation.stack.region import Region
-from fivenines.simulation.stack.whole import SimulatedStack, prepared
-from fivenines.simulation.store.network import Weather
-from fivenines.simulation.store.regions import FAR
-from fivenines.simulation.store.stage import Stage
+from fivenines.simulation.stack.region import NetworkedRegion
+from fivenines.simulation.stack.simulated_stack import SimulatedStack, prepare_config
+from fivenines.simulation.store.network import NetworkConditions
+from fivenines.simulation.store.regions import INTER_REGION_DELAY
+from fivenines.simulation.store.runner import RunRecorder
 from fivenines.simulation.store.world import network_between
 
 
@@ -28,29 +28,31 @@ def with_two_regions(config: Config) -> Config:
     return config.model_copy(update={"cluster": cluster})
 
 
-def prepared_regions(config: Config, folder: Path) -> list[tuple[Config, Topology]]:
-    """Call :func:`prepared` for every region, with the secrets shared between them."""
-    first, *others = regions(config.model_copy(update={"state_dir": folder})).values()
+def prepare_regions(config: Config, folder: Path) -> list[tuple[Config, Topology]]:
+    """Call :func:`prepare_config` for every region, with the secrets shared between them."""
+    first, *others = region_configs(config.model_copy(update={"state_dir": folder})).values()
     for other in others:
         secrets.share(folder, other.state_dir)
-    return [prepared(region, region.state_dir) for region in (first, *others)]
+    return [prepare_config(region, region.state_dir) for region in (first, *others)]
 
 
 @asynccontextmanager
-async def running_regions(configs: list[tuple[Config, Topology]], seed: int, stage: Stage) -> AsyncIterator[Ground]:
+async def running_regions(
+    configs: list[tuple[Config, Topology]], seed: int, stage: RunRecorder
+) -> AsyncIterator[DrillEnvironment]:
     """Run all regions for the duration of the block, and yield the drill environment of the first."""
     between = network_between(configs[0][0].cluster, random.Random(f"{seed} between"), stage.trace)
-    between.weather = Weather(usual=FAR)
+    between.conditions = NetworkConditions(usual=INTER_REGION_DELAY)
     environments = []
     async with AsyncExitStack() as running:
         for region_seed, (config, topology) in enumerate(configs, seed * len(configs)):
             if is_witness(config):
-                witness = Region(region_seed, stage, config.cluster, between)
+                witness = NetworkedRegion(region_seed, stage, config.cluster, between)
                 await witness.start()
                 running.callback(witness.close)
             else:
                 stack = SimulatedStack(config, topology, region_seed, stage, between)
                 await stack.start()
                 running.push_async_callback(stack.stop)
-                environments.append(stack.ground())
+                environments.append(stack.drill_environment())
         yield replace(environments[0], others=tuple(environments[1:]))

@@ -9,7 +9,7 @@ from cluster.contract.store import Action, ErrorKind, Item, ItemKey, KeyAttribut
 from cluster.contract.transactions import TransactionCancelled
 from cluster.routing.router import RouterBack
 from cluster.transactions import intents
-from fivenines.simulation.checkers.bank import Account, Books
+from fivenines.simulation.checkers.bank import Account, BankModel
 from fivenines.simulation.store.world import World
 
 T = TypeVar("T")
@@ -20,32 +20,34 @@ OVERDRAFT = 20
 _FAILURES = (StoreError, ConnectionError, TimeoutError)
 
 
-class Bank:
+class BankWorkload:
     """Transfers money between accounts, and checks every read against the model in ``checkers.bank``."""
 
     def __init__(self, world: World) -> None:
-        self._world, self._draw, self._books = world, world.draw("bank"), Books()
+        self._world, self._rng, self._model = world, world.rng_for("bank"), BankModel()
         self._now = asyncio.get_running_loop().time
 
-    async def open(self, until: float) -> None:
+    async def create_tables(self, until: float) -> None:
         """Create the tables."""
         await asyncio.gather(*(self._create(name, until) for name in TABLES))
 
     async def run(self, until: float) -> None:
         """Create the tables and run the customers until ``until``."""
-        await self.open(until)
-        await asyncio.gather(*(self._customer(until) for _ in range(CUSTOMERS)))
+        await self.create_tables(until)
+        await asyncio.gather(*(self._run_customer(until) for _ in range(CUSTOMERS)))
 
-    async def judge(self) -> None:
+    async def check(self) -> None:
         """Check that no transaction intent is left behind, and that a final read of all accounts is consistent."""
         for node in self._world.nodes().values():
             for name, group in node.groups.items():
                 if group.leads() and (leftover := node.items.system_places(name, intents.KIND)):
-                    self._world.verdict.breaks("no_intent_remains", self._now(), f"{name} holds {leftover}")
+                    self._world.verdict.record_violation("no_intent_remains", self._now(), f"{name} holds {leftover}")
         try:
-            await self._through(self._audit)
+            await self._on_random_router(self._audit)
         except (*_FAILURES, TransactionCancelled) as error:
-            self._world.verdict.breaks("calm_serves", self._now(), f"in the end the bank cannot be read: {error!r}")
+            self._world.verdict.record_violation(
+                "calm_serves", self._now(), f"in the end the bank cannot be read: {error!r}"
+            )
 
     async def _create(self, name: str, until: float) -> None:
         key = KeyAttribute("pk", "S")
@@ -53,86 +55,93 @@ class Bank:
         while self._now() < until:
             await asyncio.sleep(0.5)
             with contextlib.suppress(*_FAILURES):
-                if await self._through(lambda router: router.table(name)) is not None:
+                if await self._on_random_router(lambda router: router.table(name)) is not None:
                     return
-                await self._through(lambda router: router.create_table(table))
+                await self._on_random_router(lambda router: router.create_table(table))
 
-    async def _customer(self, until: float) -> None:
+    async def _run_customer(self, until: float) -> None:
         while self._now() < until:
             # Customers act at nearly the same moments, so that few requests make many races.
-            await asyncio.sleep(1.0 - self._now() % 1.0 + self._draw.uniform(0.001, self._draw.choice([0.02, 0.3])))
+            await asyncio.sleep(1.0 - self._now() % 1.0 + self._rng.uniform(0.001, self._rng.choice([0.02, 0.3])))
             with contextlib.suppress(*_FAILURES, TransactionCancelled):
-                if self._draw.random() < 0.45:
+                if self._rng.random() < 0.45:
                     await self._transfer(until)
                 else:
-                    await self._through(self._draw.choice([self._audit, self._look, self._annotate]))
+                    await self._on_random_router(
+                        self._rng.choice([self._audit, self._read_each_account, self._plain_write])
+                    )
 
-    async def _through(self, work: Callable[[RouterBack], Coroutine[Any, Any, T]]) -> T:
-        zone = self._draw.choice(self._world.config.zones)
+    async def _on_random_router(self, work: Callable[[RouterBack], Coroutine[Any, Any, T]]) -> T:
+        zone = self._rng.choice(self._world.config.zones)
         if (router := self._world.router(zone)) is None:
             raise ConnectionError(zone)
-        result: T = await self._world.through(zone, work(router))
+        result: T = await self._world.run_in_zone(zone, work(router))
         return result
 
-    def _entry(self, *accounts: int) -> str:
-        name = f"e{len(self._books.accounts_of)}"
-        self._books.accounts_of[name] = accounts
+    def _new_entry(self, *accounts: int) -> str:
+        name = f"e{len(self._model.accounts_of)}"
+        self._model.accounts_of[name] = accounts
         return name
 
     async def _transfer(self, until: float) -> None:
         """Make one transfer. Retry with its token after a failure, and sometimes as if a response had been lost."""
-        (source, target), amount = self._draw.sample(ACCOUNTS, 2), self._draw.randint(1, OVERDRAFT)
-        entry = self._entry(source, target)
+        (source, target), amount = self._rng.sample(ACCOUNTS, 2), self._rng.randint(1, OVERDRAFT)
+        entry = self._new_entry(source, target)
 
         async def send(router: RouterBack) -> None:
-            actions = [await booking(router, source, -amount, entry), await booking(router, target, amount, entry)]
-            is_interrupted = self._now() < until - 15.0 and self._draw.random() < 0.15
+            actions = [
+                await build_balance_update(router, source, -amount, entry),
+                await build_balance_update(router, target, amount, entry),
+            ]
+            is_interrupted = self._now() < until - 15.0 and self._rng.random() < 0.15
             async with asyncio.timeout(
-                self._draw.uniform(0.0, self._draw.choice([0.03, 0.3])) if is_interrupted else None
+                self._rng.uniform(0.0, self._rng.choice([0.03, 0.3])) if is_interrupted else None
             ):
                 await router.transact_write(actions, entry, b"")
 
-        for _ in range(self._draw.randint(1, 6)):
+        for _ in range(self._rng.randint(1, 6)):
             try:
-                await self._through(send)
+                await self._on_random_router(send)
             except _FAILURES:
-                await asyncio.sleep(self._draw.random())
+                await asyncio.sleep(self._rng.random())
                 continue
             except TransactionCancelled:
                 self._world.note("cancelled", entry)
-                self._books.cancelled.add(entry)
+                self._model.cancelled.add(entry)
                 return
             self._world.note("transfer", entry)
-            self._books.happened.add(entry)
-            if self._draw.random() < 0.8:
+            self._model.happened.add(entry)
+            if self._rng.random() < 0.8:
                 return
 
-    async def _annotate(self, router: RouterBack) -> None:
+    async def _plain_write(self, router: RouterBack) -> None:
         """Make a write outside any transaction, which no transaction may overwrite."""
-        number = self._draw.choice(ACCOUNTS)
-        entry = self._entry(number)
-        action = await booking(router, number, 0, entry)
+        number = self._rng.choice(ACCOUNTS)
+        entry = self._new_entry(number)
+        action = await build_balance_update(router, number, 0, entry)
         await router.write(action.table, action.key, action.request)
-        self._books.happened.add(entry)
+        self._model.happened.add(entry)
 
     async def _audit(self, router: RouterBack) -> None:
-        before = set(self._books.happened)
-        responses = await router.transact_read([await account(router, number) for number in ACCOUNTS])
-        self._saw({number: response.item for number, response in enumerate(responses)}, before)
+        before = set(self._model.happened)
+        responses = await router.transact_read([await locate_account(router, number) for number in ACCOUNTS])
+        self._check_read({number: response.item for number, response in enumerate(responses)}, before)
 
-    async def _look(self, router: RouterBack) -> None:
-        for number in self._draw.sample(ACCOUNTS, len(ACCOUNTS)):
-            before = set(self._books.happened)
-            self._saw({number: (await router.read(*await account(router, number), strong=True)).item}, before)
+    async def _read_each_account(self, router: RouterBack) -> None:
+        for number in self._rng.sample(ACCOUNTS, len(ACCOUNTS)):
+            before = set(self._model.happened)
+            self._check_read(
+                {number: (await router.read(*await locate_account(router, number), strong=True)).item}, before
+            )
 
-    def _saw(self, items: dict[int, Item | None], before: set[str]) -> None:
-        accounts = {number: account_in(item) for number, item in items.items()}
-        for promise, text in self._books.problems(accounts, before, whole=len(accounts) == len(ACCOUNTS)):
-            self._world.verdict.breaks(promise, self._now(), text)
-        self._books.happened.update(entry for state in accounts.values() for entry in state.entries)
+    def _check_read(self, items: dict[int, Item | None], before: set[str]) -> None:
+        accounts = {number: parse_account(item) for number, item in items.items()}
+        for promise, text in self._model.problems(accounts, before, complete=len(accounts) == len(ACCOUNTS)):
+            self._world.verdict.record_violation(promise, self._now(), text)
+        self._model.happened.update(entry for state in accounts.values() for entry in state.entries)
 
 
-async def account(router: RouterBack, number: int) -> tuple[Table, ItemKey]:
+async def locate_account(router: RouterBack, number: int) -> tuple[Table, ItemKey]:
     """Return the table and the key of an account."""
     table = await router.table(TABLES[number % len(TABLES)])
     if table is None:
@@ -140,7 +149,7 @@ async def account(router: RouterBack, number: int) -> tuple[Table, ItemKey]:
     return table, ItemKey(str(number).encode())
 
 
-async def booking(router: RouterBack, number: int, amount: int, entry: str) -> Action:
+async def build_balance_update(router: RouterBack, number: int, amount: int, entry: str) -> Action:
     """Build the update that adds ``amount`` to an account, on condition that it stays within its overdraft."""
     parameters = {
         "Key": {"pk": {"S": str(number)}},
@@ -153,11 +162,11 @@ async def booking(router: RouterBack, number: int, amount: int, entry: str) -> A
             ":entry": {"L": [{"S": entry}]},
         },
     }
-    table, key = await account(router, number)
+    table, key = await locate_account(router, number)
     return Action(table, key, WriteRequest(operation="UpdateItem", parameters=parameters, shows=False))
 
 
-def account_in(item: Item | None) -> Account:
+def parse_account(item: Item | None) -> Account:
     """Convert an item to an account; a missing item is an empty account."""
     if item is None:
         return Account(0, ())

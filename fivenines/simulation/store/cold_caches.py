@@ -9,24 +9,24 @@ REQUESTS = 100
 _FAULT = "cold caches"
 
 
-class ColdCaches:
+class ColdCacheWorkload:
     """Checks that each request causes one lookup at MemDS, the metadata store, whether or not it hits the cache."""
 
     def __init__(self, world: World) -> None:
-        self._world, self._draw = world, world.draw("cold caches")
+        self._world, self._rng = world, world.rng_for("cold caches")
 
     async def run(self, until: float) -> None:  # noqa: ARG002 (the fault stays until the check)
         """Install the cold-cache fault. The region's other clients provide the traffic."""
-        self._world.faults.add(_FAULT, Fault(kind=FaultKind.COLD_CACHE, ms=self._draw.choice([0.0, 100.0, 1000.0])))
+        self._world.faults.add(_FAULT, Fault(kind=FaultKind.COLD_CACHE, ms=self._rng.choice([0.0, 100.0, 1000.0])))
 
-    async def judge(self) -> None:
+    async def check(self) -> None:
         """Check that each request makes one lookup, within 5 %, with a cold cache and then with a warm one."""
-        await self._count("cold")
+        await self._check_lookups("cold")
         self._world.faults.remove(_FAULT)
-        await self._count("warm")
+        await self._check_lookups("warm")
 
-    async def _count(self, cache: str) -> None:
-        router = self._world.router(self._draw.choice(self._world.config.zones))
+    async def _check_lookups(self, cache: str) -> None:
+        router = self._world.router(self._rng.choice(self._world.config.zones))
         assert router is not None
         await asyncio.sleep(0.1)
         before = self._lookups()
@@ -34,7 +34,7 @@ class ColdCaches:
         await asyncio.sleep(0.1)
         if abs((made := self._lookups() - before) - REQUESTS) > 0.05 * REQUESTS:
             problem = f"{REQUESTS} requests to a {cache} cache made {made} lookups"
-            self._world.verdict.breaks("constant_work", asyncio.get_running_loop().time(), problem)
+            self._world.verdict.record_violation("constant_work", asyncio.get_running_loop().time(), problem)
 
     def _lookups(self) -> int:
         zones = self._world.zones.values()

@@ -8,53 +8,53 @@ from cluster.replica.group import HostedGroup
 from cluster.replication.membership import storage
 from cluster.replication.roles import Kept
 from cluster.storage.table import CorruptItem
-from fivenines.simulation.checkers.history import History, Kind, Operation, Outcome
-from fivenines.simulation.store.clients import SLOTS, Client
-from fivenines.simulation.store.world import Inline, World
+from fivenines.simulation.checkers.history import History, Operation, OperationKind, OperationOutcome
+from fivenines.simulation.store.clients import SLOTS, SimulatedClient
+from fivenines.simulation.store.world import InlineWorker, World
 
 GRACE_SECONDS = 10.0
 """Time allowed after the last fault, enough for a full restart, a lease expiry, an election and a leader search."""
-PATIENCE_SECONDS = 30.0
+TIMEOUT_SECONDS = 30.0
 """Time allowed, once requests are served again, to rebuild the last replica and for scrubs to repair corruption."""
 
 
-async def judge(world: World, history: History, client: Client, *, keys: int, calm_at: float) -> None:
+async def check_recovery(world: World, history: History, client: SimulatedClient, *, keys: int, calm_at: float) -> None:
     """Check the fault-free period that began at ``calm_at``, and have ``client`` read every key once more."""
     loop = asyncio.get_running_loop()
     for operation in history.operations:
-        if operation.called_at >= calm_at + GRACE_SECONDS and operation.outcome not in _ANSWERED:
-            world.verdict.breaks("calm_serves", loop.time(), f"nothing is broken, and yet: {operation}")
-    until = loop.time() + PATIENCE_SECONDS
-    while (problem := _unlike(world)) is not None and loop.time() < until:
+        if operation.called_at >= calm_at + GRACE_SECONDS and operation.outcome not in _SERVED:
+            world.verdict.record_violation("calm_serves", loop.time(), f"nothing is broken, and yet: {operation}")
+    until = loop.time() + TIMEOUT_SECONDS
+    while (problem := _find_replica_problem(world)) is not None and loop.time() < until:
         await asyncio.sleep(0.5)
     if problem is not None:
-        world.verdict.breaks("replicas_equal", loop.time(), problem)
+        world.verdict.record_violation("replicas_equal", loop.time(), problem)
     elif world.archive is not None:
         await _compare_with_archive(world)
     for number in range(keys):
-        for kind, sk in [(Kind.RANGE, SLOTS[0]), *((Kind.READ, sk) for sk in SLOTS)]:
-            operation = await client.ask(kind, f"k{number}", sk, world.config.zones[number % 3])
-            _must_be_answered(world, operation)
+        for kind, sk in [(OperationKind.RANGE, SLOTS[0]), *((OperationKind.READ, sk) for sk in SLOTS)]:
+            operation = await client.perform(kind, f"k{number}", sk, world.config.zones[number % 3])
+            _check_served(world, operation)
 
 
 async def _compare_with_archive(world: World) -> None:
     """Check that the archive rebuilds the items that the replicas hold. Writes have ended, so it must catch up."""
     loop = asyncio.get_running_loop()
-    until = loop.time() + PATIENCE_SECONDS
-    while (problem := await _unarchived(world)) is not None and loop.time() < until:
+    until = loop.time() + TIMEOUT_SECONDS
+    while (problem := await _find_archive_problem(world)) is not None and loop.time() < until:
         await asyncio.sleep(1.0)
     if problem is not None:
-        world.verdict.breaks("archive_equal", loop.time(), problem)
+        world.verdict.record_violation("archive_equal", loop.time(), problem)
 
 
-async def _unarchived(world: World) -> str | None:
+async def _find_archive_problem(world: World) -> str | None:
     assert world.archive is not None
     for node in world.nodes().values():
         for name, group in node.groups.items():
             if not group.leads():
                 continue
             try:
-                reference = await rebuild(world.archive, name, Inline())
+                reference = await rebuild(world.archive, name, InlineWorker())
             except Damage as error:
                 return f"the archive of {name} is damaged: {error}"
             if reference.lsn != group.replica.applied_lsn:
@@ -64,15 +64,17 @@ async def _unarchived(world: World) -> str | None:
     return None
 
 
-_ANSWERED = frozenset({Outcome.OK, Outcome.CONDITION_FALSE})
+_SERVED = frozenset({OperationOutcome.OK, OperationOutcome.CONDITION_FALSE})
 
 
-def _must_be_answered(world: World, operation: Operation) -> None:
-    if operation.outcome not in _ANSWERED:
-        world.verdict.breaks("calm_serves", operation.returned_at, f"in the end a read is not answered: {operation}")
+def _check_served(world: World, operation: Operation) -> None:
+    if operation.outcome not in _SERVED:
+        world.verdict.record_violation(
+            "calm_serves", operation.returned_at, f"in the end a read is not answered: {operation}"
+        )
 
 
-def _unlike(world: World) -> str | None:
+def _find_replica_problem(world: World) -> str | None:
     """Return why the region has not recovered, or None if every group has a leader and three identical replicas."""
     nodes = world.nodes()
     if len(nodes) < len(world.zone_of):
@@ -81,30 +83,33 @@ def _unlike(world: World) -> str | None:
     for node in nodes.values():
         for name, group in node.groups.items():
             groups.setdefault(name, []).append(group)
-    problems = (_unwell(world, name, replicas) or _unequal(world, name, replicas) for name, replicas in groups.items())
+    problems = (
+        _find_membership_problem(world, name, replicas) or _find_data_difference(world, name, replicas)
+        for name, replicas in groups.items()
+    )
     return next((problem for problem in problems if problem), None)
 
 
-def _members(replicas: list[HostedGroup]) -> list[HostedGroup]:
+def _storage_members(replicas: list[HostedGroup]) -> list[HostedGroup]:
     """Return the replicas that the leader lists as storage members of the group."""
     leader = next(group for group in replicas if group.leads())
     named = storage(leader.replica.members)
     return [group for group in replicas if group.node in named]
 
 
-def _unwell(world: World, name: str, replicas: list[HostedGroup]) -> str | None:
+def _find_membership_problem(world: World, name: str, replicas: list[HostedGroup]) -> str | None:
     leader = next((group for group in replicas if group.leads()), None)
     if leader is None:
         return f"{name} has no leader"
     members = leader.replica.members
     if not len(storage(members)) == len(members) == len(world.config.zones):
         return f"{name} is not whole: {members}"
-    unhealthy = [g.node for g in _members(replicas) if not g.replica.votes or g.kept is not Kept.ITEMS]
+    unhealthy = [g.node for g in _storage_members(replicas) if not g.replica.votes or g.kept is not Kept.ITEMS]
     return f"{name} has no vote or no items on {unhealthy}" if unhealthy else None
 
 
-def _unequal(world: World, name: str, replicas: list[HostedGroup]) -> str | None:
-    members = _members(replicas)
+def _find_data_difference(world: World, name: str, replicas: list[HostedGroup]) -> str | None:
+    members = _storage_members(replicas)
     applied = {group.node: group.replica.applied_lsn for group in members}
     if len(set(applied.values())) > 1:
         return f"{name} is applied up to {applied}"

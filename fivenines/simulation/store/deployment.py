@@ -8,12 +8,12 @@ import asyncio
 import itertools
 
 from cluster.contract.formats import NEWEST
-from fivenines.simulation.checkers.history import Kind, Outcome
+from fivenines.simulation.checkers.history import OperationKind, OperationOutcome
 from fivenines.simulation.store import gating
-from fivenines.simulation.store.clients import SLOTS, Client
+from fivenines.simulation.store.clients import SLOTS, SimulatedClient
 from fivenines.simulation.store.world import World
 
-SHARE = 0.1
+DEPLOYMENT_PROBABILITY = 0.1
 """The fraction of runs that end with a deployment."""
 GAP_SECONDS = 0.04
 DRAIN_SECONDS = 0.5
@@ -21,29 +21,31 @@ READY_SECONDS = 30.0
 BAKE_SECONDS = 1.0
 
 
-async def roll(world: World, client: Client) -> None:
+async def maybe_deploy(world: World, client: SimulatedClient) -> None:
     """Test the deployment gate and then deploy under open-loop traffic, if the seed selects a deployment."""
-    if world.verdict.broken or world.draw("has deployment").random() >= SHARE:
+    if world.verdict.broken or world.rng_for("has deployment").random() >= DEPLOYMENT_PROBABILITY:
         return
-    await gating.trial(world, client)
+    await gating.run_trial(world, client)
     serving = list(world.config.zones)
     async with asyncio.TaskGroup() as tasks:
-        traffic = tasks.create_task(_traffic(world, client, serving, tasks))
+        traffic = tasks.create_task(_send_traffic(world, client, serving, tasks))
         for reads, zone in itertools.product(sorted({max(world.marks.values()), NEWEST}), world.config.zones):
             serving.remove(zone)
             await asyncio.sleep(DRAIN_SECONDS)
             world.note("deployment", f"{zone} gets a version that reads format {reads}")
             world.reads[zone] = reads
             await world.restart(zone)
-            if (reason := await _unready(world, zone)) is not None:
-                world.verdict.breaks("deployment_ends", asyncio.get_running_loop().time(), f"{zone}: {reason}")
+            if (reason := await _wait_until_ready(world, zone)) is not None:
+                world.verdict.record_violation(
+                    "deployment_ends", asyncio.get_running_loop().time(), f"{zone}: {reason}"
+                )
                 break
             serving.append(zone)
             await asyncio.sleep(BAKE_SECONDS)
         traffic.cancel()
 
 
-async def _unready(world: World, zone: str) -> str | None:
+async def _wait_until_ready(world: World, zone: str) -> str | None:
     """Wait for the zone to be ready; return None once it is, or the reason why it is not on timeout."""
     for _ in range(round(READY_SECONDS / GAP_SECONDS)):
         connected = len(world.network.links_of(zone)) == len(world.zones) - 1
@@ -54,15 +56,17 @@ async def _unready(world: World, zone: str) -> str | None:
     return reason
 
 
-async def _traffic(world: World, client: Client, serving: list[str], tasks: asyncio.TaskGroup) -> None:
-    rng = world.draw("deployment")
+async def _send_traffic(world: World, client: SimulatedClient, serving: list[str], tasks: asyncio.TaskGroup) -> None:
+    rng = world.rng_for("deployment")
 
     async def send_one() -> None:
-        kind, key = rng.choice((Kind.PUT, Kind.READ)), f"deployed {rng.randrange(8)}"
+        kind, key = rng.choice((OperationKind.PUT, OperationKind.READ)), f"deployed {rng.randrange(8)}"
         zone = rng.choice(serving)
-        operation = await client.ask(kind, key, SLOTS[0], zone)
-        if operation.outcome is not Outcome.OK:
-            world.verdict.breaks("deployment_serves", operation.returned_at, f"a planned stop failed {operation}")
+        operation = await client.perform(kind, key, SLOTS[0], zone)
+        if operation.outcome is not OperationOutcome.OK:
+            world.verdict.record_violation(
+                "deployment_serves", operation.returned_at, f"a planned stop failed {operation}"
+            )
 
     while True:
         tasks.create_task(send_one())

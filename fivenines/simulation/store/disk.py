@@ -13,7 +13,7 @@ import apsw
 
 from cluster.storage.disk import DiskFaults
 from fivenines.simulation.store.memory_database import MemoryDatabase
-from fivenines.simulation.store.memory_files import Directory, MemoryFile
+from fivenines.simulation.store.memory_files import MemoryDirectory, MemoryFile
 
 T = TypeVar("T")
 
@@ -28,15 +28,15 @@ class SimulatedDisk:
     ``rng`` is the only source of randomness: the same seed and the same calls give the same bytes.
     """
 
-    def __init__(self, component: str, faults: DiskFaults | None = None, draw: random.Random | None = None) -> None:
+    def __init__(self, component: str, faults: DiskFaults | None = None, rng: random.Random | None = None) -> None:
         self._component, self._faults = component, faults
-        self._draw = draw or random.Random(component)
-        self._directory = Directory()
+        self._rng = rng or random.Random(component)
+        self._directory = MemoryDirectory()
         self._databases: dict[str, MemoryDatabase] = {}
         self._steps: int | None = None
         self.off = False
         """True from a power-off until the node that was using the disk is closed."""
-        self.at_work: Callable[[], object] | None = None
+        self.current_work: Callable[[], object] | None = None
         """The job that the node's worker is running now, if any."""
 
     @property
@@ -50,13 +50,13 @@ class SimulatedDisk:
         """Cut the power: unsynced data may be lost and the current job half done. The node must then be closed."""
         if self.off:
             return
-        if self.at_work is not None and self._draw.random() < 0.5:
-            self.fail_after(self._draw.randrange(6))
+        if self.current_work is not None and self._rng.random() < 0.5:
+            self.fail_after(self._rng.randrange(6))
             with contextlib.suppress(OSError, apsw.Error):
-                self.at_work()
+                self.current_work()
         # A disk that is not in use gets its power back at once.
-        self.off, self.at_work, self._steps = bool(self._databases), None, None
-        self._directory = self._directory.after_power_off(self._draw)
+        self.off, self.current_work, self._steps = bool(self._databases), None, None
+        self._directory = self._directory.after_power_off(self._rng)
 
     def fail_after(self, steps: int | None) -> None:
         """Let ``steps`` more file changes succeed and fail all later ones; None removes the limit."""
@@ -64,39 +64,39 @@ class SimulatedDisk:
 
     def wipe(self) -> None:
         """Replace the disk with an empty one."""
-        self._directory = Directory()
+        self._directory = MemoryDirectory()
 
     def corrupt(self, name: str, offset: int, mask: int = 0xFF) -> None:
         """Flip the bits of ``mask`` in one byte of a file."""
         self._directory.files[name].data[offset] ^= mask
 
-    def rot(self) -> tuple[str, int] | None:
+    def flip_random_bit(self) -> tuple[str, int] | None:
         """Flip a random bit in a file that is in use; return the file and offset, or None if there is no data."""
         names = sorted(n for n, file in self._directory.files.items() if file.data and ".damaged" not in n)
         if not names:
             return None
-        name = self._draw.choice(names)
-        offset = self._draw.randrange(len(self._directory.files[name].data))
-        self.corrupt(name, offset, 1 << self._draw.randrange(8))
+        name = self._rng.choice(names)
+        offset = self._rng.randrange(len(self._directory.files[name].data))
+        self.corrupt(name, offset, 1 << self._rng.randrange(8))
         return name, offset
 
     def fsync_seconds(self) -> float:
         """Draw the duration of the next fsync."""
-        seconds = min(self._draw.expovariate(1.0 / FSYNC_SECONDS), SLOWEST_FSYNC_SECONDS)
+        seconds = min(self._rng.expovariate(1.0 / FSYNC_SECONDS), SLOWEST_FSYNC_SECONDS)
         return seconds * (self._faults.fsync_factor(self._component) if self._faults else 1.0)
 
     # --- files ----------------------------------------------------------------------------------------------------------
 
     def names(self, folder: str) -> list[str]:
         """Return the sorted names of the files directly in ``folder``."""
-        self._powered()
+        self._check_power()
         prefix = f"{folder}/" if folder else ""
         names = (name for name in self._directory.files if name.startswith(prefix))
         return sorted(name for name in names if "/" not in name[len(prefix) :])
 
     def read(self, name: str) -> bytes:
         """Return a file's contents."""
-        self._powered()
+        self._check_power()
         if name not in self._directory.files:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), name)
         return bytes(self._directory.files[name].data)
@@ -105,23 +105,23 @@ class SimulatedDisk:
         """Append to a file. A full disk writes only part of the data before it raises."""
         file = self._file(name)
         try:
-            self._step(grows=True)
+            self._before_change(grows=True)
         except OSError as error:
             if error.errno == errno.ENOSPC:
-                file.write(data[: self._draw.randint(0, len(data))], len(file.data))
+                file.write(data[: self._rng.randint(0, len(data))], len(file.data))
             raise
         file.write(data, len(file.data))
 
     def sync(self, name: str) -> float:
         """Make a file and all file names durable. Return 0 seconds, because the worker simulates the delay."""
-        self._step()
+        self._before_change()
         self._file(name).sync()
         self._directory.sync()
         return 0.0
 
     def truncate(self, name: str, size: int) -> None:
         """Truncate a file to ``size`` bytes."""
-        self._step()
+        self._before_change()
         self._file(name).truncate(size)
 
     def replace(self, name: str, data: bytes) -> None:
@@ -130,7 +130,7 @@ class SimulatedDisk:
         self._directory.files.pop(draft, None)
         try:
             self.append(draft, data)
-            self._step()
+            self._before_change()
             self._file(draft).sync()
         except OSError:
             self._directory.files.pop(draft, None)
@@ -139,30 +139,30 @@ class SimulatedDisk:
 
     def rename(self, old: str, new: str) -> None:
         """Rename a file durably."""
-        self._step()
+        self._before_change()
         self._directory.files[new] = self._directory.files.pop(old)
-        self._step()
+        self._before_change()
         self._directory.sync()
 
     def remove(self, name: str) -> None:
         """Remove a file durably, if it exists."""
-        self._powered()
+        self._check_power()
         if name in self._directory.files:
-            self._step()
+            self._before_change()
             del self._directory.files[name]
-            self._step()
+            self._before_change()
             self._directory.sync()
 
     def _file(self, name: str) -> MemoryFile:
         return self._directory.files.setdefault(name, MemoryFile())
 
-    def _powered(self) -> None:
+    def _check_power(self) -> None:
         if self.off:
             raise OSError(errno.EIO, "the power is off")
 
-    def _step(self, *, grows: bool = False) -> None:
+    def _before_change(self, *, grows: bool = False) -> None:
         """Raise OSError if the power is off, the step limit is reached, or a growing file meets a full disk."""
-        self._powered()
+        self._check_power()
         if self._steps is not None:
             if self._steps == 0:
                 raise OSError(errno.EIO, os.strerror(errno.EIO))
@@ -179,7 +179,7 @@ class SimulatedDisk:
             self.remove(f"{name}-mark")
             self.replace(name, blank)
         self._databases[name] = MemoryDatabase(
-            name, self._directory, blank, grow=lambda: self._step(grows=True), step=self._step
+            name, self._directory, blank, grow=lambda: self._before_change(grows=True), step=self._before_change
         )
         return self._databases[name].connect(apsw.SQLITE_OPEN_READWRITE)
 
@@ -189,7 +189,7 @@ class SimulatedDisk:
 
     def sync_database(self, name: str) -> float:
         """Make a database's WAL durable. Return 0 seconds, because the worker simulates the delay."""
-        self._powered()
+        self._check_power()
         if f"{name}-wal" in self._directory.files:
             self._databases[name].sync("-wal")
         return 0.0
@@ -231,21 +231,21 @@ class SimulatedWorker:
     """
 
     def __init__(self, disk: SimulatedDisk) -> None:
-        self._disk, self._turn = disk, asyncio.Lock()
+        self._disk, self._lock = disk, asyncio.Lock()
 
     async def run(self, work: Callable[[], T]) -> T:
         """Run a job after the earlier ones, and return its result."""
-        async with self._turn:
-            self._disk.at_work = work
+        async with self._lock:
+            self._disk.current_work = work
             try:
                 await asyncio.sleep(self._disk.fsync_seconds())
                 if self._disk.off:
                     await asyncio.Event().wait()
                 return work()
             finally:
-                self._disk.at_work = None
+                self._disk.current_work = None
 
     async def close(self) -> None:
         """Wait for the queued jobs to finish."""
-        async with self._turn:
+        async with self._lock:
             pass

@@ -7,11 +7,11 @@ import asyncio
 from bisect import bisect_left
 from typing import Any
 
-from cfa.deployments.gate.decision import Answer, Decision, Question, Situation, decide
+from cfa.deployments.gate.decision import Decision, GateInputs, GateQuery, GateResponse, decide
 from cfa.deployments.gate.history import SLOT_SECONDS, VersionHistory
 from cluster.faults.fault import Fault
-from fivenines.simulation.checkers.history import Kind, Outcome
-from fivenines.simulation.store.clients import SLOTS, Client
+from fivenines.simulation.checkers.history import OperationKind, OperationOutcome
+from fivenines.simulation.store.clients import SLOTS, SimulatedClient
 from fivenines.simulation.store.world import TABLE, World
 from fivenines_core.wire import observation
 from fivenines_core.wire.counts import BUCKETS
@@ -19,53 +19,55 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS, FeedEntry, Reading, Se
 
 ZONE = "az1"
 GAP_SECONDS = 0.05
-PATIENCE_SECONDS = 30
-ALLOWED = 0.0001
+TIMEOUT_SECONDS = 30
+ALLOWED_FAILURE_RATIO = 0.0001
 _FAULT = "version on trial"
-_ITS_ROUTERS = {"from": {"zone": ZONE, "role": "router"}, "to": {"role": "node"}}
+_CANDIDATE_ROUTERS = {"from": {"zone": ZONE, "role": "router"}, "to": {"role": "node"}}
 TRIALS: dict[str, tuple[dict[str, Any] | None, Decision]] = {
     "a good version": (None, "promote"),
-    "a version that loses requests": ({**_ITS_ROUTERS, "kind": "drop", "probability": 0.2}, "roll_back"),
-    "a slow version": ({**_ITS_ROUTERS, "kind": "delay", "ms": 200}, "roll_back"),
+    "a version that loses requests": ({**_CANDIDATE_ROUTERS, "kind": "drop", "probability": 0.2}, "roll_back"),
+    "a slow version": ({**_CANDIDATE_ROUTERS, "kind": "delay", "ms": 200}, "roll_back"),
     "an outage of all versions": (
-        {**_ITS_ROUTERS, "from": {"role": "router"}, "kind": "drop", "probability": 0.2},
+        {**_CANDIDATE_ROUTERS, "from": {"role": "router"}, "kind": "drop", "probability": 0.2},
         "hold",
     ),
 }
 """For each trial: the fault that starts with the new version, and the correct decision."""
 
 
-async def trial(world: World, client: Client) -> None:
+async def run_trial(world: World, client: SimulatedClient) -> None:
     """Run the trial that the seed chooses. Its fault is removed once the gate has decided."""
-    name = world.draw("trial").choice(list(TRIALS))
+    name = world.rng_for("trial").choice(list(TRIALS))
     fault, expected = TRIALS[name]
     if fault is not None:
         world.faults.add(_FAULT, Fault.model_validate(fault))
-    result = await _answer(world, client)
+    result = await _poll_gate(world, client)
     world.faults.remove(_FAULT)
     world.note("gate", summary := f"{name}: {result.decision}, {result.reason}")
     if result.decision != expected:
-        world.verdict.breaks("gate_is_right", asyncio.get_running_loop().time(), summary)
+        world.verdict.record_violation("gate_is_right", asyncio.get_running_loop().time(), summary)
 
 
-async def _answer(world: World, client: Client) -> Answer:
+async def _poll_gate(world: World, client: SimulatedClient) -> GateResponse:
     """Send probes and poll the gate as a pipeline would, until it decides something other than hold or time is up."""
     history, zones = VersionHistory(), world.config.zones
     async with asyncio.TaskGroup() as probes:
-        for _ in range(PATIENCE_SECONDS // SLOT_SECONDS):
+        for _ in range(TIMEOUT_SECONDS // SLOT_SECONDS):
             for number in range(round(SLOT_SECONDS / GAP_SECONDS)):
                 probes.create_task(_probe(world, client, zones[number % len(zones)], history))
                 await asyncio.sleep(GAP_SECONDS)
             at = world.wall_clock()
-            situation = Situation(at=at, sources=history.counts(None, at), allowed=ALLOWED)
-            if (result := decide(Question(version="new", bake=15), situation)).decision != "hold":
+            situation = GateInputs(at=at, sources=history.counts(None, at), allowed=ALLOWED_FAILURE_RATIO)
+            if (result := decide(GateQuery(version="new", bake=15), situation)).decision != "hold":
                 break
     return result
 
 
-async def _probe(world: World, client: Client, zone: str, history: VersionHistory) -> None:
+async def _probe(world: World, client: SimulatedClient, zone: str, history: VersionHistory) -> None:
     began, vantage = world.wall_clock(), observation.Vantage.CANARY
-    good = (await client.ask(Kind.READ, f"probe {int(began)}", SLOTS[0], zone)).outcome is Outcome.OK
+    good = (
+        await client.perform(OperationKind.READ, f"probe {int(began)}", SLOTS[0], zone)
+    ).outcome is OperationOutcome.OK
     at = world.wall_clock()
     bucket = bisect_left(LATENCY_BOUNDS_MS, (at - began) * 1000)
     series = Series(
@@ -75,4 +77,4 @@ async def _probe(world: World, client: Client, zone: str, history: VersionHistor
     counts = {observation.Outcome.SUCCESS if good else observation.Outcome.SERVER_FAULT: 1}
     latency = tuple(int(good and index == bucket) for index in range(BUCKETS))
     reading = Reading(series=series, at=int(began), counts=counts, latency=latency)
-    history.take(FeedEntry(cursor=0, received_at=at, host=zone, zone=zone, vantage=vantage, readings=(reading,)), at)
+    history.ingest(FeedEntry(cursor=0, received_at=at, host=zone, zone=zone, vantage=vantage, readings=(reading,)), at)

@@ -23,7 +23,7 @@ STARTS_AT = 1000.0
 """The virtual time at which a loop starts. It is not zero, which careless code treats as "never"."""
 
 
-class NothingWillHappen(Exception):
+class DeadlockError(Exception):
     """Every task is waiting, and no timer is pending that could wake one."""
 
 
@@ -83,7 +83,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
         """Run the callbacks that are ready, first advancing the clock to the next timer if there are none."""
         ready, timers = self._ready, self._timers
         if not ready and not self._stopping:
-            self._jump()
+            self._advance_to_next_timer()
         while timers and timers[0][0] <= self._now:
             ready.append(heappop(timers)[2])
         for _ in range(len(ready)):
@@ -97,12 +97,12 @@ class VirtualLoop(asyncio.BaseEventLoop):
                     {"message": f"Exception in callback {handle.callback!r}", "exception": error}
                 )
 
-    def _jump(self) -> None:
+    def _advance_to_next_timer(self) -> None:
         timers = self._timers
         while timers and timers[0][2].callback is None:
             heappop(timers)
         if not timers:
-            raise NothingWillHappen(f"at {self._now:.3f} s nothing is due, and nobody else is there to wake anyone")
+            raise DeadlockError(f"at {self._now:.3f} s nothing is due, and nobody else is there to wake anyone")
         self._now = max(self._now, timers[0][0])
 
     def call_soon_threadsafe(self, callback: Callable[..., object], *args: Any) -> _Handle:  # type: ignore[override]

@@ -26,7 +26,7 @@ from cluster.storage.page_checksums import (
     inspect,
     torn_mark,
 )
-from fivenines.simulation.store.memory_files import Directory, MemoryFile
+from fivenines.simulation.store.memory_files import MemoryDirectory, MemoryFile
 
 PAGE_BYTES = 4096
 _numbers = itertools.count(1)
@@ -48,12 +48,12 @@ class MemoryDatabase:
     """
 
     def __init__(
-        self, name: str, directory: Directory, blank: bytes, *, grow: Callable[[], None], step: Callable[[], None]
+        self, name: str, directory: MemoryDirectory, blank: bytes, *, grow: Callable[[], None], step: Callable[[], None]
     ) -> None:
         self.name, self.directory, self.header, self._grow, self.step = name, directory, blank[:100], grow, step
         self.main = directory.files[name]
         self.lock_file = _lock_folder() / str(next(_numbers))
-        log, mark = (self._bytes(suffix) for suffix in ("-wal", "-mark"))
+        log, mark = (self._read_file(suffix) for suffix in ("-wal", "-mark"))
         progress = inspect(log or b"", mark)
         if progress is None:
             for suffix in ("-mark", "-wal"):
@@ -62,12 +62,12 @@ class MemoryDatabase:
                 directory.sync()
         self.progress = progress or LogProgress()
         with contextlib.suppress(OSError):
-            self._make_sound(torn_mark(mark))
+            self._repair_after_crash(torn_mark(mark))
         self.vfs = _Vfs(f"memory-{next(_numbers)}", self)
 
-    def _make_sound(self, torn: bool) -> None:
+    def _repair_after_crash(self, torn: bool) -> None:
         """Cut off the WAL's invalid tail and rewrite a torn mark file, as ``cluster.storage.database_files`` does."""
-        if len(self._bytes("-wal") or b"") > self.progress.end:
+        if len(self._read_file("-wal") or b"") > self.progress.end:
             self.step()
             self.file("-wal").truncate(self.progress.end)
             self.sync("-wal")
@@ -76,7 +76,7 @@ class MemoryDatabase:
             self.progress.durable = self.progress.frames
             self.keep_mark()
 
-    def _bytes(self, suffix: str) -> bytes | None:
+    def _read_file(self, suffix: str) -> bytes | None:
         file = self.directory.files.get(f"{self.name}{suffix}")
         return None if file is None else bytes(file.data)
 
@@ -84,7 +84,7 @@ class MemoryDatabase:
         """Open a connection to the database."""
         return apsw.Connection(self.name, flags=flags, vfs=self.vfs.name)
 
-    def admit(self) -> None:
+    def check_writable(self) -> None:
         """Raise apsw.FullError or apsw.IOError if SQLite's next write must fail."""
         try:
             self._grow()
@@ -157,7 +157,7 @@ class _PageFile(PageLayer, apsw.VFSFile):
         return self._file.read(amount, offset)
 
     def raw_write(self, data: bytes, offset: int) -> None:
-        self._database.admit()
+        self._database.check_writable()
         self._file.write(data, offset)
 
     def xFileSize(self) -> int:  # noqa: N802 (SQLite's name)
@@ -188,7 +188,7 @@ class _LogFile(LogLayer):
         return self._file.read(amount, offset)
 
     def raw_write(self, data: bytes, offset: int) -> None:
-        self._database.admit()
+        self._database.check_writable()
         self._file.write(data, offset)
 
     def keep_mark(self, mark: bytes) -> None:

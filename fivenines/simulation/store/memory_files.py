@@ -13,7 +13,7 @@ SECTOR_BYTES = 512
 
 
 @dataclass(slots=True)
-class _Write:
+class _UnsyncedWrite:
     """A write at ``offset``, or a truncation if ``data`` is empty, with the old bytes (``before``) and ``size``."""
 
     offset: int
@@ -27,7 +27,7 @@ class MemoryFile:
     """A file's current contents, and the changes made since its last sync."""
 
     data: bytearray = field(default_factory=bytearray)
-    _unsynced: list[_Write] = field(default_factory=list)
+    _unsynced: list[_UnsyncedWrite] = field(default_factory=list)
 
     def read(self, amount: int, offset: int) -> bytes:
         """Return up to ``amount`` bytes from ``offset``."""
@@ -38,19 +38,19 @@ class MemoryFile:
         size = len(self.data)
         if offset > size:
             self.data.extend(bytes(offset - size))
-        self._unsynced.append(_Write(offset, data, bytes(self.data[offset : offset + len(data)]), size))
+        self._unsynced.append(_UnsyncedWrite(offset, data, bytes(self.data[offset : offset + len(data)]), size))
         self.data[offset : offset + len(data)] = data
 
     def truncate(self, size: int) -> None:
         """Truncate to ``size`` bytes; the change is not durable until the next sync."""
-        self._unsynced.append(_Write(size, b"", bytes(self.data[size:]), len(self.data)))
+        self._unsynced.append(_UnsyncedWrite(size, b"", bytes(self.data[size:]), len(self.data)))
         del self.data[size:]
 
     def sync(self) -> None:
         """Make all changes durable."""
         self._unsynced.clear()
 
-    def after_power_off(self, draw: random.Random) -> "MemoryFile":
+    def after_power_off(self, rng: random.Random) -> "MemoryFile":
         """Return the file as it is found after a power-off, with a random subset of its unsynced changes."""
         if not self._unsynced:
             return MemoryFile(bytearray(self.data))
@@ -58,7 +58,7 @@ class MemoryFile:
         for write in reversed(self._unsynced):
             data[write.offset : write.offset + len(write.data)] = write.before
             del data[write.size :]
-        for write in self._survivors(draw):
+        for write in self._surviving_writes(rng):
             if not write.data:
                 del data[write.offset :]
                 continue
@@ -66,29 +66,29 @@ class MemoryFile:
             data[write.offset : write.offset + len(write.data)] = write.data
         return MemoryFile(data)
 
-    def _survivors(self, draw: random.Random) -> Iterator[_Write]:
+    def _surviving_writes(self, rng: random.Random) -> Iterator[_UnsyncedWrite]:
         """Yield the writes that survive: usually a prefix whose last write is torn, sometimes an arbitrary subset."""
-        in_order = draw.random() < 0.7
-        last = draw.randint(0, len(self._unsynced))
+        in_order = rng.random() < 0.7
+        last = rng.randint(0, len(self._unsynced))
         for number, write in enumerate(self._unsynced):
-            intact = number < last if in_order else draw.random() < 0.5
+            intact = number < last if in_order else rng.random() < 0.5
             if intact:
                 yield write
-            elif write.data and (number == last or not in_order) and (torn := _torn(write, draw)).data:
+            elif write.data and (number == last or not in_order) and (torn := _tear(write, rng)).data:
                 yield torn
 
 
-def _torn(write: _Write, draw: random.Random) -> _Write:
+def _tear(write: _UnsyncedWrite, rng: random.Random) -> _UnsyncedWrite:
     """Return a possibly empty prefix of the write, sometimes followed by garbage up to the end of its sector."""
-    length = draw.randint(0, len(write.data))
+    length = rng.randint(0, len(write.data))
     data = write.data[:length]
-    if data and draw.random() < 0.3:
+    if data and rng.random() < 0.3:
         rest = min(-(write.offset + length) % SECTOR_BYTES, len(write.data) - length)
-        data += draw.randbytes(rest)
-    return _Write(write.offset, data, b"", write.size)
+        data += rng.randbytes(rest)
+    return _UnsyncedWrite(write.offset, data, b"", write.size)
 
 
-class Directory:
+class MemoryDirectory:
     """The current and the durable mapping of names to files. Names may contain ``/``; one sync covers all folders."""
 
     def __init__(self) -> None:
@@ -99,13 +99,13 @@ class Directory:
         """Make all current names durable."""
         self._durable = dict(self.files)
 
-    def after_power_off(self, draw: random.Random) -> "Directory":
+    def after_power_off(self, rng: random.Random) -> "MemoryDirectory":
         """Return the directory as it is found after a power-off; each unsynced name change may or may not survive."""
-        directory = Directory()
+        directory = MemoryDirectory()
         for name in sorted({*self.files, *self._durable}):
             now, before = self.files.get(name), self._durable.get(name)
-            survivor = now if now is before else draw.choice((now, before))
+            survivor = now if now is before else rng.choice((now, before))
             if survivor is not None:
-                directory.files[name] = survivor.after_power_off(draw)
+                directory.files[name] = survivor.after_power_off(rng)
         directory.sync()
         return directory

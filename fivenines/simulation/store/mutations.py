@@ -21,16 +21,16 @@ from cluster.storage.index_rows import IndexRows
 from cluster.storage.table import ItemTable
 from cluster.storage.wal import Wal
 
-Place = tuple[Any, str, Any]
+Patch = tuple[Any, str, Any]
 """An object, the name of one of its attributes, and the replacement value."""
 
 
-def _one_fsync() -> list[Place]:
+def _one_fsync() -> list[Patch]:
     """Acknowledge a write as soon as one replica has it on disk."""
     return [(leading, "COPIES", 1), (leading, "chosen", lambda stored, _members, _zone_of: max(stored.values()))]
 
 
-def _lease_ignored() -> list[Place]:
+def _lease_ignored() -> list[Patch]:
     """Let a leader that once had a lease keep leading and serving reads forever."""
     return [
         (Lease, "valid", lambda self, _at: self.until > NEVER),
@@ -38,78 +38,78 @@ def _lease_ignored() -> list[Place]:
     ]
 
 
-def _torn_tail() -> list[Place]:
+def _torn_tail() -> list[Patch]:
     """Leave a torn tail in the WAL, so that nothing written after it can be read back."""
     return [(Wal, "_make_sound", lambda *_args, **_kwargs: True)]
 
 
-def _no_hand_over() -> list[Place]:
+def _no_hand_over() -> list[Patch]:
     """Let a leader keep its leadership until its process ends, instead of handing it over."""
     return [(leading, "hand_over", lambda *_args: None)]
 
 
-def _stale_index() -> list[Place]:
+def _stale_index() -> list[Patch]:
     """Leave an item in an index when it is deleted or loses its index key."""
     real = vars(IndexRows)["_set"]
     return [(IndexRows, "_set", lambda self, build, place, entry: entry and real(self, build, place, entry))]
 
 
-def _early_index() -> list[Place]:
+def _early_index() -> list[Patch]:
     """Let a replica serve an index that it is still backfilling."""
     return [(ItemTable, "complete_indexes", lambda self, group: [b for b in self.indexes.builds() if b.group == group])]
 
 
-def _intent_dropped() -> list[Place]:
+def _intent_dropped() -> list[Patch]:
     """Drop an overdue intent without checking whether its transaction has committed."""
     return [(Coordinator, "recover", lambda self, attempt, held: self.finish(attempt, held, ()))]
 
 
-def _split_skips_log() -> list[Place]:
+def _split_skips_log() -> list[Patch]:
     """Copy the parent's rows in a split, but not the writes made in the meantime."""
     return [(copying, "tail", lambda parent, _lsn: ({}, parent.replica.applied_lsn))]
 
 
-def _silent_hits() -> list[Place]:
+def _silent_hits() -> list[Patch]:
     """Skip the MemDS lookup on a hit in a router's cache."""
     return [(TableCache, "hit", lambda *_args: None)]
 
 
-def _use_not_charged() -> list[Place]:
+def _use_not_charged() -> list[Patch]:
     """Make admission control ignore the capacity that routers have used."""
     return [(Budget, "charge", lambda *_args: None)]
 
 
-def _fails_closed() -> list[Place]:
+def _fails_closed() -> list[Patch]:
     """Make a router without a valid grant reject every request."""
     return [(Allowance, "_expire", lambda self, _at: setattr(self, "_tokens", -math.inf))]
 
 
-def _last_arrival_wins() -> list[Place]:
+def _last_arrival_wins() -> list[Patch]:
     """Let a region accept any replicated write, even if it has a newer one."""
     return [(state, "supersedes", lambda _new, _old: True)]
 
 
-def _one_region_decides() -> list[Place]:
+def _one_region_decides() -> list[Patch]:
     """Let the first region that responds decide a strong read or write."""
     return [(proposer, "MAJORITY", 1)]
 
 
-def _move_loses_rows() -> list[Place]:
+def _move_loses_rows() -> list[Patch]:
     """Keep only the last slice of a new replica's snapshot."""
     return [(ItemTable, "preload", lambda *_args: None)]
 
 
-def _gate_ignores_failures() -> list[Place]:
+def _gate_ignores_failures() -> list[Patch]:
     """Make the deployment gate count only successful responses."""
     return [(history, "BAD", ())]
 
 
-def _gate_without_baseline() -> list[Place]:
+def _gate_without_baseline() -> list[Patch]:
     """Make the deployment gate blame one version for an outage of all versions."""
     return [(comparison, "WORSE", -math.inf), (comparison, "TIMES_WORSE", 0)]
 
 
-MUTATIONS: dict[str, Callable[[], list[Place]]] = {
+MUTATIONS: dict[str, Callable[[], list[Patch]]] = {
     "move_loses_rows": _move_loses_rows,
     "gate_ignores_failures": _gate_ignores_failures,
     "gate_without_baseline": _gate_without_baseline,
@@ -130,7 +130,7 @@ MUTATIONS: dict[str, Callable[[], list[Place]]] = {
 
 
 @contextlib.contextmanager
-def planted(mutation: str | None) -> Iterator[None]:
+def apply_mutation(mutation: str | None) -> Iterator[None]:
     """Apply the named mutation for the duration of the block; None applies nothing."""
     patches = MUTATIONS[mutation]() if mutation else []
     originals = [(owner, name, getattr(owner, name)) for owner, name, _ in patches]

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 
-class Trouble(StrEnum):
+class PlannedFaultKind(StrEnum):
     """The kinds of faults that the simulation can plan."""
 
     CRASH = "crash"
@@ -53,27 +53,27 @@ class Trouble(StrEnum):
     """The archive accepts nothing from one node."""
 
 
-DAMAGE = frozenset({Trouble.WIPE, Trouble.ROT, Trouble.ROT_ROWS})
+DAMAGE = frozenset({PlannedFaultKind.WIPE, PlannedFaultKind.ROT, PlannedFaultKind.ROT_ROWS})
 """The kinds that damage durable data, and therefore hit only the unlucky node."""
 LONGEST_SECONDS = {
-    Trouble.CRASH_IN_FSYNC: 5.0,
-    Trouble.ZONE_OFF: 12.0,
-    Trouble.REGION_OFF: 3.0,
-    Trouble.PAUSE: 6.0,
-    Trouble.FULL_DISK: 6.0,
+    PlannedFaultKind.CRASH_IN_FSYNC: 5.0,
+    PlannedFaultKind.ZONE_OFF: 12.0,
+    PlannedFaultKind.REGION_OFF: 3.0,
+    PlannedFaultKind.PAUSE: 6.0,
+    PlannedFaultKind.FULL_DISK: 6.0,
 }
-_USUAL_LONGEST_SECONDS = 9.0
+_DEFAULT_LONGEST_SECONDS = 9.0
 
 
 @dataclass(frozen=True, slots=True, order=True)
-class Strike:
+class PlannedFault:
     """A fault of kind ``trouble`` that begins ``at`` virtual seconds into the run and lasts ``seconds``.
 
     ``places`` are the zones or nodes that it hits. ``amount`` is its intensity, whose unit depends on the kind.
     """
 
     at: float
-    trouble: Trouble
+    trouble: PlannedFaultKind
     places: tuple[str, ...]
     seconds: float
     amount: float = 0.0
@@ -85,7 +85,7 @@ class Strike:
 
 
 @dataclass(frozen=True, slots=True)
-class Ground:
+class FaultTargets:
     """The nodes that faults may hit, by zone. In each zone, the nodes that host partitions come first."""
 
     nodes: dict[str, tuple[str, ...]]
@@ -96,54 +96,56 @@ class Ground:
         return tuple(self.nodes)
 
 
-def plan(draw: random.Random, targets: Ground, *, begins_at: float, ends_at: float) -> tuple[Strike, ...]:
+def plan_faults(
+    rng: random.Random, targets: FaultTargets, *, begins_at: float, ends_at: float
+) -> tuple[PlannedFault, ...]:
     """Draw the faults of a run in time order; all of them end by ``ends_at``."""
-    kinds = list(Trouble)
-    chosen = draw.sample(kinds, draw.randint(1, 6))
-    unlucky = _node(draw, targets, draw.choice(targets.zones))
-    gap = draw.choice([1.0, 2.5, 5.0])
-    faults: list[Strike] = []
+    kinds = list(PlannedFaultKind)
+    chosen = rng.sample(kinds, rng.randint(1, 6))
+    unlucky = _draw_node(rng, targets, rng.choice(targets.zones))
+    gap = rng.choice([1.0, 2.5, 5.0])
+    faults: list[PlannedFault] = []
     at = begins_at
-    while (at := at + draw.expovariate(1.0 / gap)) < ends_at - 1.0:
-        kind = draw.choice(chosen)
-        longest = min(LONGEST_SECONDS.get(kind, _USUAL_LONGEST_SECONDS), (ends_at - at) / 2)
-        seconds = draw.choice([0.05, 0.3, 1.0]) * longest * draw.random()
-        places = (unlucky,) if kind in DAMAGE else _places(draw, kind, targets)
-        faults.append(Strike(at, kind, places, seconds, _amount(draw, kind)))
+    while (at := at + rng.expovariate(1.0 / gap)) < ends_at - 1.0:
+        kind = rng.choice(chosen)
+        longest = min(LONGEST_SECONDS.get(kind, _DEFAULT_LONGEST_SECONDS), (ends_at - at) / 2)
+        seconds = rng.choice([0.05, 0.3, 1.0]) * longest * rng.random()
+        places = (unlucky,) if kind in DAMAGE else _draw_targets(rng, kind, targets)
+        faults.append(PlannedFault(at, kind, places, seconds, _draw_amount(rng, kind)))
     return tuple(faults)
 
 
-def _places(draw: random.Random, kind: Trouble, targets: Ground) -> tuple[str, ...]:
-    if kind in (Trouble.REGION_OFF, Trouble.TABLE):
+def _draw_targets(rng: random.Random, kind: PlannedFaultKind, targets: FaultTargets) -> tuple[str, ...]:
+    if kind in (PlannedFaultKind.REGION_OFF, PlannedFaultKind.TABLE):
         return ("region",)
-    if kind is Trouble.ZONE_OFF:
-        return (draw.choice(targets.zones),)
-    if kind is Trouble.BREAK_LINK:
-        return tuple(draw.sample(targets.zones, 2))
-    if kind in (Trouble.CUT, Trouble.CUT_ONE_WAY, Trouble.DROP, Trouble.DELAY):
-        return _path(draw, targets)
-    return (_node(draw, targets, draw.choice(targets.zones)),)
+    if kind is PlannedFaultKind.ZONE_OFF:
+        return (rng.choice(targets.zones),)
+    if kind is PlannedFaultKind.BREAK_LINK:
+        return tuple(rng.sample(targets.zones, 2))
+    if kind in (PlannedFaultKind.CUT, PlannedFaultKind.CUT_ONE_WAY, PlannedFaultKind.DROP, PlannedFaultKind.DELAY):
+        return _draw_path(rng, targets)
+    return (_draw_node(rng, targets, rng.choice(targets.zones)),)
 
 
-def _path(draw: random.Random, targets: Ground) -> tuple[str, ...]:
-    ends = draw.sample(targets.zones, 2)
-    return tuple(zone if draw.random() < 0.5 else _node(draw, targets, zone) for zone in ends)
+def _draw_path(rng: random.Random, targets: FaultTargets) -> tuple[str, ...]:
+    ends = rng.sample(targets.zones, 2)
+    return tuple(zone if rng.random() < 0.5 else _draw_node(rng, targets, zone) for zone in ends)
 
 
-def _node(draw: random.Random, targets: Ground, zone: str) -> str:
+def _draw_node(rng: random.Random, targets: FaultTargets, zone: str) -> str:
     nodes = targets.nodes[zone]
-    return nodes[0] if draw.random() < 0.8 else draw.choice(nodes)
+    return nodes[0] if rng.random() < 0.8 else rng.choice(nodes)
 
 
-def _amount(draw: random.Random, kind: Trouble) -> float:
-    if kind is Trouble.DROP:
-        return draw.choice([0.05, 0.3, 0.7])
-    if kind is Trouble.DELAY:
-        return draw.choice([0.02, 0.3, 2.0])
-    if kind in (Trouble.SLOW_DISK, Trouble.CRASH_IN_FSYNC):
-        return draw.choice([10.0, 100.0, 1000.0])
-    if kind is Trouble.CLOCK:
-        return draw.uniform(-1.0, 1.0)
-    if kind is Trouble.ROT:
-        return draw.choice([1.0, 3.0])
-    return draw.uniform(-86400.0, 86400.0) if kind is Trouble.SKEW else 0.0
+def _draw_amount(rng: random.Random, kind: PlannedFaultKind) -> float:
+    if kind is PlannedFaultKind.DROP:
+        return rng.choice([0.05, 0.3, 0.7])
+    if kind is PlannedFaultKind.DELAY:
+        return rng.choice([0.02, 0.3, 2.0])
+    if kind in (PlannedFaultKind.SLOW_DISK, PlannedFaultKind.CRASH_IN_FSYNC):
+        return rng.choice([10.0, 100.0, 1000.0])
+    if kind is PlannedFaultKind.CLOCK:
+        return rng.uniform(-1.0, 1.0)
+    if kind is PlannedFaultKind.ROT:
+        return rng.choice([1.0, 3.0])
+    return rng.uniform(-86400.0, 86400.0) if kind is PlannedFaultKind.SKEW else 0.0

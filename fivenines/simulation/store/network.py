@@ -1,6 +1,6 @@
 """The simulated network between zones, which carries the frames of each zone's hub (shell).
 
-Frames are passed as objects, but every ``SAMPLE``-th is encoded and decoded, to detect any that cannot be serialized. A
+Frames are passed as objects, but every ``SERIALIZE_EVERY``-th is encoded and decoded, to detect any that cannot be serialized. A
 broken connection swallows frames until both ends notice the silence, as with TCP; a machine that loses power is noticed
 at once. The network itself reorders frames, sometimes delays them, and duplicates one-way messages. Loss, partitions
 and delays of single messages come from the installed faults (``cluster.faults.fault``).
@@ -17,14 +17,14 @@ from cluster.transport.connections import SILENCE_SECONDS
 from cluster.transport.frames import Frame, FrameKind, decode_frames, encode_frame, join, split
 from fivenines.simulation.store.trace import Trace
 
-SAMPLE = 64
+SERIALIZE_EVERY = 64
 REDIAL_SECONDS = (0.1, 0.9)
 _KINDS = ("tell", "ask", "answer", "gone", "lost", "format", "leaving")
 """The trace's name for each :class:`FrameKind`, indexed by its value."""
 
 
 @dataclass(slots=True)
-class Weather:
+class NetworkConditions:
     """The network's delay and duplication.
 
     ``usual`` is the range of the delay in seconds. ``hiccup`` is the probability and the maximum length of an extra
@@ -36,17 +36,17 @@ class Weather:
     doubled: float = 0.0
 
 
-class Network:
+class SimulatedNetwork:
     """All connections between the zones of a region, with their own random generator."""
 
-    def __init__(self, zones: tuple[str, ...], draw: random.Random, trace: Trace) -> None:
-        self.weather = Weather()
-        self._draw, self._trace = draw, trace
+    def __init__(self, zones: tuple[str, ...], rng: random.Random, trace: Trace) -> None:
+        self.conditions = NetworkConditions()
+        self._rng, self._trace = rng, trace
         self._loop = asyncio.get_running_loop()
         self._carriers = {zone: _Carrier(self, zone) for zone in zones}
         self._broken: dict[frozenset[str], int] = {}
         self._links: dict[frozenset[str], int] = {}
-        self._lives = 0
+        self._last_connection_id = 0
         self._sent = 0
 
     def carrier(self, zone: str) -> "_Carrier":
@@ -69,7 +69,7 @@ class Network:
             self._cut(link, "lost")
 
     def _dial(self, link: frozenset[str]) -> None:
-        self._loop.call_later(self._draw.uniform(*REDIAL_SECONDS), self._connect, link)
+        self._loop.call_later(self._rng.uniform(*REDIAL_SECONDS), self._connect, link)
 
     def _connect(self, link: frozenset[str]) -> None:
         if link in self._links or not all(self._carriers[zone].running for zone in link):
@@ -77,8 +77,8 @@ class Network:
         if self._broken.get(link):
             self._dial(link)
             return
-        self._lives += 1
-        self._links[link] = self._lives
+        self._last_connection_id += 1
+        self._links[link] = self._last_connection_id
         self._trace.note(self._loop.time(), "link", f"{' and '.join(sorted(link))} are connected")
         for here, there in permutations(sorted(link)):
             if not self._carriers[here].formats.met(there, self._carriers[there].formats.reads):
@@ -92,9 +92,9 @@ class Network:
             if self._carriers[here].running:
                 self._carriers[here].lost(there, reason)
 
-    def break_link(self, one: str, other: str) -> Callable[[], None]:
+    def break_link(self, zone: str, other: str) -> Callable[[], None]:
         """Drop all traffic between two zones, which notice after a while; return a function that repairs it."""
-        link = frozenset((one, other))
+        link = frozenset((zone, other))
         self._broken[link] = self._broken.get(link, 0) + 1
         self._loop.call_later(SILENCE_SECONDS, self._notice_silence, link, self._links.get(link))
 
@@ -124,21 +124,23 @@ class Network:
             self._carriers[to].arrive(frame)
             return None
         self._sent += 1
-        if self._sent % SAMPLE == 0:
-            frame = _through_bytes(frame)
+        if self._sent % SERIALIZE_EVERY == 0:
+            frame = _round_trip(frame)
         duplicate = (
-            self.weather.doubled > 0.0 and frame.kind == FrameKind.TELL and self._draw.random() < self.weather.doubled
+            self.conditions.doubled > 0.0
+            and frame.kind == FrameKind.TELL
+            and self._rng.random() < self.conditions.doubled
         )
         for _ in range(2 if duplicate else 1):
             self._loop.call_later(self._delay(), self._deliver, link, connection_id, to, frame)
         return None
 
     def _delay(self) -> float:
-        probability, longest = self.weather.hiccup
-        low, high = self.weather.usual
-        delay = low + (high - low) * self._draw.random()
-        if probability and self._draw.random() < probability:
-            delay += longest * self._draw.random()
+        probability, longest = self.conditions.hiccup
+        low, high = self.conditions.usual
+        delay = low + (high - low) * self._rng.random()
+        if probability and self._rng.random() < probability:
+            delay += longest * self._rng.random()
         return delay
 
     def _deliver(self, link: frozenset[str], connection_id: int, to: str, frame: Frame) -> None:
@@ -153,7 +155,7 @@ class Network:
 class _Carrier:
     """A :class:`cluster.transport.hub.Carrier` of one zone."""
 
-    def __init__(self, network: Network, zone: str) -> None:
+    def __init__(self, network: SimulatedNetwork, zone: str) -> None:
         self._network, self._zone = network, zone
         self.running = False
         self.arrive: Callable[[Frame], None] = lambda _: None
@@ -183,7 +185,7 @@ class _Carrier:
             self._network.down(self._zone)
 
 
-def _through_bytes(frame: Frame) -> Frame:
+def _round_trip(frame: Frame) -> Frame:
     """Encode and decode a frame, and assert that it survives unchanged."""
     sent = join([encode_frame(frame)])
     (payload,) = split(bytearray(sent))

@@ -6,49 +6,55 @@ from collections.abc import Callable
 from typing import Any, cast
 
 from fivenines.simulation.store.loop import VirtualLoop
-from fivenines.simulation.store.sockets import End, Listener, ProtocolFactory, Sockets
+from fivenines.simulation.store.sockets import ConnectionEnd, ProtocolFactory, SimulatedListener, SimulatedSockets
 
 
-class _Datagrams(asyncio.DatagramTransport):
+class _DatagramClient(asyncio.DatagramTransport):
     """A simulated UDP client socket with a default remote address."""
 
-    def __init__(self, sockets: Sockets, place: tuple[str, int], protocol: asyncio.DatagramProtocol) -> None:
+    def __init__(self, sockets: SimulatedSockets, address: tuple[str, int], protocol: asyncio.DatagramProtocol) -> None:
         super().__init__()
-        self._sockets, self._place, self._protocol = sockets, place, protocol
+        self._sockets, self._address, self._protocol = sockets, address, protocol
 
     def sendto(self, data: Any, addr: Any = None) -> None:
         """Send a datagram; any reply goes to the protocol."""
-        self._sockets.ask(addr or self._place, bytes(data), self._protocol)
+        self._sockets.send_datagram(addr or self._address, bytes(data), self._protocol)
 
     def close(self) -> None:
         """Do nothing: there are no resources to release."""
 
 
 class NetworkedLoop(VirtualLoop):
-    """A virtual loop whose connections go through :class:`~fivenines.simulation.store.sockets.Sockets`.
+    """A virtual loop whose connections go through :class:`~fivenines.simulation.store.sockets.SimulatedSockets`.
 
     Work submitted to an executor runs immediately, and takes no virtual time.
     """
 
     def __init__(self) -> None:
         super().__init__()
-        self.sockets = Sockets(self, random.Random(0))
+        self.sockets = SimulatedSockets(self, random.Random(0))
 
     async def create_connection(  # type: ignore[override]
         self, protocol_factory: ProtocolFactory, host: str, port: int, **_options: object
-    ) -> tuple[End, asyncio.BaseProtocol]:
+    ) -> tuple[ConnectionEnd, asyncio.BaseProtocol]:
         """Open a simulated TCP connection."""
         return await self.sockets.connect(protocol_factory, host, port)
 
     async def create_server(  # type: ignore[override]
         self, protocol_factory: ProtocolFactory, host: str, port: int, *, ssl: Any = None, **_options: object
-    ) -> Listener:
-        """Listen on a simulated port; ``ssl`` is a :class:`~fivenines.simulation.store.sockets.Certificates`."""
+    ) -> SimulatedListener:
+        """Listen on a simulated port; ``ssl`` is a :class:`~fivenines.simulation.store.sockets.CertificateSource`."""
         return self.sockets.listen(protocol_factory, host, port, ssl)
 
     async def start_tls(  # type: ignore[override]
-        self, transport: End, _protocol: object, _context: object, *, server_hostname: str = "", **_options: object
-    ) -> End:
+        self,
+        transport: ConnectionEnd,
+        _protocol: object,
+        _context: object,
+        *,
+        server_hostname: str = "",
+        **_options: object,
+    ) -> ConnectionEnd:
         """Perform a simulated TLS handshake on an open connection."""
         return await self.sockets.secure(transport, server_hostname)
 
@@ -57,7 +63,7 @@ class NetworkedLoop(VirtualLoop):
     ) -> tuple[asyncio.DatagramTransport, asyncio.DatagramProtocol]:
         """Create a simulated UDP socket; only client sockets are supported."""
         protocol = cast("asyncio.DatagramProtocol", protocol_factory())
-        transport = _Datagrams(self.sockets, remote_addr, protocol)
+        transport = _DatagramClient(self.sockets, remote_addr, protocol)
         protocol.connection_made(transport)
         return transport, protocol
 

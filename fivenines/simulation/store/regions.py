@@ -8,28 +8,28 @@ from contextlib import ExitStack, asynccontextmanager
 from typing import Any, Literal
 
 from cluster.config import TableConfig
-from fivenines.simulation.store.network import Weather
-from fivenines.simulation.store.stage import Stage
-from fivenines.simulation.store.world import TABLE, Size, World, configuration, network_between
+from fivenines.simulation.store.network import NetworkConditions
+from fivenines.simulation.store.runner import RunRecorder
+from fivenines.simulation.store.world import TABLE, RegionOptions, World, build_config, network_between
 
 NAMES = ("east", "west", "north")
-FAR = (0.005, 0.02)
+INTER_REGION_DELAY = (0.005, 0.02)
 """The range of the one-way delay between regions, in seconds."""
 Mode = Literal["eventual", "strong"]
 
 
-class Regions:
+class SimulatedRegions:
     """The regions of a multi-region run. Create it inside a virtual loop.
 
     The table has two partitions in the first region and one in the others, so no region can rely on another's layout.
     """
 
-    def __init__(self, seed: int, stage: Stage, mode: Mode, *, count: int = 3, witness: bool = False) -> None:
-        size, names = Size(nodes_per_zone=1), NAMES[:count]
+    def __init__(self, seed: int, stage: RunRecorder, mode: Mode, *, count: int = 3, witness: bool = False) -> None:
+        size, names = RegionOptions(nodes_per_zone=1), NAMES[:count]
         update = {"regions": names, "region": names[0], "witness": names[-1] if witness else None}
-        config = configuration(size).model_copy(update=update)
+        config = build_config(size).model_copy(update=update)
         self.network = network_between(config, random.Random(f"{seed} between"), stage.trace)
-        self.network.weather = Weather(usual=FAR)
+        self.network.conditions = NetworkConditions(usual=INTER_REGION_DELAY)
         self.worlds: dict[str, World] = {}
         for number, name in enumerate(names):
             table = TableConfig.model_validate({"name": TABLE, "partitions": 1 if number else 2, "global": mode})
@@ -52,7 +52,7 @@ class Regions:
             world.close()
 
     @asynccontextmanager
-    async def dark(self, name: str) -> AsyncIterator[None]:
+    async def powered_off(self, name: str) -> AsyncIterator[None]:
         """Cut a region's power for the duration of the block."""
         world = self.worlds[name]
         world.note("strike", f"{name} loses its power")
@@ -61,13 +61,13 @@ class Regions:
         world.note("relief", f"{name} has power")
         await asyncio.gather(*map(world.zone_on, self.zones))
 
-    def cut(self, one: str, other: str) -> ExitStack:
+    def cut(self, region: str, other: str) -> ExitStack:
         """Drop all traffic between two regions until the returned context is closed."""
-        stack, note = ExitStack(), self.worlds[one].note
-        note("strike", f"{one} is cut off from {other}")
-        stack.callback(note, "relief", f"{one} reaches {other}")
+        stack, note = ExitStack(), self.worlds[region].note
+        note("strike", f"{region} is cut off from {other}")
+        stack.callback(note, "relief", f"{region} reaches {other}")
         for here, there in itertools.product(self.zones, repeat=2):
-            stack.callback(self.network.break_link(f"{one}/{here}", f"{other}/{there}"))
+            stack.callback(self.network.break_link(f"{region}/{here}", f"{other}/{there}"))
         return stack
 
     def metric(self, region: str, name: str) -> list[float]:

@@ -19,38 +19,40 @@ ProtocolFactory = Callable[[], asyncio.BaseProtocol]
 Respond = Callable[[bytes], bytes | None]
 """Returns the reply to a datagram, or None to drop it."""
 
-WAY_SECONDS = (0.00005, 0.0004)
+LATENCY_SECONDS = (0.00005, 0.0004)
 """The range of the one-way latency, which is drawn for each connection."""
 HANDSHAKE_SECONDS = 0.002
 """The time that a server spends on one TLS handshake."""
-_VERIFY = {
+_VERIFY_ERRORS = {
     "expired": (10, "certificate has expired"),
     "unknown_ca": (20, "unable to get local issuer certificate"),
 }
 """OpenSSL's error code and message for each certificate problem."""
 
 
-class Certificates(Protocol):
+class CertificateSource(Protocol):
     """Selects the certificate that a listener presents in a handshake."""
 
-    def shown(self, server_name: str) -> tuple[str, str | None]:
+    def certificate_for(self, server_name: str) -> tuple[str, str | None]:
         """Return the server name's endpoint and its certificate's problem: ``expired``, ``unknown_ca`` or None."""
         ...
 
 
-class End(asyncio.Transport):
+class ConnectionEnd(asyncio.Transport):
     """The asyncio transport at one end of a simulated TCP connection."""
 
-    def __init__(self, sockets: "Sockets", host: str, protocol: asyncio.BaseProtocol | None, way: float) -> None:
+    def __init__(
+        self, sockets: "SimulatedSockets", host: str, protocol: asyncio.BaseProtocol | None, latency: float
+    ) -> None:
         super().__init__({"peername": (host, 0), "sockname": (host, 0)})
         self.host, self.protocol = host, protocol
-        self.other: End = self
+        self.other: ConnectionEnd = self
         self.handshake: asyncio.Future[str | None] | None = None
-        self.certificates: tuple[Certificates, ProtocolFactory] | None = None
+        self.certificates: tuple[CertificateSource, ProtocolFactory] | None = None
         """Set on the server side of a TLS connection, which has no protocol until its handshake."""
         self._sockets = sockets
         self._closing = False
-        self._way = way
+        self._latency = latency
 
     # --- what the protocol calls ----------------------------------------------------------------------------------------
 
@@ -63,7 +65,7 @@ class End(asyncio.Transport):
         """Close the connection; the peer receives EOF after all data written so far."""
         if not self._closing:
             self._closing = True
-            self.send(self.other.hear_end)
+            self.send(self.other.receive_eof)
             self._sockets.forget(self)
             self._sockets.loop.call_soon(self._lost, None)
 
@@ -95,7 +97,7 @@ class End(asyncio.Transport):
 
     def send(self, arrive: Callable[..., None], *args: object) -> None:
         """Call ``arrive`` at the other end after the connection's latency, in order with earlier sends."""
-        self._sockets.carry(self._sockets.loop.time() + self._way, self.host, self.other.host, arrive, args)
+        self._sockets.transmit(self._sockets.loop.time() + self._latency, self.host, self.other.host, arrive, args)
 
     def receive(self, data: bytes) -> None:
         """Pass incoming bytes to the protocol."""
@@ -103,7 +105,7 @@ class End(asyncio.Transport):
         if not self._closing and self.protocol is not None:
             cast("asyncio.Protocol", self.protocol).data_received(data)
 
-    def hear_end(self) -> None:
+    def receive_eof(self) -> None:
         """Handle the peer's close. This end stays half open if the protocol's ``eof_received`` asks for that."""
         if self._closing:
             return
@@ -118,88 +120,90 @@ class End(asyncio.Transport):
 
     # --- TLS --------------------------------------------------------------------------------------------------------------
 
-    def hello(self, server_name: str) -> None:
+    def receive_client_hello(self, server_name: str) -> None:
         """Handle the start of a client's TLS handshake."""
         if self.certificates is None or self._closing:
             self.close()
             return
         certificates, factory = self.certificates
-        endpoint, problem = certificates.shown(server_name)
-        self._sockets.loop.call_later(HANDSHAKE_SECONDS, self.send, self.other.told, problem)
+        endpoint, problem = certificates.certificate_for(server_name)
+        self._sockets.loop.call_later(HANDSHAKE_SECONDS, self.send, self.other.receive_handshake_result, problem)
         if problem is None:
             self._extra["ssl_object"] = SimpleNamespace(endpoint=endpoint)  # type: ignore[attr-defined]  # the dict behind get_extra_info
             self.protocol = factory()
             self.protocol.connection_made(self)
 
-    def told(self, problem: str | None) -> None:
+    def receive_handshake_result(self, problem: str | None) -> None:
         """Complete the client's handshake with the problem of the server's certificate, if any."""
         if self.handshake is not None and not self.handshake.done():
             self.handshake.set_result(problem)
 
 
-class Listener:
+class SimulatedListener:
     """A listening socket, as returned by the simulated loop's ``create_server``."""
 
-    def __init__(self, sockets: "Sockets", place: tuple[str, int]) -> None:
-        self._sockets, self._place = sockets, place
-        self.sockets = (SimpleNamespace(getsockname=lambda: place),)
+    def __init__(self, sockets: "SimulatedSockets", address: tuple[str, int]) -> None:
+        self._sockets, self._address = sockets, address
+        self.sockets = (SimpleNamespace(getsockname=lambda: address),)
 
     def close(self) -> None:
         """Stop accepting connections."""
-        self._sockets.unlisten(self._place, self)
+        self._sockets.unlisten(self._address, self)
 
     async def wait_closed(self) -> None:
         """Return at once, because closing is immediate."""
 
 
-class Sockets:
+class SimulatedSockets:
     """The listeners and connections of all simulated hosts."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, draw: random.Random) -> None:
-        self.loop, self._draw = loop, draw
-        self._listening: dict[tuple[str, int], tuple[Listener, ProtocolFactory, Certificates | None]] = {}
+    def __init__(self, loop: asyncio.AbstractEventLoop, rng: random.Random) -> None:
+        self.loop, self._rng = loop, rng
+        self._listening: dict[tuple[str, int], tuple[SimulatedListener, ProtocolFactory, CertificateSource | None]] = {}
         self._datagrams: dict[tuple[str, int], Respond] = {}
-        self._ends: dict[str, dict[End, None]] = {}
+        self._ends: dict[str, dict[ConnectionEnd, None]] = {}
         """The server ends of open connections, by host."""
         self._frozen: dict[str, list[tuple[str, str, Callable[..., None], tuple[object, ...]]]] = {}
         self._free_port = 40000
         self.note: Callable[[str, str], None] = lambda _kind, _text: None
         """The trace callback, called for every connection and every message."""
 
-    def way(self) -> float:
+    def draw_latency(self) -> float:
         """Draw a one-way latency in seconds."""
-        return WAY_SECONDS[0] + (WAY_SECONDS[1] - WAY_SECONDS[0]) * self._draw.random()
+        return LATENCY_SECONDS[0] + (LATENCY_SECONDS[1] - LATENCY_SECONDS[0]) * self._rng.random()
 
     # --- TCP --------------------------------------------------------------------------------------------------------------
 
     def listen(
-        self, factory: ProtocolFactory, host: str, port: int, certificates: Certificates | None = None
-    ) -> Listener:
+        self, factory: ProtocolFactory, host: str, port: int, certificates: CertificateSource | None = None
+    ) -> SimulatedListener:
         """Accept connections at an address (port 0 picks a free one); raise OSError if it is in use."""
         if port == 0:
             self._free_port += 1
             port = self._free_port
         if (host, port) in self._listening:
             raise OSError(errno.EADDRINUSE, os.strerror(errno.EADDRINUSE))
-        listener = Listener(self, (host, port))
+        listener = SimulatedListener(self, (host, port))
         self._listening[host, port] = (listener, factory, certificates)
         return listener
 
-    def unlisten(self, place: tuple[str, int], listener: Listener) -> None:
+    def unlisten(self, address: tuple[str, int], listener: SimulatedListener) -> None:
         """Stop accepting connections at the address, unless another listener has taken it over."""
-        if place in self._listening and self._listening[place][0] is listener:
-            del self._listening[place]
+        if address in self._listening and self._listening[address][0] is listener:
+            del self._listening[address]
 
-    async def connect(self, factory: ProtocolFactory, host: str, port: int) -> tuple[End, asyncio.BaseProtocol]:
+    async def connect(
+        self, factory: ProtocolFactory, host: str, port: int
+    ) -> tuple[ConnectionEnd, asyncio.BaseProtocol]:
         """Open a connection; raise ConnectionRefusedError if nothing listens at the address."""
-        latency = self.way()
+        latency = self.draw_latency()
         await asyncio.sleep(2 * latency)
         listening = self._listening.get((host, port))
         if listening is None:
             raise ConnectionRefusedError(errno.ECONNREFUSED, os.strerror(errno.ECONNREFUSED))
         _, accept, certificates = listening
         protocol = factory()
-        client_end, server_end = End(self, "", protocol, latency), End(self, host, None, latency)
+        client_end, server_end = ConnectionEnd(self, "", protocol, latency), ConnectionEnd(self, host, None, latency)
         client_end.other, server_end.other = server_end, client_end
         self.note("connect", f"{host}:{port}")
         self._ends.setdefault(host, {})[server_end] = None
@@ -210,49 +214,49 @@ class Sockets:
         protocol.connection_made(client_end)
         return client_end, protocol
 
-    def _accepted(self, end: End, accept: ProtocolFactory) -> None:
+    def _accepted(self, end: ConnectionEnd, accept: ProtocolFactory) -> None:
         if not end.is_closing():
             end.protocol = accept()
             end.protocol.connection_made(end)
 
-    async def secure(self, end: End, server_name: str) -> End:
+    async def secure(self, end: ConnectionEnd, server_name: str) -> ConnectionEnd:
         """Perform a TLS handshake; raise :class:`ssl.SSLCertVerificationError` or ConnectionResetError on failure."""
         end.handshake = self.loop.create_future()
-        end.send(end.other.hello, server_name)
+        end.send(end.other.receive_client_hello, server_name)
         problem = await end.handshake
         if problem is None:
             return end
-        code, message = _VERIFY[problem]
+        code, message = _VERIFY_ERRORS[problem]
         error = ssl.SSLCertVerificationError(1, f"certificate verify failed: {message}")
         error.verify_code, error.verify_message = code, message
         raise error
 
-    def forget(self, end: End) -> None:
+    def forget(self, end: ConnectionEnd) -> None:
         """Stop tracking a closed connection."""
         self._ends.get(end.host, {}).pop(end, None)
 
     # --- UDP --------------------------------------------------------------------------------------------------------------
 
-    def answer(self, host: str, port: int, respond: Respond) -> None:
+    def serve_datagrams(self, host: str, port: int, respond: Respond) -> None:
         """Reply to datagrams at an address with ``respond``."""
         self._datagrams[host, port] = respond
 
-    def ask(self, place: tuple[str, int], data: bytes, protocol: asyncio.DatagramProtocol) -> None:
+    def send_datagram(self, address: tuple[str, int], data: bytes, protocol: asyncio.DatagramProtocol) -> None:
         """Send a datagram, and deliver any reply to ``protocol``."""
-        self.loop.call_later(self.way(), self._asked, place, data, protocol)
+        self.loop.call_later(self.draw_latency(), self._receive_datagram, address, data, protocol)
 
-    def _asked(self, place: tuple[str, int], data: bytes, protocol: asyncio.DatagramProtocol) -> None:
-        respond = self._datagrams.get(place)
+    def _receive_datagram(self, address: tuple[str, int], data: bytes, protocol: asyncio.DatagramProtocol) -> None:
+        respond = self._datagrams.get(address)
         if respond is None:
             self.loop.call_later(
-                self.way(), protocol.error_received, ConnectionRefusedError(errno.ECONNREFUSED, "refused")
+                self.draw_latency(), protocol.error_received, ConnectionRefusedError(errno.ECONNREFUSED, "refused")
             )
         elif (reply := respond(data)) is not None:
-            self.loop.call_later(self.way(), protocol.datagram_received, reply, place)
+            self.loop.call_later(self.draw_latency(), protocol.datagram_received, reply, address)
 
     # --- hosts ------------------------------------------------------------------------------------------------------------
 
-    def carry(
+    def transmit(
         self, at: float, sender: str, receiver: str, arrive: Callable[..., None], args: tuple[object, ...]
     ) -> None:
         """Deliver something to another host at time ``at``. If either host is frozen, hold it until the thaw."""
@@ -274,7 +278,7 @@ class Sockets:
     def thaw(self, host: str) -> None:
         """Resume a host's programs, and deliver what was held in the meantime."""
         for sender, receiver, arrive, args in self._frozen.pop(host, ()):
-            self.carry(self.loop.time(), sender, receiver, arrive, args)
+            self.transmit(self.loop.time(), sender, receiver, arrive, args)
 
     def kill(self, host: str) -> None:
         """Kill a host's programs: remove its listeners and close its connections."""

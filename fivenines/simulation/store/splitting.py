@@ -8,19 +8,19 @@ from cluster.contract.store import StoreError, Table
 from cluster.control import balancing, catalogue, lineage
 from cluster.control.split_point import Cause
 from cluster.node import copying, splitter
-from fivenines.simulation.checkers.partitions import tiles
+from fivenines.simulation.checkers.partitions import tiles_ring
 from fivenines.simulation.store.world import World
 
-PATIENCE_SECONDS = 30.0
+TIMEOUT_SECONDS = 30.0
 QUIET_SECONDS = 20.0
 """No new split begins within this time of the end of the run."""
 
 
-class Splitting:
+class SplitWorkload:
     """Splits random partitions. The traffic comes from the region's clients and the other workloads."""
 
     def __init__(self, world: World) -> None:
-        self._world, self._draw, self._now = world, world.draw("splits"), asyncio.get_running_loop().time
+        self._world, self._rng, self._now = world, world.rng_for("splits"), asyncio.get_running_loop().time
 
     async def run(self, until: float) -> None:
         """Plan a split every few seconds."""
@@ -28,42 +28,44 @@ class Splitting:
         # smallest imbalance.
         with (
             patch.object(copying, "SLICE_ROWS", 2),
-            patch.object(copying, "TAIL_ENTRIES", self._draw.choice([2, 100])),
-            patch.object(splitter, "SLICE_SECONDS", self._draw.choice([0.05, 0.5])),
+            patch.object(copying, "TAIL_ENTRIES", self._rng.choice([2, 100])),
+            patch.object(splitter, "SLICE_SECONDS", self._rng.choice([0.05, 0.5])),
             patch.object(balancing, "UNEVEN", 1),
         ):
-            for at in sorted(self._draw.uniform(self._now() + 5, until - QUIET_SECONDS) for _ in range(4)):
+            for at in sorted(self._rng.uniform(self._now() + 5, until - QUIET_SECONDS) for _ in range(4)):
                 await asyncio.sleep(at - self._now())
                 await self._split()
-                self._tables()
+                self._check_tables()
 
     async def _split(self) -> None:
         hosted = [(node, group) for node in self._world.nodes().values() for group in node.groups.values()]
         if led := [(node, group) for node, group in hosted if group.name != catalogue.GROUP and group.serves()]:
-            node, group = self._draw.choice(led)
+            node, group = self._rng.choice(led)
             start, end = group.partition.start, group.partition.end
-            point = start + int((end - start) * self._draw.uniform(0.2, 0.8))
+            point = start + int((end - start) * self._rng.uniform(0.2, 0.8))
             self._world.note("split", f"{node.name} wants to split {group.name} at {point:#x}")
             with contextlib.suppress(ConnectionError, StoreError):
-                await self._world.through(
+                await self._world.run_in_zone(
                     self._world.zone_of[node.name], node.split_planner.decide(group, Cause.SIZE, point)
                 )
 
-    def _tables(self) -> list[Table]:
+    def _check_tables(self) -> list[Table]:
         """Check that every node's routing tables cover the ring, and return those tables."""
         tables = [table for node in self._world.nodes().values() for table in node.split_planner.tables]
         for table in tables:
-            if not tiles(table.partitions) or not tiles(lineage.leaves(table)):
-                self._world.verdict.breaks("partitions_tile", self._now(), f"{table.name}: {table.hosted}")
+            if not tiles_ring(table.partitions) or not tiles_ring(lineage.leaves(table)):
+                self._world.verdict.record_violation("partitions_tile", self._now(), f"{table.name}: {table.hosted}")
         return tables
 
-    async def judge(self) -> None:
+    async def check(self) -> None:
         """Check that every split that began completes, and that its parent is dropped."""
-        until = self._now() + PATIENCE_SECONDS
+        until = self._now() + TIMEOUT_SECONDS
         while unrouted := [
-            catalogue.group_of(table, partition) for table in self._tables() for partition in table.unrouted
+            catalogue.group_of(table, partition) for table in self._check_tables() for partition in table.unrouted
         ]:
             if self._now() > until:
-                self._world.verdict.breaks("split_ends", self._now(), f"still unrouted: {sorted(set(unrouted))}")
+                self._world.verdict.record_violation(
+                    "split_ends", self._now(), f"still unrouted: {sorted(set(unrouted))}"
+                )
                 return
             await asyncio.sleep(0.5)

@@ -11,7 +11,7 @@ from cluster.routing.router import RouterBack
 from fivenines.simulation.store.world import World
 
 UNITS = 2
-JUDGED_SECONDS = 12.0
+CHECKED_SECONDS = 12.0
 """The length of the final part of the run, in which the limit is checked.
 
 During faults, routers that cannot agree on an admission server may each admit the whole rate.
@@ -29,11 +29,11 @@ _KEY = ItemKey(b"k")
 _PUT = WriteRequest(operation="PutItem", parameters={"Item": {"pk": {"S": "k"}}})
 
 
-class Throttling:
+class ThrottlingWorkload:
     """Checks that a reader above the limit is held to it, and that a writer below the limit is never throttled."""
 
     def __init__(self, world: World) -> None:
-        self._world, self._draw = world, world.draw("throttling")
+        self._world, self._rng = world, world.rng_for("throttling")
         self._now = asyncio.get_running_loop().time
         self._reads: list[float] = []
         self._until = 0.0
@@ -42,36 +42,36 @@ class Throttling:
         """Read at four times the limit and write at half of it, through any router."""
         self._until = until
         await asyncio.gather(
-            self._customer(4 * UNITS, writes=False), self._customer(UNITS / 2, writes=True), self._outage()
+            self._run_customer(4 * UNITS, writes=False), self._run_customer(UNITS / 2, writes=True), self._outage()
         )
 
-    async def judge(self) -> None:
+    async def check(self) -> None:
         """Check that the reader got no more than its rate and its burst."""
-        admitted = sum(at > self._until - JUDGED_SECONDS for at in self._reads)
-        limit = UNITS * (JUDGED_SECONDS + ON_DEMAND_BURST_SECONDS) + len(self._world.topology.routers)
+        admitted = sum(at > self._until - CHECKED_SECONDS for at in self._reads)
+        limit = UNITS * (CHECKED_SECONDS + ON_DEMAND_BURST_SECONDS) + len(self._world.topology.routers)
         if admitted > limit:
-            problem = f"{admitted} reads in {JUDGED_SECONDS:g} s at a limit of {UNITS} a second"
-            self._world.verdict.breaks("limit_holds", self._now(), problem)
+            problem = f"{admitted} reads in {CHECKED_SECONDS:g} s at a limit of {UNITS} a second"
+            self._world.verdict.record_violation("limit_holds", self._now(), problem)
 
     async def _outage(self) -> None:
-        await asyncio.sleep(self._draw.uniform(0.0, 25.0))
+        await asyncio.sleep(self._rng.uniform(0.0, 25.0))
         self._world.faults.add("admission", Fault(kind=FaultKind.ADMISSION_DOWN))
-        await asyncio.sleep(self._draw.uniform(1.0, 20.0))
+        await asyncio.sleep(self._rng.uniform(1.0, 20.0))
         self._world.faults.remove("admission")
 
-    async def _customer(self, rate: float, *, writes: bool) -> None:
+    async def _run_customer(self, rate: float, *, writes: bool) -> None:
         while self._now() < self._until:
             await asyncio.sleep(1 / rate)
-            zone = self._draw.choice(self._world.config.zones)
+            zone = self._rng.choice(self._world.config.zones)
             if (router := self._world.router(zone)) is not None:
                 with contextlib.suppress(StoreError, ConnectionError, TimeoutError):
-                    await self._world.through(zone, self._write(router) if writes else self._read(router))
+                    await self._world.run_in_zone(zone, self._write(router) if writes else self._read(router))
 
     async def _write(self, router: RouterBack) -> None:
         try:
             await router.write(await router.table(LIMITED.name) or await router.create_table(LIMITED), _KEY, _PUT)
         except Throttled as throttle:
-            self._world.verdict.breaks("within_limit_served", self._now(), f"{router.name}: {throttle}")
+            self._world.verdict.record_violation("within_limit_served", self._now(), f"{router.name}: {throttle}")
 
     async def _read(self, router: RouterBack) -> None:
         if (table := await router.table(LIMITED.name)) is not None:

@@ -3,12 +3,12 @@
 from collections.abc import Callable
 from typing import Protocol
 
-from fivenines.simulation.store.bank import Bank
-from fivenines.simulation.store.cold_caches import ColdCaches
-from fivenines.simulation.store.indexing import Indexing
-from fivenines.simulation.store.moving import Moving
-from fivenines.simulation.store.splitting import Splitting
-from fivenines.simulation.store.throttling import Throttling
+from fivenines.simulation.store.bank import BankWorkload
+from fivenines.simulation.store.cold_caches import ColdCacheWorkload
+from fivenines.simulation.store.indexing import IndexWorkload
+from fivenines.simulation.store.moving import ReplicaMoveWorkload
+from fivenines.simulation.store.splitting import SplitWorkload
+from fivenines.simulation.store.throttling import ThrottlingWorkload
 from fivenines.simulation.store.world import World
 
 
@@ -19,26 +19,26 @@ class Workload(Protocol):
         """Create tables and use them from the start of the run, through all faults, until the loop time ``until``."""
         ...
 
-    async def judge(self) -> None:
+    async def check(self) -> None:
         """Check the result, after the fault-free period and before the replicas are compared."""
         ...
 
 
 WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
-    "splits": (0.25, Splitting),  # first: its final check waits until the parents are dropped
-    "moves": (0.15, Moving),
-    "bank": (0.15, Bank),
-    "indexes": (0.25, Indexing),
-    "throttling": (0.12, Throttling),
-    "cold caches": (0.15, ColdCaches),
+    "splits": (0.25, SplitWorkload),  # first: its final check waits until the parents are dropped
+    "moves": (0.15, ReplicaMoveWorkload),
+    "bank": (0.15, BankWorkload),
+    "indexes": (0.25, IndexWorkload),
+    "throttling": (0.12, ThrottlingWorkload),
+    "cold caches": (0.15, ColdCacheWorkload),
 }
 """For each workload: the fraction of runs that include it, and its constructor."""
 
 
-def workloads_of(world: World) -> list[Workload]:
+def choose_workloads(world: World) -> list[Workload]:
     """Return the workloads that the world's seed selects."""
     return [
         make(world)
         for name, (probability, make) in WORKLOADS.items()
-        if world.draw(f"has {name}").random() < probability
+        if world.rng_for(f"has {name}").random() < probability
     ]

@@ -19,23 +19,25 @@ from cluster.contract.formats import NEWEST, OLDEST, Formats
 from cluster.faults.injection import FaultSet
 from cluster.node.node import StorageNode
 from cluster.routing.router import RouterBack
-from fivenines.simulation.checkers.watching import Watching
+from fivenines.simulation.checkers.replica_checkers import ReplicaCheckers
 from fivenines.simulation.store.clocks import RATE_BOUND, DriftingClock
 from fivenines.simulation.store.disk import SimulatedDisk, SimulatedWorker
-from fivenines.simulation.store.network import Network
-from fivenines.simulation.store.stage import Stage
+from fivenines.simulation.store.network import SimulatedNetwork
+from fivenines.simulation.store.runner import RunRecorder
 from fivenines.simulation.store.trace import Trace
 from fivenines.simulation.store.zone import SimulatedZone
 
 T = TypeVar("T")
 WALL_CLOCK_EPOCH = 1_800_000_000.0
 TABLE = "t"
-QUICK = TimingConfig(heartbeat_seconds=0.25, lease_seconds=1.5, drift_bound_seconds=0.05, request_timeout_seconds=1.0)
-USUAL = TimingConfig()
+FAST_TIMING = TimingConfig(
+    heartbeat_seconds=0.25, lease_seconds=1.5, drift_bound_seconds=0.05, request_timeout_seconds=1.0
+)
+DEFAULT_TIMING = TimingConfig()
 
 
 @dataclass(frozen=True, slots=True)
-class Size:
+class RegionOptions:
     """The size and settings of a simulated region.
 
     ``quick`` selects short heartbeats and leases, ``archived`` adds an archive, and ``scrub_seconds`` is the interval
@@ -49,7 +51,7 @@ class Size:
     scrub_seconds: float = 8.0
 
 
-def configuration(size: Size) -> ClusterConfig:
+def build_config(size: RegionOptions) -> ClusterConfig:
     """Return the cluster configuration of a small region."""
     return ClusterConfig(
         routers_per_zone=1,
@@ -59,19 +61,19 @@ def configuration(size: Size) -> ClusterConfig:
         tables=(TableConfig(name=TABLE, partitions=size.partitions),),
         default_partitions=1,
         archive=ArchiveConfig(seal_seconds=4.0, seal_entries=40, snapshot_segments=3),
-        timing=QUICK if size.quick else USUAL,
+        timing=FAST_TIMING if size.quick else DEFAULT_TIMING,
         scrub=ScrubConfig(
             every_seconds=size.scrub_seconds, reference_every=2, pages_every_seconds=2 * size.scrub_seconds
         ),
     )
 
 
-def network_between(config: ClusterConfig, draw: random.Random, trace: Trace) -> Network:
+def network_between(config: ClusterConfig, rng: random.Random, trace: Trace) -> SimulatedNetwork:
     """Create the network that connects the gateways of all regions."""
-    return Network(tuple(zone.name for zone in gateways(config, single=False).zones), draw, trace)
+    return SimulatedNetwork(tuple(zone.name for zone in gateways(config, single=False).zones), rng, trace)
 
 
-class Inline:
+class InlineWorker:
     """A :class:`cluster.storage.worker.Worker` that runs CPU-only work immediately."""
 
     async def run(self, work: Callable[[], T]) -> T:
@@ -90,36 +92,41 @@ class World:
     """
 
     def __init__(
-        self, seed: int, size: Size, stage: Stage, config: ClusterConfig | None = None, between: Network | None = None
+        self,
+        seed: int,
+        size: RegionOptions,
+        stage: RunRecorder,
+        config: ClusterConfig | None = None,
+        between: SimulatedNetwork | None = None,
     ) -> None:
         self.size = size
         self.archive = MemoryStore() if size.archived else None
         self._seed, self._stage, self.trace, self.verdict = seed, stage, stage.trace, stage.verdict
         self._loop = asyncio.get_running_loop()
-        self.config = config or configuration(size)
+        self.config = config or build_config(size)
         self.topology = build(self.config, single=False)
         self.zone_of = {node.name: node.zone for node in self.topology.nodes}
-        self.watch = Watching(self.verdict, self._loop.time, self.zone_of)
+        self.watch = ReplicaCheckers(self.verdict, self._loop.time, self.zone_of)
         zone_of_component = {component: zone.name for zone in self.topology.zones for component in zone.components}
-        self.faults = FaultSet(zone_of_component, clock=self.wall_clock, chance=self.draw("chance").random)
-        self.network = Network(self.config.zones, self.draw("network"), self.trace)
-        self.between = between or network_between(self.config, self.draw("regions"), self.trace)
-        clocks = self.draw("clocks")
+        self.faults = FaultSet(zone_of_component, clock=self.wall_clock, chance=self.rng_for("chance").random)
+        self.network = SimulatedNetwork(self.config.zones, self.rng_for("network"), self.trace)
+        self.between = between or network_between(self.config, self.rng_for("regions"), self.trace)
+        clocks = self.rng_for("clocks")
         self.clocks = {name: self._new_clock(clocks) for name in self.zone_of}
-        self.disks = {name: SimulatedDisk(name, self.faults, self.draw(f"disk {name}")) for name in self.zone_of}
+        self.disks = {name: SimulatedDisk(name, self.faults, self.rng_for(f"disk {name}")) for name in self.zone_of}
         self.zones: dict[str, SimulatedZone] = {}
         self.reads = dict.fromkeys(self.config.zones, NEWEST)
         """The newest format that each zone's installed version reads."""
         self.marks = dict.fromkeys(self.config.zones, OLDEST)
         """The format that each zone's files are marked with."""
-        self._nonces = self.draw("nonces")
+        self._nonces = self.rng_for("nonces")
         self._down: dict[str, int] = {}
         """The number of faults that hold each zone or node down."""
         self._stopping: dict[str, asyncio.Task[None]] = {}
         self._changing = {name: asyncio.Lock() for name in self.config.zones}
         """Locks held while anything in a zone starts or stops, because a disk may have only one user at a time."""
 
-    def draw(self, purpose: str) -> random.Random:
+    def rng_for(self, purpose: str) -> random.Random:
         """Return a separate random generator for each purpose, so that extra draws for one do not affect the others."""
         return random.Random(f"{self._seed} {purpose}")
 
@@ -127,9 +134,9 @@ class World:
         """Return the true UTC time, without any node's skew."""
         return WALL_CLOCK_EPOCH + self._loop.time()
 
-    def _new_clock(self, draw: random.Random) -> DriftingClock:
-        offset = draw.uniform(1.0, 1e6)
-        return DriftingClock(self._loop.time, offset, self._loop.time(), 1.0 + RATE_BOUND * draw.uniform(-1.0, 1.0))
+    def _new_clock(self, rng: random.Random) -> DriftingClock:
+        offset = rng.uniform(1.0, 1e6)
+        return DriftingClock(self._loop.time, offset, self._loop.time(), 1.0 + RATE_BOUND * rng.uniform(-1.0, 1.0))
 
     def note(self, kind: str, text: str) -> None:
         """Append an event to the trace."""
@@ -194,7 +201,7 @@ class World:
             gateway_carrier=lambda _config, _topology, name: self.between.carrier(name),
             formats=self._formats,
             disk=lambda _config, node, _faults: self.disks[node],
-            worker=lambda name: SimulatedWorker(self.disks[name]) if name in self.disks else Inline(),
+            worker=lambda name: SimulatedWorker(self.disks[name]) if name in self.disks else InlineWorker(),
             object_store=lambda _config: self.archive,
             front=None,
             metrics=lambda _node, _faults, _address: contextlib.nullcontext(),
@@ -214,14 +221,14 @@ class World:
         )
 
     def _component_failed(self, error: BaseException) -> None:
-        self.verdict.breaks("components_live", self._loop.time(), f"a component has ended: {error!r}")
+        self.verdict.record_violation("components_live", self._loop.time(), f"a component has ended: {error!r}")
 
     def router(self, zone: str) -> RouterBack | None:
         """Return a router of the zone, or None if the zone is down."""
         running = self.zones.get(zone)
         return next(iter(running.process.stores.values()), None) if running else None
 
-    async def through(self, zone: str, work: Coroutine[Any, Any, Any]) -> Any:
+    async def run_in_zone(self, zone: str, work: Coroutine[Any, Any, Any]) -> Any:
         """Await ``work`` as part of the zone's process; raise ConnectionError if the zone goes down meanwhile."""
         return await self.zones[zone].call(work)
 
@@ -237,7 +244,7 @@ class World:
         return {name: node for name in self.zone_of if (node := self.node(name)) is not None}
 
     async def take_down(self, name: str, *, crash: bool) -> None:
-        """Stop a node, or switch its power off, and hold it down until :meth:`let_up`."""
+        """Stop a node, or switch its power off, and hold it down until :meth:`bring_up`."""
         self._down[name] = self._down.get(name, 0) + 1
         zone = self.zones.get(self.zone_of[name])
         if zone is not None and not zone.components.up(name):
@@ -265,7 +272,7 @@ class World:
         else:
             stopping.result()
 
-    async def let_up(self, name: str) -> None:
+    async def bring_up(self, name: str) -> None:
         """Release one hold on a node, and start it if no other fault holds it down and its zone is on."""
         self._down[name] -= 1
         async with self._changing[self.zone_of[name]]:
@@ -286,7 +293,7 @@ class World:
         if not in_use:
             disk.close()
 
-    def damaging(self, name: str) -> None:
+    def expect_disk_damage(self, name: str) -> None:
         """Tell the checkers that the node's disk is about to lose durable data on purpose."""
-        self.watch.durability.excuse(name, forget=self.node(name) is None)
+        self.watch.durability.exempt(name, forget=self.node(name) is None)
         self._stage.expects_errors = True

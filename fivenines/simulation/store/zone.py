@@ -15,13 +15,13 @@ class SimulatedZone:
         self._tasks: list[asyncio.Task[Any]] = []
         self._calls: dict[asyncio.Task[Any], None] = {}
 
-    async def start(self, failed: Callable[[BaseException], None]) -> None:
+    async def start(self, on_failure: Callable[[BaseException], None]) -> None:
         """Start everything but the storage nodes. ``on_failure`` is called if a component exits, which none may do."""
         process = self.process
         gateway = [process.gateway.run()] if process.gateway else []
         for work in (process.hub.run(), process.memds.run(), self.components.watch(), process.keep_tables(), *gateway):
             task = asyncio.create_task(work)
-            task.add_done_callback(lambda done: None if done.cancelled() else failed(_why(done)))
+            task.add_done_callback(lambda done: None if done.cancelled() else on_failure(_exit_reason(done)))
             self._tasks.append(task)
         for router in self.zone.routers:
             await self.components.start(router.name)
@@ -49,5 +49,5 @@ class SimulatedZone:
             self._calls.pop(task, None)
 
 
-def _why(task: asyncio.Task[Any]) -> BaseException:
+def _exit_reason(task: asyncio.Task[Any]) -> BaseException:
     return task.exception() or RuntimeError("a component has ended by itself")

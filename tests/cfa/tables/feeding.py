@@ -5,8 +5,8 @@ from typing import cast
 
 import numpy as np
 
-from collector.bulk.admission import Admission, Taken, read
-from collector.bulk.dictionary import DIMENSIONS, split
+from collector.bulk.admission import AcceptedFrame, Admission, read
+from collector.bulk.dictionary import DIMENSIONS, split_keys
 from fivenines_core.wire.column_batch import Counts, Frame, Increments, Told, decode, encode, encode_names, sections_of
 
 BEGIN = 1_795_000_200
@@ -34,13 +34,13 @@ class Feeding:
             *((dimension, [text] * len(pairs)) for dimension, text in more.items()),
         ]
         body = encode_names(("lb-1", "az1", "b1"), numbers, columns)
-        self.admission.take(read(body), body, at=float(BEGIN))
+        self.admission.admit(read(body), body, at=float(BEGIN))
 
     def names(self, first: int, limit: int = 65_536) -> Frame:
         """A page of the collector's series, as ``GET /v1/counters/series`` has it."""
         dictionary = self.admission.dictionary
         keys = dictionary.keys(first, first + limit)
-        tables, shapes = split(keys)
+        tables, shapes = split_keys(keys)
         told = [dictionary.shapes.values[shape] for shape in shapes.tolist()]
         columns = [(name, [shape[place] for shape in told]) for place, name in enumerate(DIMENSIONS)]
         numbers = np.arange(first, first + len(keys), dtype=np.uint32)
@@ -73,6 +73,6 @@ class Feeding:
             sections=sections,
         )
         body = encode(header, arrays)
-        taken = cast("Taken", self.admission.take(read(body), body, at=received_at))
+        taken = cast("AcceptedFrame", self.admission.admit(read(body), body, at=received_at))
         frame = decode(taken.record)
         return cast("Told", frame.header), frame.increments

@@ -16,6 +16,6 @@ if __name__ == "__main__":
         from cfa.config import CfaConfig
         from cfa.engine.counters import runner as lane
 
-        lane.CHECKPOINT_SECONDS, lane.CHECKPOINT_SHARE = 0.0, 1e9
+        lane.CHECKPOINT_SECONDS, lane.MAX_CHECKPOINT_TIME_FRACTION = 0.0, 1e9
         config = CfaConfig(port=int(port), data_dir=Path(data_dir), collector=more[0], counters_feed=more[0])
         asyncio.run(server.run(config))

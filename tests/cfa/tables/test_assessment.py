@@ -3,10 +3,10 @@
 import numpy as np
 import pytest
 
-from cfa.detectors.counters.assessment import VERDICTS, Assessment, most
-from cfa.detectors.counters.detector import Detector
+from cfa.detectors.counters.assessment import VERDICTS, WindowAssessment, top_rows
+from cfa.detectors.counters.evidence import BulkSequentialTest
 from cfa.detectors.counters.policy import SEGMENTS
-from cfa.detectors.counters.rings import Rings
+from cfa.detectors.counters.rings import SegmentedWindows
 from cfa.statistics.objective import burn_rate, verdict
 
 
@@ -14,7 +14,7 @@ from cfa.statistics.objective import burn_rate, verdict
 def test_every_row_and_window_is_judged_as_the_objective_says(objectives: list[float]) -> None:
     """Rows from idle to a billion requests, from no failure to nothing else: the same burn rate and verdict, whichever objective."""
     dice, rows = np.random.default_rng(11), 6_000
-    detector, rings, assessment = Detector(), Rings(), Assessment()
+    detector, rings, assessment = BulkSequentialTest(), SegmentedWindows(), WindowAssessment()
     levels = [detector.level_of(one) for one in objectives]
     detector.reserve(rows)
     rings.reserve(rows)
@@ -24,7 +24,7 @@ def test_every_row_and_window_is_judged_as_the_objective_says(objectives: list[f
         share = np.where(dice.random(rows) < 0.4, 0, 10 ** dice.uniform(-6, 0, rows))
         rings.sums[0][segment, :rows] = good
         rings.sums[1][segment, :rows] = dice.poisson(good * share)
-    assessment.take(rings, rows, detector.level, detector.allowed)
+    assessment.recompute(rings, rows, detector.level, detector.allowed)
     for w in range(len(SEGMENTS)):
         good, bad, _ = rings.window(w, slice(0, rows))
         allowed = detector.allowed[detector.level[:rows]]
@@ -35,12 +35,12 @@ def test_every_row_and_window_is_judged_as_the_objective_says(objectives: list[f
         burns = [burn_rate(int(g), int(b), float(p)) for g, b, p in zip(good, bad, allowed, strict=True)]
         expected_burn = np.array([np.nan if one is None else one for one in burns])
         np.testing.assert_allclose(assessment.burn[w, :rows], expected_burn, rtol=1e-5)
-    assert assessment.tally.sum(axis=1).tolist() == [rows] * len(SEGMENTS)
+    assert assessment.verdict_counts.sum(axis=1).tolist() == [rows] * len(SEGMENTS)
 
 
 def test_the_most_burned_come_first() -> None:
     """The k rows with the highest burn rate, in order; idle ones and those without failures are not among them."""
     burn = np.array([np.nan, 3.0, 0.0, 9.0, 3.0], np.float32)
-    assert most(burn, 3).tolist() == [3, 1, 4]
-    assert most(burn, 100).tolist() == [3, 1, 4]
-    assert most(np.empty(0, np.float32), 5).tolist() == []
+    assert top_rows(burn, 3).tolist() == [3, 1, 4]
+    assert top_rows(burn, 100).tolist() == [3, 1, 4]
+    assert top_rows(np.empty(0, np.float32), 5).tolist() == []

@@ -7,11 +7,11 @@ from typing import Any
 
 import pytest
 
-from cfa.detectors.counters.causes import AFTER_SECONDS, causes_of
+from cfa.detectors.counters.causes import CAUSE_LINGER_SECONDS, causes_of
 from cfa.engine.counters import runner as lanes
 from cfa.engine.counters.source import Entry
 from cfa.engine.state.database import Commit, StateStore
-from cfa.incidents.incident import BlastRadius, Evidence, Incident
+from cfa.incidents.incident import BlastRadius, Incident, IncidentEvidence
 from tests.cfa.tables.feeding import BEGIN
 from tests.cfa.tables.test_lane import Collector, dying, live, outcome, story
 from tests.cfa.tables.test_operated import lines, told
@@ -27,7 +27,7 @@ OUTAGE = Incident(
     paged_at=BEGIN + 53.0,
     reason="evidence_and_sustained_failure",
     summary="zone az1 does not answer",
-    evidence=Evidence(share=1.0, share_low=0.9, share_high=1.0),
+    evidence=IncidentEvidence(share=1.0, share_low=0.9, share_high=1.0),
     blast_radius=BlastRadius(share_of_region=0.6),
 )
 """A table fails from 30 s to 90 s (:func:`tests.cfa.tables.test_lane.story`); all its requests do."""
@@ -42,7 +42,7 @@ def closed(incident: Incident, at: float) -> Incident:
 def at_every_tick(monkeypatch: pytest.MonkeyPatch) -> None:
     """A checkpoint at every tick; only a power cut needs fsync."""
     monkeypatch.setattr(lanes, "CHECKPOINT_SECONDS", 0.0)
-    monkeypatch.setattr(lanes, "CHECKPOINT_SHARE", 1e9)
+    monkeypatch.setattr(lanes, "MAX_CHECKPOINT_TIME_FRACTION", 1e9)
     monkeypatch.setattr("os.fsync", lambda _: None)
 
 
@@ -86,8 +86,8 @@ async def test_a_table_that_fails_on_when_its_cause_is_over_is_paged(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """After the time that its own end would take."""
-    monkeypatch.setattr(lanes, "AFTER_SECONDS", 10.0)
-    monkeypatch.setattr("cfa.detectors.counters.causes.AFTER_SECONDS", 10.0)
+    monkeypatch.setattr(lanes, "CAUSE_LINGER_SECONDS", 10.0)
+    monkeypatch.setattr("cfa.detectors.counters.causes.CAUSE_LINGER_SECONDS", 10.0)
     found = await lived(tmp_path, (11, OUTAGE), (13, closed(OUTAGE, BEGIN + 65.0)))
     assert told(found) == [("resolve", 1), ("trigger", 1)]
     assert ("paged", "not_explained", None) in lines(found["incidents"][0])
@@ -113,8 +113,8 @@ async def test_what_customers_and_servers_both_count_is_one_page(tmp_path: Path)
     ("explains", "change"),
     [
         (True, {}),
-        (True, {"closed_at": BEGIN + 90.0 - AFTER_SECONDS + 1}),
-        (False, {"closed_at": BEGIN + 90.0 - AFTER_SECONDS}),
+        (True, {"closed_at": BEGIN + 90.0 - CAUSE_LINGER_SECONDS + 1}),
+        (False, {"closed_at": BEGIN + 90.0 - CAUSE_LINGER_SECONDS}),
         (False, {"paged_at": None}),
         (False, {"category": "monitoring"}),
         (False, {"first_failure_at": BEGIN + 90.0}),

@@ -5,9 +5,9 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.counter_set import CounterSet
 from cfa.engine.counters import checkpoint
-from cfa.engine.counters.checkpoint import MANIFEST, Checkpoints
+from cfa.engine.counters.checkpoint import MANIFEST, CheckpointFolder
 from cfa.statistics.objective import Objective
 from fivenines_core.wire.column_batch import Increments, Told
 from tests.cfa.tables.feeding import BEGIN, Feeding
@@ -34,17 +34,17 @@ def feed(feeding: Feeding, tables: int, ticks: int) -> list[Entry]:
     return entries
 
 
-def run(fleet: Fleet, entries: list[Entry]) -> None:
+def run(fleet: CounterSet, entries: list[Entry]) -> None:
     """Judges them."""
     for told, increments in entries:
-        if fleet.due(told.received_at):
+        if fleet.is_tick_due(told.received_at):
             fleet.tick(told.received_at)
-        fleet.count(told, increments)
+        fleet.ingest(told, increments)
 
 
-def picture(fleet: Fleet) -> list[object]:
+def picture(fleet: CounterSet) -> list[object]:
     """All that decides anything later on."""
-    found: list[object] = [fleet.cursor, fleet.at, fleet.roster.tables, fleet.roster.row_of_series.tolist()]
+    found: list[object] = [fleet.cursor, fleet.at, fleet.table_index.tables, fleet.table_index.row_of_series.tolist()]
     for block in (fleet.tables, fleet.rollups):
         rows = slice(0, block.rows)
         found += [sums[:, rows].tolist() for sums in block.rings.sums]
@@ -54,9 +54,9 @@ def picture(fleet: Fleet) -> list[object]:
     return found
 
 
-def fresh() -> Fleet:
+def fresh() -> CounterSet:
     """A fleet that knows nothing."""
-    return Fleet(Objective(0.999, {"a1": 0.99}), 1.0, PATTERN)
+    return CounterSet(Objective(0.999, {"a1": 0.99}), 1.0, PATTERN)
 
 
 def test_a_restart_after_any_tick_changes_nothing(tmp_path: Path) -> None:
@@ -65,19 +65,19 @@ def test_a_restart_after_any_tick_changes_nothing(tmp_path: Path) -> None:
     feeding.register([f"{'ab'[n % 2]}{n}" for n in range(40)])
     entries = feed(feeding, 40, 24)
     whole = fresh()
-    whole.learn(feeding.names(0))
+    whole.add_series(feeding.names(0))
     run(whole, entries)
-    checkpoints, fleet = Checkpoints(tmp_path), fresh()
-    fleet.learn(feeding.names(0))
+    checkpoints, fleet = CheckpointFolder(tmp_path), fresh()
+    fleet.add_series(feeding.names(0))
     for told, increments in entries:
-        if fleet.due(told.received_at):
+        if fleet.is_tick_due(told.received_at):
             fleet.tick(told.received_at)
             checkpoints.write(fleet, {"open": [], "closed": []}, b"notices")
             after = fleet.cursor
-            checkpoints, fleet = Checkpoints(tmp_path), fresh()
+            checkpoints, fleet = CheckpointFolder(tmp_path), fresh()
             assert checkpoints.read(fleet) == ({"open": [], "closed": []}, b"notices")
             assert fleet.cursor == after
-        fleet.count(told, increments)
+        fleet.ingest(told, increments)
     assert picture(fleet) == picture(whole)
 
 
@@ -87,13 +87,13 @@ def test_a_checkpoint_that_was_cut_short_leaves_the_one_before(tmp_path: Path, m
     feeding.register([f"a{n}" for n in range(10)])
     entries = feed(feeding, 10, 12)
     fleet = fresh()
-    fleet.learn(feeding.names(0))
+    fleet.add_series(feeding.names(0))
     run(fleet, entries[:6])
     fleet.tick(entries[6][0].received_at)
-    checkpoints = Checkpoints(tmp_path)
+    checkpoints = CheckpointFolder(tmp_path)
     checkpoints.write(fleet, {}, b"")
     before = fresh()
-    assert Checkpoints(tmp_path).read(before) is not None
+    assert CheckpointFolder(tmp_path).read(before) is not None
     run(fleet, entries[6:11])
     fleet.tick(entries[11][0].received_at)
     write, left = checkpoint.write_arrays, 0
@@ -109,15 +109,15 @@ def test_a_checkpoint_that_was_cut_short_leaves_the_one_before(tmp_path: Path, m
     for n in range(60):
         left = n
         try:
-            Checkpoints(tmp_path).write(fleet, {}, b"")
+            CheckpointFolder(tmp_path).write(fleet, {}, b"")
         except OSError:
             kept = fresh()
-            assert Checkpoints(tmp_path).read(kept) is not None
+            assert CheckpointFolder(tmp_path).read(kept) is not None
             assert picture(kept) == picture(before)
         else:
             break
     kept = fresh()
-    assert Checkpoints(tmp_path).read(kept) is not None
+    assert CheckpointFolder(tmp_path).read(kept) is not None
     assert picture(kept) == picture(fleet)
     assert n > 10
 
@@ -127,15 +127,15 @@ def test_damage_is_told(tmp_path: Path) -> None:
     feeding = Feeding()
     feeding.register(["a1"])
     fleet = fresh()
-    fleet.learn(feeding.names(0))
+    fleet.add_series(feeding.names(0))
     run(fleet, feed(feeding, 1, 3))
-    Checkpoints(tmp_path).write(fleet, {}, b"")
+    CheckpointFolder(tmp_path).write(fleet, {}, b"")
     assert (tmp_path / MANIFEST).exists()
     for path in tmp_path.iterdir():
         whole = path.read_bytes()
         path.write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
         with pytest.raises(ValueError, match="damaged"):
-            Checkpoints(tmp_path).read(fresh())
+            CheckpointFolder(tmp_path).read(fresh())
         path.write_bytes(whole)
 
 
@@ -144,10 +144,10 @@ def test_another_objective_begins_the_evidence_of_its_rows_anew(tmp_path: Path) 
     feeding = Feeding()
     feeding.register(["a0", "a1"])
     fleet = fresh()
-    fleet.learn(feeding.names(0))
+    fleet.add_series(feeding.names(0))
     run(fleet, feed(feeding, 2, 6))
-    Checkpoints(tmp_path).write(fleet, {}, b"")
-    changed = Fleet(Objective(0.999, {"a1": 0.9}), 1.0, PATTERN)
-    Checkpoints(tmp_path).read(changed)
+    CheckpointFolder(tmp_path).write(fleet, {}, b"")
+    changed = CounterSet(Objective(0.999, {"a1": 0.9}), 1.0, PATTERN)
+    CheckpointFolder(tmp_path).read(changed)
     assert changed.tables.detector.r[:2].any()
     assert not changed.tables.detector.r[2:4].any()

@@ -5,7 +5,7 @@ from collections import Counter
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from cfa.detectors.counters.fleet import SERVICE_ROWS, Fleet
+from cfa.detectors.counters.counter_set import SERVICE_ROWS, CounterSet
 from cfa.detectors.counters.policy import SEGMENTS
 from cfa.statistics.objective import Objective
 from tests.cfa.tables.feeding import BEGIN, Feeding
@@ -23,10 +23,10 @@ ENTRIES = st.lists(
 KINDS = {"success": 0, "server_fault": 1, "timeout": 1, "throttled": 2}
 
 
-def fleet_of(feeding: Feeding, group: str | None = None) -> Fleet:
+def fleet_of(feeding: Feeding, group: str | None = None) -> CounterSet:
     """A fleet that has learned all series."""
-    fleet = Fleet(Objective(0.9999, {}), 1.0, group)
-    fleet.learn(feeding.names(0))
+    fleet = CounterSet(Objective(0.9999, {}), 1.0, group)
+    fleet.add_series(feeding.names(0))
     return fleet
 
 
@@ -44,17 +44,19 @@ def test_windows_of_tables_groups_and_service_are_what_was_told(
     for step, late, place, counts in entries:
         now += step
         entry = feeding.entry(now, {place: counts}, int(now) - late)
-        if fleet.due(now):
+        if fleet.is_tick_due(now):
             fleet.tick(now)
-        fleet.count(*entry)
-        fleet.count(*entry)
+        fleet.ingest(*entry)
+        fleet.ingest(*entry)
         if place in KINDS:
             at = min(int(now) - late, int(now)) // 10 * 10
             said += [(at, number, KINDS[place], count) for number, count in counts.items()]
     now += 10
     fleet.tick(now)
     tick = int(now) // 10 * 10
-    rows_of = {n: [n, SERVICE_ROWS + 2 * fleet.roster.group[n // 2] + n % 2, 2 * (n >= 4) + n % 2] for n in range(8)}
+    rows_of = {
+        n: [n, SERVICE_ROWS + 2 * fleet.table_index.group[n // 2] + n % 2, 2 * (n >= 4) + n % 2] for n in range(8)
+    }
     for w, segment in enumerate(SEGMENTS):
         since = (tick // segment.width - segment.seconds // segment.width) * segment.width
         expected: list[Counter[tuple[int, int]]] = [Counter(), Counter(), Counter()]
@@ -77,8 +79,8 @@ def test_calls_and_canaries_are_not_counted() -> None:
     feeding.register(["orders"], vantage="canary", host="lb-1")
     feeding.register(["orders"])
     fleet = fleet_of(feeding)
-    assert fleet.roster.row_of_series.tolist() == [-1, -1, -1, -1, 0, 1]
-    fleet.count(*feeding.entry(BEGIN, {"success": dict.fromkeys(range(6), 7)}))
+    assert fleet.table_index.row_of_series.tolist() == [-1, -1, -1, -1, 0, 1]
+    fleet.ingest(*feeding.entry(BEGIN, {"success": dict.fromkeys(range(6), 7)}))
     fleet.tick(BEGIN + 10.0)
     assert fleet.tables.rings.window(0, slice(0, 2))[0].tolist() == [7, 7]
 
@@ -88,13 +90,13 @@ def test_tables_may_come_between_entries_of_one_tick() -> None:
     feeding = Feeding()
     feeding.register(["one"])
     fleet = fleet_of(feeding)
-    fleet.count(*feeding.entry(BEGIN, {"success": {0: 5}}))
+    fleet.ingest(*feeding.entry(BEGIN, {"success": {0: 5}}))
     feeding.register([f"t{n}" for n in range(3000)])
     late = feeding.entry(BEGIN + 1.0, {"success": {1: 6, 6001: 8}})
-    assert not fleet.knows(late[1])
-    fleet.learn(feeding.names(2))
-    assert fleet.knows(late[1])
-    fleet.count(*late)
+    assert not fleet.has_all_series(late[1])
+    fleet.add_series(feeding.names(2))
+    assert fleet.has_all_series(late[1])
+    fleet.ingest(*late)
     fleet.tick(BEGIN + 10.0)
     good = fleet.tables.rings.window(6, slice(0, 6002))[0]
     assert (good[0], good[1], good[6001], int(good.sum())) == (5, 6, 8, 19)

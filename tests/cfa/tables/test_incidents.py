@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.incidents import TableIncidents
 from cfa.incidents.incident import Incident, IncidentEvent
 from cfa.statistics.objective import Objective
@@ -18,8 +18,8 @@ class Region:
         self.names = [f"team{n % 50}-orders-{n}" for n in range(tables)]
         self.feeding = Feeding()
         self.feeding.register(self.names, vantage=vantage)
-        self.fleet = Fleet(Objective(0.9999, {}), 1.0, group)
-        self.fleet.learn(self.feeding.names(0))
+        self.fleet = CounterSet(Objective(0.9999, {}), 1.0, group)
+        self.fleet.add_series(self.feeding.names(0))
         self.incidents = TableIncidents("local")
         self.rate, self.at, self.dice = rate, float(BEGIN), np.random.default_rng(5)
         self.share = np.full(2 * tables, 1e-5)
@@ -46,9 +46,9 @@ class Region:
                     Increments("server_fault", failed.astype(np.uint32), bad[failed]),
                 ],
             )
-            if self.fleet.due(told.received_at):
+            if self.fleet.is_tick_due(told.received_at):
                 events += self.incidents.evaluate(self.fleet.tick(told.received_at), self.fleet)
-            self.fleet.count(told, increments)
+            self.fleet.ingest(told, increments)
             self.at += 10
         self.events += events
         return events
@@ -120,7 +120,7 @@ def test_many_tables_are_one_incident_with_a_blast_radius() -> None:
 
 def test_when_more_tables_fail_than_are_weighed_in_a_tick_they_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
     """All fail at once: still one page, of the service, at the same tick, that counts them all; and one end."""
-    monkeypatch.setattr("cfa.detectors.counters.block.WEIGHED_MOST", 300)
+    monkeypatch.setattr("cfa.detectors.counters.block.MAX_UPDATES_PER_TICK", 300)
     region = Region(2_000, rate=20)
     region.run(300)
     region.fail(list(range(2_000)), 1.0)
@@ -186,7 +186,7 @@ def test_the_same_feed_gives_the_same_events_from_a_kept_state() -> None:
 def test_short_failures_add_up_unless_their_cause_was_told(known: bool, told: list[str]) -> None:
     """Ten seconds of failure every hundred are one failure that goes on; those that people know the cause of are not."""
     region = Region(300)
-    region.incidents = TableIncidents("local", is_told=lambda *_: is_known)
+    region.incidents = TableIncidents("local", is_already_reported=lambda *_: is_known)
     region.run(600)
     for burst in range(2):
         is_known = known and burst < 1

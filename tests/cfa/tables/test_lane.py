@@ -12,10 +12,10 @@ import pytest
 
 from cfa.api.tables import TablesApi
 from cfa.delivery.routes import Routes
-from cfa.detectors.counters.fleet import Fleet
+from cfa.detectors.counters.counter_set import CounterSet
 from cfa.detectors.counters.views import table_view
 from cfa.engine.counters import runner as lanes
-from cfa.engine.counters.runner import TableLane
+from cfa.engine.counters.runner import CounterPipeline
 from cfa.engine.counters.source import Entry
 from cfa.engine.state.database import StateStore
 from cfa.feeds.port import FeedGap
@@ -58,7 +58,7 @@ class Collector:
 def at_every_tick(monkeypatch: pytest.MonkeyPatch) -> None:
     """A checkpoint at every tick; only a power cut needs fsync."""
     monkeypatch.setattr(lanes, "CHECKPOINT_SECONDS", 0.0)
-    monkeypatch.setattr(lanes, "CHECKPOINT_SHARE", 1e9)
+    monkeypatch.setattr(lanes, "MAX_CHECKPOINT_TIME_FRACTION", 1e9)
     monkeypatch.setattr("os.fsync", lambda _: None)
 
 
@@ -81,11 +81,13 @@ def story(*vantages: str, ahead: int = 0) -> tuple[list[Entry], Feeding]:
     return entries, feeding
 
 
-async def live(folder: Path, collector: Collector, break_it: Callable[[TableLane], None] = lambda _: None) -> TableLane:
+async def live(
+    folder: Path, collector: Collector, break_it: Callable[[CounterPipeline], None] = lambda _: None
+) -> CounterPipeline:
     """One life of the lane, to the end of the feed or to its death."""
     with StateStore(folder / "cfa.sqlite") as store:
         judged = ("local", Objective(0.9999, {}), 1.0, None)
-        lane = await TableLane.open(folder / "tables", store, collector, judged, ROUTES)
+        lane = await CounterPipeline.open(folder / "tables", store, collector, judged, ROUTES)
         break_it(lane)
         collector.ended.clear()
         running, ended = asyncio.ensure_future(lane.run()), asyncio.ensure_future(collector.ended.wait())
@@ -97,7 +99,7 @@ async def live(folder: Path, collector: Collector, break_it: Callable[[TableLane
         return lane
 
 
-def dying(left: int) -> Callable[[TableLane], None]:
+def dying(left: int) -> Callable[[CounterPipeline], None]:
     """Breaks a lane: it dies so many steps later, before or after a commit, a checkpoint or a tick."""
 
     def dies(work: Callable[..., Any]) -> Callable[..., Any]:
@@ -115,21 +117,21 @@ def dying(left: int) -> Callable[[TableLane], None]:
         if left == 0:
             raise Died
 
-    def break_it(lane: TableLane) -> None:
+    def break_it(lane: CounterPipeline) -> None:
         lane._checkpoints.write = dies(lane._checkpoints.write)  # type: ignore[method-assign]
         lane._store.apply = dies(lane._store.apply)  # type: ignore[method-assign]
-        lane.fleet.tick = dies(lane.fleet.tick)  # type: ignore[method-assign]
+        lane.counter_set.tick = dies(lane.counter_set.tick)  # type: ignore[method-assign]
 
     return break_it
 
 
-def outcome(folder: Path, lane: TableLane) -> dict[str, Any]:
+def outcome(folder: Path, lane: CounterPipeline) -> dict[str, Any]:
     """What people were told, what is in the store, and what the tables show."""
     with StateStore(folder / "cfa.sqlite") as store:
         told = [(p["incident"], p["event"], p["n"], p["destination"]) for p in store.pages(0.0)]
         incidents = [one.to_json() for one in store.incidents()]
-    views = [table_view(lane.fleet, subject) for subject in range(TABLES)]
-    return {"told": sorted(told), "incidents": incidents, "views": views, "cursor": lane.fleet.cursor}
+    views = [table_view(lane.counter_set, subject) for subject in range(TABLES)]
+    return {"told": sorted(told), "incidents": incidents, "views": views, "cursor": lane.counter_set.cursor}
 
 
 async def test_one_page_one_resolve(tmp_path: Path) -> None:
@@ -154,8 +156,8 @@ async def test_a_clock_that_is_set_back_hides_no_failure(tmp_path: Path, ahead: 
     assert [event for _, event, _, place in found["told"] if place == "log"] == ["resolve", "trigger"]
     (incident,) = found["incidents"]
     assert BEGIN + 45 < incident["opened_at"] < incident["closed_at"] <= BEGIN + 170
-    ticked = sum(told.received_at < (lane.fleet.at or 0) for told, _ in entries[ahead:]) + ahead
-    for side in table_view(lane.fleet, 0)["sides"].values():  # type: ignore[attr-defined]
+    ticked = sum(told.received_at < (lane.counter_set.at or 0) for told, _ in entries[ahead:]) + ahead
+    for side in table_view(lane.counter_set, 0)["sides"].values():  # type: ignore[attr-defined]
         assert side["30d"]["good"] + side["30d"]["bad"] == 40 * ticked
 
 
@@ -182,22 +184,25 @@ async def test_a_lane_that_raises_goes_on_in_the_same_process(tmp_path: Path, mo
     entries, feeding = story()
     (tmp_path / "calm").mkdir()
     undisturbed = outcome(tmp_path / "calm", await live(tmp_path / "calm", Collector(entries, feeding)))
-    tick, ticks = Fleet.tick, 0
+    tick, ticks = CounterSet.tick, 0
 
-    def sometimes_raises(fleet: Fleet, at: float) -> Any:
+    def sometimes_raises(fleet: CounterSet, at: float) -> Any:
         nonlocal ticks
         found, ticks = tick(fleet, at), ticks + 1
         if ticks % 6 == 0:
             raise ValueError(ticks)
         return found
 
-    monkeypatch.setattr(Fleet, "tick", sometimes_raises)
+    monkeypatch.setattr(CounterSet, "tick", sometimes_raises)
     collector, failures = Collector(entries, feeding), 0
     with StateStore(tmp_path / "cfa.sqlite") as store:
         judged = ("local", Objective(0.9999, {}), 1.0, None)
-        lane = await TableLane.open(tmp_path / "tables", store, collector, judged, ROUTES)
+        lane = await CounterPipeline.open(tmp_path / "tables", store, collector, judged, ROUTES)
         while not collector.ended.is_set():
-            running, ended = asyncio.ensure_future(lane.live()), asyncio.ensure_future(collector.ended.wait())
+            running, ended = (
+                asyncio.ensure_future(lane.run_from_checkpoint()),
+                asyncio.ensure_future(collector.ended.wait()),
+            )
             await asyncio.wait({running, ended}, return_when=asyncio.FIRST_COMPLETED)
             ended.cancel()
             running.cancel()
@@ -212,9 +217,9 @@ async def test_what_the_collector_no_longer_keeps_is_a_gap_and_not_the_end(tmp_p
     collector = Collector(entries, feeding)
     collector.oldest = 9
     lane = await live(tmp_path, collector)
-    assert lane.fleet.cursor == len(entries)
-    assert lane.figures.gaps == 1
-    good = sum(side["30d"]["good"] + side["30d"]["bad"] for side in table_view(lane.fleet, 0)["sides"].values())  # type: ignore[attr-defined]
+    assert lane.counter_set.cursor == len(entries)
+    assert lane.metrics.gaps == 1
+    good = sum(side["30d"]["good"] + side["30d"]["bad"] for side in table_view(lane.counter_set, 0)["sides"].values())  # type: ignore[attr-defined]
     assert good <= 2 * 40 * (len(entries) - 8)
 
 
@@ -224,7 +229,7 @@ async def test_a_checkpoint_that_cannot_be_used_is_moved_aside(tmp_path: Path) -
     await live(tmp_path, Collector(entries, feeding))
     (tmp_path / "tables" / "manifest.bin").write_bytes(b"nonsense")
     lane = await live(tmp_path, Collector(entries, feeding))
-    assert lane.fleet.cursor == len(entries)
+    assert lane.counter_set.cursor == len(entries)
     assert any(name.startswith("tables.unusable-") for name in os.listdir(tmp_path))  # noqa: PTH208 -- not in a coroutine
 
 
@@ -236,7 +241,7 @@ async def test_questions(tmp_path: Path) -> None:
     entries, feeding = story()
     lane = await live(tmp_path, Collector(entries, feeding))
     app = web.Application()
-    TablesApi(lambda: lane.fleet, lane.lock).add_routes(app.router)
+    TablesApi(lambda: lane.counter_set, lane.lock).add_routes(app.router)
     async with TestClient(TestServer(app)) as client:
         told = await (await client.get("/v1/tables?order=burned&limit=3")).json()
         assert [one["table"] for one in told["tables"]] == ["orders-7", "orders-0", "orders-1"]

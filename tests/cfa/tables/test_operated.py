@@ -10,12 +10,12 @@ import pytest
 
 from cfa.config import CfaConfig
 from cfa.engine.counters import runner as lanes
-from cfa.engine.counters.runner import TableLane
+from cfa.engine.counters.runner import CounterPipeline
 from cfa.engine.counters.source import Entry
 from cfa.engine.engine import Engine
-from cfa.engine.evaluator import Judgement
+from cfa.engine.evaluator import Evaluator
 from cfa.engine.state.database import Commit, StateStore
-from cfa.incidents.actions import Action, Recorded
+from cfa.incidents.actions import OperatorAction, RecordedAction
 from cfa.incidents.silence import Mute
 from cfa.statistics.objective import Objective
 from tests.cfa.tables.feeding import BEGIN
@@ -27,7 +27,7 @@ from tests.cfa.test_triage import Quiet
 def at_every_tick(monkeypatch: pytest.MonkeyPatch) -> None:
     """A checkpoint at every tick; only a power cut needs fsync."""
     monkeypatch.setattr(lanes, "CHECKPOINT_SECONDS", 0.0)
-    monkeypatch.setattr(lanes, "CHECKPOINT_SHARE", 1e9)
+    monkeypatch.setattr(lanes, "MAX_CHECKPOINT_TIME_FRACTION", 1e9)
     monkeypatch.setattr("os.fsync", lambda _: None)
 
 
@@ -37,9 +37,9 @@ class Operators(Collector):
     def __init__(self, folder: Path, script: Sequence[tuple[int, str, dict[str, Any]]]) -> None:
         super().__init__(*story())
         self.folder, self.script = folder, script
-        self.lane: TableLane | None = None
+        self.lane: CounterPipeline | None = None
 
-    def of(self, lane: TableLane) -> None:
+    def of(self, lane: CounterPipeline) -> None:
         """The lane of this life."""
         self.lane = lane
 
@@ -48,15 +48,15 @@ class Operators(Collector):
         lane = self.lane
         assert lane is not None
         for number, (due, kind, more) in enumerate(self.script, 1):
-            if after < due or lane.operated.triage.applied >= number:
+            if after < due or lane.counter_triage.triage.applied >= number:
                 continue
             subject = more.get("subject") or next((one.id for one in lane.open_incidents()), "nobody")
-            action = Action(kind=kind, by="ann", **{**more, "subject": subject})  # type: ignore[arg-type]
-            recorded = Recorded(number=number, after=0, at=BEGIN + 5.0 * after, action=action)
+            action = OperatorAction(kind=kind, by="ann", **{**more, "subject": subject})  # type: ignore[arg-type]
+            recorded = RecordedAction(number=number, after=0, at=BEGIN + 5.0 * after, action=action)
             with StateStore(self.folder / "cfa.sqlite") as journal:
                 journal.apply(Commit(cursor=0, received_at=0.0, actions=(recorded,)), 0.0)
             async with lane.lock:
-                await lane._act()
+                await lane._apply_pending_actions()
         return await super().read(after, wait_seconds)
 
 
@@ -157,7 +157,7 @@ async def test_death_between_any_two_steps_loses_nothing_that_was_said(tmp_path:
     while True:
         dies = dying(2 + deaths % 5)
 
-        def break_it(lane: TableLane, dies: Callable[[TableLane], None] = dies) -> None:
+        def break_it(lane: CounterPipeline, dies: Callable[[CounterPipeline], None] = dies) -> None:
             operators.of(lane)
             dies(lane)
 
@@ -179,15 +179,15 @@ async def test_an_action_asked_of_the_judgement_is_in_the_tables_incident_when_i
     collector = Collector(entries[:15], feeding)
     with StateStore(tmp_path / "cfa.sqlite") as store:
         judged = ("local", Objective(0.9999, {}), 1.0, None)
-        lane = await TableLane.open(tmp_path / "tables", store, collector, judged, ROUTES)
-        engine = await Engine.open(CfaConfig(), store, Quiet(), Judgement, ("log",), clock=lambda: BEGIN + 76.0)
-        engine.beside, engine.acted = lane.open_incidents, lane.act
+        lane = await CounterPipeline.open(tmp_path / "tables", store, collector, judged, ROUTES)
+        engine = await Engine.open(CfaConfig(), store, Quiet(), Evaluator, ("log",), clock=lambda: BEGIN + 76.0)
+        engine.counter_incidents, engine.on_action = lane.open_incidents, lane.apply_actions
         lives = [asyncio.ensure_future(engine.run()), asyncio.ensure_future(lane.run())]
         await collector.ended.wait()
         (incident,) = lane.open_incidents()
         for kind in ("acknowledge", "note", "resolve"):
-            done = await engine.act(Action(kind=kind, by="ann", subject=incident.id, text="x"))  # type: ignore[arg-type]
-            assert isinstance(done, Recorded)
+            done = await engine.act(OperatorAction(kind=kind, by="ann", subject=incident.id, text="x"))  # type: ignore[arg-type]
+            assert isinstance(done, RecordedAction)
         found = store.incident(incident.id)
         assert found is not None
         assert (found.acknowledged_by, found.closed_reason) == ("ann", "resolved_by_hand")
@@ -205,7 +205,7 @@ async def test_what_an_earlier_life_opened_is_nobody_elses_to_end_before_it_is_r
 
     async def life(folder: str, store: StateStore, some: Any) -> tuple[list[str], list[str]]:
         collector = Collector(some, feeding)
-        lane = await TableLane.open(tmp_path / folder, store, collector, judged, ROUTES)
+        lane = await CounterPipeline.open(tmp_path / folder, store, collector, judged, ROUTES)
         before = [one.id for one in lane.open_incidents()]
         running = asyncio.ensure_future(lane.run())
         await collector.ended.wait()

@@ -4,9 +4,14 @@ import numpy as np
 import pytest
 
 from cfa.config import CfaConfig
-from cfa.detectors.counters.views import LATE_SECONDS, outage_seen_after, seen_late, table_view
-from cfa.engine.evaluator import Judgement
-from cfa.statistics.outage import seen_after
+from cfa.detectors.counters.views import (
+    SLOW_DETECTION_SECONDS,
+    outage_detection_seconds,
+    slow_to_detect_tables,
+    table_view,
+)
+from cfa.engine.evaluator import Evaluator
+from cfa.statistics.outage import seconds_to_detect
 from fivenines_core.wire.observation import OperationClass, Outcome, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series
 
@@ -14,36 +19,38 @@ BEGIN = 1_795_000_200
 SERIES = Series(vantage=Vantage.SERVER, host="a", zone="az1", operation=OperationClass.WRITE, table="orders")
 
 
-def counted(judgement: Judgement, at: float, outcome: Outcome, count: int) -> list[str]:
+def counted(judgement: Evaluator, at: float, outcome: Outcome, count: int) -> list[str]:
     """A server counts so many writes, ten seconds are over: the events that follow."""
     reading = Reading(series=SERIES, at=int(at), counts={outcome: count})
     entry = FeedEntry(cursor=1, received_at=at, host="a", zone="az1", vantage=Vantage.SERVER, readings=(reading,))
-    judgement.counters.take(entry)
+    judgement.counters.ingest(entry)
     return [event.event for event in judgement.counters.evaluate(at + 10)]
 
 
 @pytest.mark.parametrize("gap", [1200.0, 120.0, 10.0, 2.0, 0.5, 0.01])
 def test_an_outage_is_seen_when_it_is_said_to_be(gap: float) -> None:
     """From three requests an hour to a hundred a second, all of them failing: the incident opens then, to a tick or a request."""
-    judgement, step = Judgement(CfaConfig()), max(10.0, gap)
+    judgement, step = Evaluator(CfaConfig()), max(10.0, gap)
     at, count = float(BEGIN), round(step / gap)
     for _ in range(round(min(86_400, 400 * step) / step)):
         assert counted(judgement, at, Outcome.SUCCESS, count) == []
         at += step
-    fleet = judgement.counters.fleet
-    said, began = float(outage_seen_after(fleet, np.array([1]))[0]), at
+    fleet = judgement.counters.counter_set
+    said, began = float(outage_detection_seconds(fleet, np.array([1]))[0]), at
     while not counted(judgement, at, Outcome.SERVER_FAULT, count):
         at += step
     assert at + 10 - began == pytest.approx(said, abs=max(10, 2.5 * gap))
-    assert [row["scope"] for row in seen_late(fleet)] == ([{"table": "orders"}] if said > LATE_SECONDS else [])
+    assert [row["scope"] for row in slow_to_detect_tables(fleet)] == (
+        [{"table": "orders"}] if said > SLOW_DETECTION_SECONDS else []
+    )
 
 
 def test_nobody_asks_nothing_is_seen() -> None:
     """Reads that nobody counted have no time after which an outage is seen."""
-    judgement = Judgement(CfaConfig())
+    judgement = Evaluator(CfaConfig())
     for n in range(10):
         counted(judgement, BEGIN + 10.0 * n, Outcome.SUCCESS, 100)
-    assert table_view(judgement.counters.fleet, 0)["outage_seen_after_seconds"] == {"read": None, "write": 30}
+    assert table_view(judgement.counters.counter_set, 0)["outage_seen_after_seconds"] == {"read": None, "write": 30}
 
 
 @pytest.mark.parametrize(
@@ -58,5 +65,5 @@ def test_nobody_asks_nothing_is_seen() -> None:
 )
 def test_the_pace_is_that_of_the_last_requests(requests: list[int], failures: int, seconds: float) -> None:
     """What came in the last 5 minutes, 30 minutes, hour, 6 hours and day says when the next will have come."""
-    found = seen_after(np.array(requests)[:, None], failures)
+    found = seconds_to_detect(np.array(requests)[:, None], failures)
     assert found.tolist() == pytest.approx([seconds], nan_ok=True)

@@ -8,9 +8,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from cfa.config.policy import WINDOWS
-from cfa.detectors.counters.columns import merged, pack
+from cfa.detectors.counters.columns import merge_columns, pack
 from cfa.detectors.counters.policy import SEGMENTS
-from cfa.detectors.counters.rings import KINDS, Rings
+from cfa.detectors.counters.rings import KINDS, SegmentedWindows
 
 ROWS = 5
 BEGIN = 1_795_000_000
@@ -48,7 +48,7 @@ def dense(events: list[tuple[int, int, int]]) -> tuple[np.ndarray | None, ...]:
 @given(MOVES)
 def test_windows_are_exact_to_their_edge(moves: list[tuple[int, int, list[tuple[int, int, int]]]]) -> None:
     """Whatever comes, however late, and however far time jumps: a window has all events since the beginning of the slot that its length falls into."""
-    rings, now = Rings(), BEGIN
+    rings, now = SegmentedWindows(), BEGIN
     events: list[tuple[int, int, int, int]] = []
     rings.advance(now)
     for step, late, found in moves:
@@ -71,7 +71,7 @@ def test_windows_are_exact_to_their_edge(moves: list[tuple[int, int, list[tuple[
 
 def test_many_parts_of_a_slot_become_one() -> None:
     """Late counts of one moment do not pile up: the number of parts stays small, the counts exact."""
-    rings = Rings()
+    rings = SegmentedWindows()
     rings.advance(BEGIN)
     for _ in range(100):
         rings.add(BEGIN - 400, dense([(1, 0, 3)]))
@@ -95,12 +95,12 @@ def test_packed_counts_are_the_counts(one: list[int], other: list[int]) -> None:
         if column is not None:
             column.add_to(total)
     assert total.tolist() == (values + more).tolist()
-    together = merged(columns, np.zeros(size + 3, np.int64))
+    together = merge_columns(columns, np.zeros(size + 3, np.int64))
     rows = np.arange(size)
-    assert (np.zeros(size) if together is None else together.at(rows)).tolist() == (values + more).tolist()
+    assert (np.zeros(size) if together is None else together.values_at(rows)).tolist() == (values + more).tolist()
     for column in columns:
         if column is not None:
-            column.take_from(total)
+            column.subtract_from(total)
     assert not total.any()
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import numpy as np
 import pyarrow.parquet as pq
 
-from collector.bulk.admission import Limits
+from collector.bulk.admission import AdmissionLimits
 from collector.bulk.sealed import COLUMN_OF
 from collector.bulk.store import CounterStore
 from fivenines_core.wire.column_batch import PLACES, Counts, Increments, encode, encode_names, sections_of
@@ -58,7 +58,7 @@ def expected(host: str, at: int, places: Mapping[str, Mapping[int, int]], *, shi
 
 
 def open_store(folder: Path) -> CounterStore:
-    return CounterStore(folder, Limits(late_seconds=86400 * 7))
+    return CounterStore(folder, AdmissionLimits(late_seconds=86400 * 7))
 
 
 def totals(store: CounterStore) -> Totals:
@@ -69,7 +69,7 @@ def totals(store: CounterStore) -> Totals:
             for place in PLACES:
                 key = (row["host"], row["table"], row["operation"], row["start"], place)
                 total[key] += row.get(COLUMN_OF[place], 0)
-    for start, tally in store.admission.tallies.items():
+    for start, tally in store.admission.open_intervals.items():
         for place, column in tally.columns.items():
             for number in np.flatnonzero(column).tolist():
                 series = store.admission.dictionary.series(number)

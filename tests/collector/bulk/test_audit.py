@@ -19,11 +19,11 @@ def folder(tmp_path: Path) -> Path:
     store.apply([names(HOST, range(4))], at=NOW)
     for version in (1, 2):
         store.apply([counts(HOST, version, NOW, {"success": {0: 5, 3: 1}})], at=NOW)
-        start = next(iter(store.admission.tallies))
-        store.has_sealed(store.seal(start, *store.take_out(start)))
-    kept = store.keep(forget_before=0)
-    store.write(kept)
-    store.has_kept(kept, feed_bytes=10**9)
+        start = next(iter(store.admission.open_intervals))
+        store.finish_sealing(store.seal(start, *store.begin_sealing(start)))
+    kept = store.begin_checkpoint(forget_before=0)
+    store.write_checkpoint(kept)
+    store.finish_checkpoint(kept, feed_bytes=10**9)
     store.apply([counts(HOST, 3, NOW + 300, {"timeout": {1: 2}})], at=NOW)
     store.close()
     return tmp_path

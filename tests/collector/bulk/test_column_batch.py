@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from collector.bulk import admission
 from collector.bulk.admission import Admission
-from collector.bulk.refusals import BulkRefusedError
+from collector.bulk.rejections import BulkRejectedError
 from fivenines_core.wire.column_batch import FrameError, Told, decode, decode_told, encode_names
 from tests.collector.bulk.frames import NOW, counts, names
 
@@ -42,7 +42,7 @@ def test_a_damaged_frame_is_refused_and_never_more() -> None:
         names("az1-a", range(8), endpoint="standard"),
     ]
     some = Admission()
-    some.take(admission.read(good[1]), good[1], at=NOW)
+    some.admit(admission.read(good[1]), good[1], at=NOW)
     refused = 0
     for _ in range(20_000):
         body = bytearray(dice.choice(good))
@@ -50,8 +50,8 @@ def test_a_damaged_frame_is_refused_and_never_more() -> None:
             body[dice.randrange(len(body))] = dice.randrange(256)
         body = body[: dice.randint(0, len(body))] if dice.random() < 0.2 else body
         try:
-            some.take(admission.read(bytes(body)), bytes(body), at=NOW)
-        except BulkRefusedError:
+            some.admit(admission.read(bytes(body)), bytes(body), at=NOW)
+        except BulkRejectedError:
             refused += 1
     assert refused > 5_000
     assert len(some.dictionary) < 20_000
@@ -72,8 +72,8 @@ def test_a_feed_is_frames_of_its_own_kind() -> None:
         list(decode_told(counts("az1-a", 1, NOW, {})))
     some = Admission()
     body = counts("az1-a", 1, NOW, {})
-    taken = some.take(admission.read(body), body, at=NOW)
-    assert isinstance(taken, admission.Taken)
+    taken = some.admit(admission.read(body), body, at=NOW)
+    assert isinstance(taken, admission.AcceptedFrame)
     assert isinstance(decode(taken.record).header, Told)
-    with pytest.raises(BulkRefusedError):
+    with pytest.raises(BulkRejectedError):
         admission.read(taken.record)

@@ -11,8 +11,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from collector.bulk.admission import Registered, Repeated, Taken
-from collector.bulk.refusals import BulkRefusal, BulkRefusedError
+from collector.bulk.admission import AcceptedFrame, DuplicateFrame, RegisteredFrame
+from collector.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.ledger.file import LedgerError
 from collector.queries import counters as reading
 from fivenines_core.wire.interval import interval_of
@@ -53,7 +53,7 @@ class World:
     def send(self, body: bytes) -> Any:
         """One frame, as a group of its own; registered first when the store says so."""
         (answer,) = self.store.apply([body], at=NOW)
-        if isinstance(answer, BulkRefusedError) and answer.reason is BulkRefusal.UNKNOWN_SERIES:
+        if isinstance(answer, BulkRejectedError) and answer.reason is BulkRejectionReason.UNKNOWN_SERIES:
             self.store.apply([names(host, range(SERIES)) for host in HOSTS], at=NOW)
             (answer,) = self.store.apply([body], at=NOW)
         return answer
@@ -63,14 +63,14 @@ class World:
         self.sequence[host] += 1
         at = NOW - 300 * intervals_ago
         body = counts(host, self.sequence[host], at, places)
-        assert isinstance(self.send(body), Taken)
+        assert isinstance(self.send(body), AcceptedFrame)
         self.sent.append(body)
         self.total += expected(host, at, places)
 
     def repeat(self, which: int) -> None:
         """One of the old batches again."""
         if self.sent:
-            assert isinstance(self.send(self.sent[which % len(self.sent)]), Repeated)
+            assert isinstance(self.send(self.sent[which % len(self.sent)]), DuplicateFrame)
 
     def restart(self) -> None:
         """Closed and opened."""
@@ -88,26 +88,26 @@ class World:
 
     def seal(self, *, die: bool = False) -> None:
         """All open intervals; or one, and dead before it is noted."""
-        for start in list(self.store.admission.tallies):
-            one = self.store.seal(start, *self.store.take_out(start))
+        for start in list(self.store.admission.open_intervals):
+            one = self.store.seal(start, *self.store.begin_sealing(start))
             if die:
                 return self.restart()
-            self.store.has_sealed(one)
+            self.store.finish_sealing(one)
         return None
 
     def take_out(self) -> None:
         """Dead after the counts were taken out, before they were written."""
-        for start in list(self.store.admission.tallies):
-            self.store.take_out(start)
+        for start in list(self.store.admission.open_intervals):
+            self.store.begin_sealing(start)
         self.restart()
 
     def keep(self, *, die: bool = False) -> None:
         """A checkpoint; or dead right after it was written."""
-        kept = self.store.keep(forget_before=0)
-        self.store.write(kept)
+        kept = self.store.begin_checkpoint(forget_before=0)
+        self.store.write_checkpoint(kept)
         if die:
             return self.restart()
-        return self.store.has_kept(kept, feed_bytes=0)
+        return self.store.finish_checkpoint(kept, feed_bytes=0)
 
     def disk_full(self) -> None:
         """All was written and the fsync fails: nothing of it counts, and after mending the same batch is taken."""
@@ -119,7 +119,7 @@ class World:
         with full, pytest.raises(OSError, match="full"):
             self.store.apply([body], at=NOW)
         self.store.recover()
-        assert isinstance(self.send(body), Taken)
+        assert isinstance(self.send(body), AcceptedFrame)
         self.total += expected(HOSTS[0], NOW, places)
 
     def do(self, action: tuple[Any, ...]) -> None:
@@ -200,7 +200,7 @@ def test_two_numbers_of_one_series_add_up(tmp_path: Path) -> None:
     """A sender that gives one series two numbers loses nothing."""
     store = open_store(tmp_path)
     twice = names("az1-a", [0, 1], shift=0), names("az1-a", [2, 3], shift=-2)
-    assert [type(a) for a in store.apply(twice, at=NOW)] == [Registered, Registered]
+    assert [type(a) for a in store.apply(twice, at=NOW)] == [RegisteredFrame, RegisteredFrame]
     store.apply([counts("az1-a", 1, NOW, {"success": {0: 5, 2: 7}})], at=NOW)
     assert totals(store) == expected("az1-a", NOW, {"success": {0: 12}})
     store.close()
@@ -257,18 +257,18 @@ def test_a_sealed_interval_answers_like_an_open_one(tmp_path: Path) -> None:
     def rows() -> list[Any]:
         return [
             (row.version, str(row.series.operation), dict(row.counts), sum(row.latency))
-            for row in reading.intervals(store, start, start + 1, "orders-1")
+            for row in reading.read_intervals(store, start, start + 1, "orders-1")
         ]
 
     told = [("write", {Outcome.SUCCESS: 5}, 5), ("strong_read", {Outcome.SUCCESS: 1, Outcome.SERVER_FAULT: 2}, 0)]
     assert rows() == [(0, *row) for row in told]
-    first = store.seal(start, *store.take_out(start))
-    store.has_sealed(first)
+    first = store.seal(start, *store.begin_sealing(start))
+    store.finish_sealing(first)
     before = first.path.read_bytes()
     assert rows() == [(1, *row) for row in told]
     store.apply([counts("az1-a", 2, NOW, {"success": {2: 1}})], at=NOW)
     assert rows() == [(1, *row) for row in told]
-    store.has_sealed(store.seal(start, *store.take_out(start)))
+    store.finish_sealing(store.seal(start, *store.begin_sealing(start)))
     assert rows()[0] == (2, "write", {Outcome.SUCCESS: 6}, 5)
     assert first.path.read_bytes() == before
     store.close()

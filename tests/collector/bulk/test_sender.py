@@ -11,9 +11,9 @@ from typing import Any
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from collector.bulk.admission import Registered
+from collector.bulk.admission import RegisteredFrame
 from collector.bulk.outgoing import Outgoing
-from collector.bulk.refusals import STATUS, BulkRefusedError
+from collector.bulk.rejections import STATUS, BulkRejectedError
 from collector.bulk.sender import CounterSender
 from collector.bulk.store import CounterStore
 from collector.config import CollectorConfig
@@ -32,9 +32,9 @@ def series(n: int) -> Series:
 def answer_of(store: CounterStore, body: bytes) -> tuple[int, dict[str, Any]]:
     """What the collector would answer over HTTP."""
     (decision,) = store.apply([body], at=NOW)
-    if isinstance(decision, BulkRefusedError):
+    if isinstance(decision, BulkRejectedError):
         return STATUS.get(decision.reason, 422), {"error": str(decision.reason), **decision.more}
-    return 200, {"status": "registered" if isinstance(decision, Registered) else "accepted"}
+    return 200, {"status": "registered" if isinstance(decision, RegisteredFrame) else "accepted"}
 
 
 steps = st.lists(
@@ -61,17 +61,17 @@ def test_through_lost_answers_and_forgetful_collectors_each_count_arrives_once(s
                 case ("cut",):
                     outgoing.cut(NOW, sent_at=NOW)
                 case ("collector forgets",):
-                    sender = store.admission.senders.of("lb-7", "b")
+                    sender = store.admission.senders.get("lb-7", "b")
                     if sender is not None:
                         sender.ids = sender.ids[:0]
                 case (kind,):
                     body = outgoing.next()
                     if body is not None:
                         answer = (0, {}) if kind == "no connection" else answer_of(store, body)
-                        outgoing.heard(*((0, {}) if kind == "answer lost" else answer), at=NOW)
+                        outgoing.handle_response(*((0, {}) if kind == "answer lost" else answer), at=NOW)
         outgoing.cut(NOW, sent_at=NOW)
         while (body := outgoing.next()) is not None:
-            outgoing.heard(*answer_of(store, body), at=NOW)
+            outgoing.handle_response(*answer_of(store, body), at=NOW)
         got: Counter[tuple[str, str]] = Counter()
         for (_, table, _, _, place), count in totals(store).items():
             got[table, place] += count
@@ -88,9 +88,9 @@ def test_what_does_not_fit_any_more_is_given_up_and_told(tmp_path: Path) -> None
             outgoing.add("success", outgoing.number(series(n)), n + 1)
         outgoing.cut(NOW + second, sent_at=NOW)
     while (body := outgoing.next()) is not None:
-        outgoing.heard(*answer_of(store, body), at=NOW)
+        outgoing.handle_response(*answer_of(store, body), at=NOW)
     counted = sum(totals(store).values())
-    sender = store.admission.senders.of("lb-7", "b")
+    sender = store.admission.senders.get("lb-7", "b")
     assert sender is not None
     assert 0 < counted < 20 * 1275
     assert counted + sender.dropped == 20 * 1275
@@ -105,8 +105,8 @@ def test_what_is_refused_for_good_does_not_stop_the_rest(tmp_path: Path) -> None
         outgoing.add("success", outgoing.number(series(1)), 5)
         outgoing.cut(at, sent_at=NOW)
     while (body := outgoing.next()) is not None:
-        outgoing.heard(*answer_of(store, body), at=NOW)
-    sender = store.admission.senders.of("lb-7", "b")
+        outgoing.handle_response(*answer_of(store, body), at=NOW)
+    sender = store.admission.senders.get("lb-7", "b")
     assert sender is not None
     assert (sum(totals(store).values()), sender.dropped, sender.seen) == (5, 5, ((1, 2),))
     store.close()

@@ -12,7 +12,7 @@ import pytest
 
 from collector.bulk import writer
 from collector.bulk.admission import OPEN_INTERVALS_MAX
-from collector.bulk.refusals import BulkRefusal, BulkRefusedError
+from collector.bulk.rejections import BulkRejectedError, BulkRejectionReason
 from collector.config import CollectorConfig
 from collector.ledger.file import LedgerError
 from fivenines_core.wire.column_batch import (
@@ -95,24 +95,26 @@ def _unordered() -> bytes:
     return encode(Counts(host=HOST, zone="az1", boot="b1", sequence=9, sent_at=at, at=at, sections=sections), arrays)
 
 
-REFUSALS: dict[BulkRefusal, tuple[int, Callable[[], bytes]]] = {
-    BulkRefusal.MALFORMED: (400, lambda: counts(HOST, 9, now(), {"success": {1: 1}})[:-8]),
-    BulkRefusal.UNKNOWN_SERIES: (409, lambda: counts(HOST, 9, now(), {"success": {77: 1}})),
-    BulkRefusal.COUNT_TOO_LARGE: (422, lambda: _wide(2**64 - 1)),
-    BulkRefusal.NOT_ASCENDING: (422, _unordered),
-    BulkRefusal.SEQUENCE_NOT_POSITIVE: (422, lambda: counts(HOST, 0, now(), {"success": {1: 1}})),
-    BulkRefusal.FROM_THE_FUTURE: (422, lambda: counts(HOST, 9, now() + 1000, {"success": {1: 1}})),
-    BulkRefusal.TOO_OLD: (422, lambda: counts(HOST, 9, now() - 8 * 86400, {"success": {1: 1}})),
-    BulkRefusal.SERIES_CONFLICT: (422, lambda: names(HOST, [1], shift=5)),
-    BulkRefusal.UNKNOWN_DIMENSION: (422, lambda: names(HOST, [9], colour="red")),
-    BulkRefusal.TEXT_LENGTH: (422, lambda: names(HOST, [9], endpoint="x" * 300)),
-    BulkRefusal.NOT_PRINTABLE: (422, lambda: names(HOST, [9], endpoint="x\n")),
-    BulkRefusal.TOO_MANY_SERIES: (422, lambda: names(HOST, range(100, 200))),
+REFUSALS: dict[BulkRejectionReason, tuple[int, Callable[[], bytes]]] = {
+    BulkRejectionReason.MALFORMED: (400, lambda: counts(HOST, 9, now(), {"success": {1: 1}})[:-8]),
+    BulkRejectionReason.UNKNOWN_SERIES: (409, lambda: counts(HOST, 9, now(), {"success": {77: 1}})),
+    BulkRejectionReason.COUNT_TOO_LARGE: (422, lambda: _wide(2**64 - 1)),
+    BulkRejectionReason.NOT_ASCENDING: (422, _unordered),
+    BulkRejectionReason.SEQUENCE_NOT_POSITIVE: (422, lambda: counts(HOST, 0, now(), {"success": {1: 1}})),
+    BulkRejectionReason.FROM_THE_FUTURE: (422, lambda: counts(HOST, 9, now() + 1000, {"success": {1: 1}})),
+    BulkRejectionReason.TOO_OLD: (422, lambda: counts(HOST, 9, now() - 8 * 86400, {"success": {1: 1}})),
+    BulkRejectionReason.SERIES_CONFLICT: (422, lambda: names(HOST, [1], shift=5)),
+    BulkRejectionReason.UNKNOWN_DIMENSION: (422, lambda: names(HOST, [9], colour="red")),
+    BulkRejectionReason.TEXT_LENGTH: (422, lambda: names(HOST, [9], endpoint="x" * 300)),
+    BulkRejectionReason.NOT_PRINTABLE: (422, lambda: names(HOST, [9], endpoint="x\n")),
+    BulkRejectionReason.TOO_MANY_SERIES: (422, lambda: names(HOST, range(100, 200))),
 }
 
 
 @pytest.mark.parametrize("reason", REFUSALS)
-async def test_each_refusal_has_a_reason_a_count_and_no_effect(config_of: Configure, reason: BulkRefusal) -> None:
+async def test_each_refusal_has_a_reason_a_count_and_no_effect(
+    config_of: Configure, reason: BulkRejectionReason
+) -> None:
     """What is not taken is answered with its reason, counted under it, and changes nothing."""
     status, body = REFUSALS[reason]
     async with running(config_of(counters_series_max=50)) as client:
@@ -241,9 +243,9 @@ async def test_what_could_not_be_sealed_stays_open_and_is_sealed_later(config_of
         patch.object(one.store.sealed, "write", side_effect=OSError(28, "no space")),
         pytest.raises(OSError, match="no"),
     ):
-        await one.round(start + 301)
+        await one.run_round(start + 301)
     await one.submit(counts(HOST, 2, at, {"success": {0: 1}}))
-    await one.round(start + 310)
+    await one.run_round(start + 310)
     sealed = one.store.sealed.newest[start]
     assert (sealed.version, sealed.through) == (1, 2)
     assert totals(one.store) == expected(HOST, at, {"success": {0: 6}})
@@ -258,9 +260,9 @@ async def test_late_counts_of_many_old_intervals_wait_for_room(config_of: Config
     for n in range(OPEN_INTERVALS_MAX):
         await one.submit(counts(HOST, n + 1, at - 300 * n, {"success": {0: 1}}))
     late = counts(HOST, 99, at - 300 * 50, {"success": {0: 1}})
-    with pytest.raises(BulkRefusedError, match="too_many_intervals"):
+    with pytest.raises(BulkRejectedError, match="too_many_intervals"):
         await one.submit(late)
-    await one.round(at + 10)
+    await one.run_round(at + 10)
     await one.submit(late)
     assert sum(totals(one.store).values()) == OPEN_INTERVALS_MAX + 1
     await one.close()

@@ -11,7 +11,7 @@ import pytest
 from collector.config import CollectorConfig
 from collector.config.customers import CustomerConfig, CustomersConfig
 from collector.customers import csm
-from collector.customers.csm import Ignored, IgnoredError
+from collector.customers.csm import IgnoredError, IgnoreReason
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from tests.collector.customers.endpoint import failing
 from tests.collector.customers.programs import PLAN, ledger_of, run_program
@@ -70,8 +70,8 @@ def event(**changes: Any) -> bytes:
     return json.dumps({name: value for name, value in {**known, **changes}.items() if value is not None}).encode()
 
 
-def read(datagram: bytes) -> csm.Event:
-    return csm.read(datagram, at=1_000_000_000.0, services=SERVICES)
+def read(datagram: bytes) -> csm.SdkEvent:
+    return csm.parse_event(datagram, at=1_000_000_000.0, services=SERVICES)
 
 
 def test_an_attempt_becomes_its_outcome() -> None:
@@ -112,20 +112,20 @@ def test_a_call_is_another_level() -> None:
 @pytest.mark.parametrize(
     ("datagram", "reason"),
     [
-        (b"{", Ignored.MALFORMED),
-        (b"\xff\xfe", Ignored.MALFORMED),
-        (b"[" * 8000, Ignored.MALFORMED),
-        (b'{"Version": 1, "Type": 7}', Ignored.MALFORMED),
-        (b" " * 9000, Ignored.OVERSIZED),
-        (event(Version=2), Ignored.VERSION),
-        (event(Type="Heartbeat"), Ignored.OTHER_TYPE),
-        (event(Service="S3"), Ignored.OTHER_SERVICE),
-        (event(Timestamp=1_000_000_900_000), Ignored.FROM_THE_FUTURE),
-        (event(Timestamp=1), Ignored.TOO_OLD),
-        (event(Timestamp=1e300), Ignored.FROM_THE_FUTURE),
+        (b"{", IgnoreReason.MALFORMED),
+        (b"\xff\xfe", IgnoreReason.MALFORMED),
+        (b"[" * 8000, IgnoreReason.MALFORMED),
+        (b'{"Version": 1, "Type": 7}', IgnoreReason.MALFORMED),
+        (b" " * 9000, IgnoreReason.OVERSIZED),
+        (event(Version=2), IgnoreReason.VERSION),
+        (event(Type="Heartbeat"), IgnoreReason.OTHER_TYPE),
+        (event(Service="S3"), IgnoreReason.OTHER_SERVICE),
+        (event(Timestamp=1_000_000_900_000), IgnoreReason.FROM_THE_FUTURE),
+        (event(Timestamp=1), IgnoreReason.TOO_OLD),
+        (event(Timestamp=1e300), IgnoreReason.FROM_THE_FUTURE),
     ],
 )
-def test_what_does_not_count_has_a_reason(datagram: bytes, reason: Ignored) -> None:
+def test_what_does_not_count_has_a_reason(datagram: bytes, reason: IgnoreReason) -> None:
     """Malformed, foreign and untimely events are ignored, each for its reason."""
     with pytest.raises(IgnoredError) as caught:
         read(datagram)

@@ -19,13 +19,13 @@ from prometheus_client import CollectorRegistry
 from collector.config import CollectorConfig
 from collector.config.customers import CustomerConfig, CustomersConfig
 from collector.customers import csm, csm_server
-from collector.customers.counting import FAILURES_KEPT
+from collector.customers.context import ReceiverContext
+from collector.customers.counting import MAX_FAILURE_DETAILS
 from collector.customers.csm import IgnoredError
 from collector.customers.csm_server import CsmServer
-from collector.customers.directory import OTHER, Directory, NobodyError, Who
-from collector.customers.reception import Reception
+from collector.customers.directory import OTHER, CustomerDirectory, CustomerIdentity, UnknownCustomerError
+from collector.ingest.downtime import DowntimeReporter, LastActivity
 from collector.ingest.submission import LastPoint
-from collector.ingest.unheard import Heard, UnheardTime
 from collector.ledger.writer import StorageUnavailableError
 from fivenines_core.wire.observation import Outcome
 from fivenines_core.wire.series import Reading, Unobserved
@@ -71,7 +71,7 @@ class Outlet:
 
 def server_of(outlet: Outlet, **changes: Any) -> CsmServer:
     config = CustomersConfig(**{"csm_port": free_port(), **changes})
-    return CsmServer(Reception.of(config, CollectorRegistry()), outlet)  # type: ignore[arg-type]
+    return CsmServer(ReceiverContext.of(config, CollectorRegistry()), outlet)  # type: ignore[arg-type]
 
 
 @contextlib.asynccontextmanager
@@ -169,15 +169,15 @@ async def test_customers_and_failures_are_bounded() -> None:
     async with listening(server_of(outlet, customers_max=2)) as port:
         for name in ("a", "b", "c", "d"):
             send(port, event(name, status=500), 1)
-        send(port, event("a", status=500), FAILURES_KEPT + 50)
+        send(port, event("a", status=500), MAX_FAILURE_DETAILS + 50)
         await asyncio.sleep(0.2)
     counts: dict[str, int] = {}
     kept = 0
     for customer, _, readings, _ in outlet.taken:
         counts[customer] = counts.get(customer, 0) + sum(reading.counts[Outcome.SERVER_FAULT] for reading in readings)
         kept += sum(len(reading.failures) for reading in readings) if customer == "a" else 0
-    assert counts == {"a": FAILURES_KEPT + 51, "b": 1, OTHER: 2}
-    assert kept == FAILURES_KEPT
+    assert counts == {"a": MAX_FAILURE_DETAILS + 51, "b": 1, OTHER: 2}
+    assert kept == MAX_FAILURE_DETAILS
 
 
 async def test_a_taken_port_is_said_and_harms_nothing_else(
@@ -198,9 +198,9 @@ async def test_a_taken_port_is_said_and_harms_nothing_else(
 def test_the_directory_follows_the_configuration() -> None:
     """Names, ids, tables and zones: configured ones win, a client id may carry the table, the unknown are taken or not."""
     orders = CustomerConfig(name="orders-service", ids=("prod/7", "o"), table="orders", zone="az1")
-    directory = Directory(CustomersConfig(known=(orders,), tables_max=2))
+    directory = CustomerDirectory(CustomersConfig(known=(orders,), tables_max=2))
     found = {
-        word: directory.of_client_id(word)
+        word: directory.resolve_client_id(word)
         for word in ("orders-service", "prod/7", "o/returns", "o", "new/table", "new", "")
     }
     assert [(who.name, who.table, who.zone) for who in found.values()] == [
@@ -212,14 +212,16 @@ def test_the_directory_follows_the_configuration() -> None:
         ("new", "", ""),
         ("unnamed", "", ""),
     ]
-    assert directory.of_client_id("o/a-third").table == OTHER
+    assert directory.resolve_client_id("o/a-third").table == OTHER
     assert directory.overflowed == 1
-    assert directory.of_client_id('"quoted/orders" ') == Who("quoted", "", "orders")
-    assert directory.who("shop/cart", "orders") == Who("shop/cart", "", "orders")  # a namespace, as metrics have it
-    with pytest.raises(NobodyError, match="bad_name"):
-        directory.who("two\nlines")
-    with pytest.raises(NobodyError, match="unknown_customer"):
-        Directory(CustomersConfig(known=(orders,), others=False)).who("somebody")
+    assert directory.resolve_client_id('"quoted/orders" ') == CustomerIdentity("quoted", "", "orders")
+    assert directory.resolve("shop/cart", "orders") == CustomerIdentity(
+        "shop/cart", "", "orders"
+    )  # a namespace, as metrics have it
+    with pytest.raises(UnknownCustomerError, match="bad_name"):
+        directory.resolve("two\nlines")
+    with pytest.raises(UnknownCustomerError, match="unknown_customer"):
+        CustomerDirectory(CustomersConfig(known=(orders,), others=False)).resolve("somebody")
 
 
 @given(st.binary(max_size=400) | st.dictionaries(st.text(max_size=12), st.none() | st.integers() | st.text(max_size=20)).map(
@@ -228,22 +230,25 @@ def test_the_directory_follows_the_configuration() -> None:
 def test_any_datagram_is_an_event_or_ignored_for_a_reason(datagram: bytes) -> None:
     """No datagram makes the decoder fail in another way than it says."""
     with contextlib.suppress(IgnoredError):
-        csm.read(datagram, at=1e9, services=frozenset({"DynamoDB"}))
+        csm.parse_event(datagram, at=1e9, services=frozenset({"DynamoDB"}))
 
 
 def test_time_in_which_nobody_listened_is_unobserved_for_those_who_go_on() -> None:
     """One for each interval that it touches, told once; not for who had stopped before, or comes later."""
-    heard = Heard(until=3_010.0, customers={"shop": 3_009.0, "stopped": 2_000.0, "late": 3_000.0})
-    unheard = UnheardTime(heard, 3_700.0, late_seconds=86_400.0)
-    told = unheard.told_by("shop", 3_701.0)
+    heard = LastActivity(until=3_010.0, customers={"shop": 3_009.0, "stopped": 2_000.0, "late": 3_000.0})
+    unheard = DowntimeReporter(heard, 3_700.0, late_seconds=86_400.0)
+    told = unheard.pop_unobserved("shop", 3_701.0)
     assert [(one.at, one.count, one.reason) for one in told] == [(at, 1, "csm_away") for at in (3_010, 3_300, 3_600)]
     assert (
-        unheard.told_by("shop", 3_702.0) == unheard.told_by("stopped", 3_702.0) == unheard.told_by("new", 3_702.0) == ()
+        unheard.pop_unobserved("shop", 3_702.0)
+        == unheard.pop_unobserved("stopped", 3_702.0)
+        == unheard.pop_unobserved("new", 3_702.0)
+        == ()
     )
-    assert unheard.told_by("late", 4_100.0) == ()
-    unheard.give_back("shop")
-    assert unheard.told_by("shop", 3_703.0) == told
-    assert UnheardTime(Heard(), 3_700.0, late_seconds=86_400.0).told_by("shop", 3_701.0) == ()
+    assert unheard.pop_unobserved("late", 4_100.0) == ()
+    unheard.requeue("shop")
+    assert unheard.pop_unobserved("shop", 3_703.0) == told
+    assert DowntimeReporter(LastActivity(), 3_700.0, late_seconds=86_400.0).pop_unobserved("shop", 3_701.0) == ()
 
 
 async def test_a_collector_that_was_away_says_for_whom(config_of: Callable[..., CollectorConfig]) -> None:

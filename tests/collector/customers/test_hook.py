@@ -11,15 +11,15 @@ from botocore.config import Config
 from botocore.exceptions import BotoCoreError, ClientError
 
 from collector.config import CollectorConfig
-from collector.customers.botocore_hook import table_in, watch
-from collector.customers.recorder import CELLS_MAX, Key, Recorder
+from collector.customers.botocore_hook import request_table, watch
+from collector.customers.recorder import CELLS_MAX, CountKey, Recorder
 from fivenines_core.wire.observation import Level, OperationClass, Outcome
 from tests.collector.customers.endpoint import failing
 from tests.collector.customers.programs import PLAN, ledger_of, run_program
 from tests.collector.samples import running
 from tests.ports import free_port
 
-ORDERS = Key(OperationClass.WRITE, "orders", Level.ATTEMPT)
+ORDERS = CountKey(OperationClass.WRITE, "orders", Level.ATTEMPT)
 
 
 async def test_the_hook_counts_what_the_program_and_the_endpoint_count(
@@ -86,7 +86,7 @@ def test_what_waits_is_bounded_and_what_is_beyond_is_told() -> None:
     recorder = Recorder("hoarder", "http://127.0.0.1:1", seconds=3600)
     for second in range(CELLS_MAX + 7):
         recorder.count(ORDERS, 1_000_000 + second, Outcome.SUCCESS)
-    body = recorder._pack()
+    body = recorder._encode_next_batch()
     assert body is not None
     assert b'"count":7,"reason":"hook_overflow"' in body
 
@@ -105,4 +105,4 @@ def test_what_waits_is_bounded_and_what_is_beyond_is_told() -> None:
 )
 def test_the_table_is_read_from_the_parameters(params: dict[str, Any], table: str) -> None:
     """One table has a name; none or several are unknown."""
-    assert table_in(params) == table
+    assert request_table(params) == table

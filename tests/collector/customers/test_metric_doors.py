@@ -9,8 +9,8 @@ from aiohttp import web
 from prometheus_client import CollectorRegistry
 
 from collector.config.customers import CustomersConfig
+from collector.customers.context import ReceiverContext
 from collector.customers.metric_receivers import MetricReceivers
-from collector.customers.reception import Reception
 from tests.collector.customers.test_csm_server import Outlet
 from tests.collector.customers.test_otlp import a_request
 
@@ -22,7 +22,7 @@ def outlet() -> Outlet:
 
 @pytest.fixture
 async def url(outlet: Outlet) -> AsyncIterator[str]:
-    reception = Reception.of(CustomersConfig(), CollectorRegistry())
+    reception = ReceiverContext.of(CustomersConfig(), CollectorRegistry())
     receivers = MetricReceivers(reception, outlet)  # type: ignore[arg-type]
     application = web.Application()
     receivers.add_routes(application.router)

@@ -20,7 +20,7 @@ from opentelemetry.sdk.resources import Resource
 from collector.config import CollectorConfig
 from collector.config.customers import CustomersConfig
 from collector.customers import otlp, otlp_protobuf, payloads
-from collector.customers.payloads import JSON, PROTOBUF, NotTakenError
+from collector.customers.payloads import JSON, PROTOBUF, RequestRejectedError
 from tests.collector.customers.programs import ledger_of
 from tests.collector.samples import Client, running
 
@@ -218,13 +218,13 @@ def test_a_point_may_say_that_it_has_no_value() -> None:
 def test_what_an_instrumentation_tells_under_two_names_counts_once() -> None:
     """In a migration it sends old and new names side by side; another library's requests are its own."""
 
-    def metric(name: str, scope: str) -> otlp.Metric:
-        return otlp.Metric(resource={"service.name": "shop"}, scope=scope, name=name, temporality=2, points=())
+    def metric(name: str, scope: str) -> otlp.OtlpMetric:
+        return otlp.OtlpMetric(resource={"service.name": "shop"}, scope=scope, name=name, temporality=2, points=())
 
     old, new = metric("http.client.duration", "requests 1"), metric("http.client.request.duration", "requests 1")
     calls, others = metric("db.client.operation.duration", "requests 1"), metric("http.client.duration", "urllib 1")
-    assert otlp.told_twice([old, calls, new, others]) == [old]
-    assert otlp.told_twice([old, others]) == []
+    assert otlp.duplicate_metrics([old, calls, new, others]) == [old]
+    assert otlp.duplicate_metrics([old, others]) == []
 
 
 async def test_without_the_token_nobody_writes(config_of: Callable[..., CollectorConfig], tmp_path: Any) -> None:
@@ -244,7 +244,7 @@ def test_any_bytes_are_metrics_or_refused(body: bytes) -> None:
         lambda: payloads.read_otlp(body, PROTOBUF, "gzip"),
         lambda: payloads.read_series(body),
     ):
-        with contextlib.suppress(NotTakenError):
+        with contextlib.suppress(RequestRejectedError):
             read()
 
 
@@ -267,7 +267,7 @@ def _damaged() -> Iterator[bytes]:
 def test_a_damaged_request_is_refused_or_read() -> None:
     """Every cut and every flipped byte of a real request gives metrics or a refusal."""
     for body in _damaged():
-        with contextlib.suppress(NotTakenError):
+        with contextlib.suppress(RequestRejectedError):
             payloads.read_otlp(body, PROTOBUF, "identity")
 
 
@@ -275,17 +275,17 @@ def test_the_partial_success_is_what_the_protocol_says() -> None:
     """Our answer is read by the official message as we meant it."""
     from opentelemetry.proto.collector.metrics.v1.metrics_service_pb2 import ExportMetricsServiceResponse
 
-    answer = ExportMetricsServiceResponse.FromString(otlp_protobuf.answer(300, "why"))
+    answer = ExportMetricsServiceResponse.FromString(otlp_protobuf.encode_response(300, "why"))
     assert (answer.partial_success.rejected_data_points, answer.partial_success.error_message) == (300, "why")
-    assert otlp_protobuf.answer(0, "") == b""
+    assert otlp_protobuf.encode_response(0, "") == b""
 
 
 def test_streams_are_bounded() -> None:
     """A stream beyond the bound is refused, not remembered."""
-    from collector.customers.streams import Point, Streams
+    from collector.customers.streams import StreamPoint, StreamTracker
 
-    streams = Streams(2, born_ns=0)
-    results = [streams.grown(Point(stream=n, source=0, at_ns=10, values=(1,), start_ns=5)) for n in range(3)]
+    streams = StreamTracker(2, born_ns=0)
+    results = [streams.apply(StreamPoint(stream=n, source=0, at_ns=10, values=(1,), start_ns=5)) for n in range(3)]
     assert results == [(1,), (1,), "too_many_streams"]
     assert len(streams) == 2
     assert CustomersConfig().streams_max > 2

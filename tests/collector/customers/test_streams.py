@@ -4,9 +4,9 @@ from collections.abc import Iterable, Mapping
 
 from collector.config.customers import CounterRule, CustomersConfig
 from collector.customers import otlp
-from collector.customers.otlp import CUMULATIVE, DELTA, DataPoint, Metric
-from collector.customers.remote_write import START, Rules, Sample, read
-from collector.customers.streams import Streams
+from collector.customers.otlp import CUMULATIVE, DELTA, DataPoint, OtlpMetric
+from collector.customers.remote_write import START, CounterMapper, RemoteSample, read
+from collector.customers.streams import StreamTracker
 from collector.export.message import field
 from collector.ingest.submission import LastPoint
 from fivenines_core.wire.observation import Outcome
@@ -17,12 +17,12 @@ MONTH, DAY, HOUR, MINUTE = 30 * 86400, 86400, 3600, 60
 RESOURCE = {"service.name": "shop"}
 
 
-def streams(known: Iterable[LastPoint] = (), *, born: int = BORN) -> Streams:
-    return Streams(1000, born_ns=born * 10**9, known=sorted(known, key=lambda one: one.at_ns))
+def streams(known: Iterable[LastPoint] = (), *, born: int = BORN) -> StreamTracker:
+    return StreamTracker(1000, born_ns=born * 10**9, known=sorted(known, key=lambda one: one.at_ns))
 
 
 def exported(
-    memory: Streams,
+    memory: StreamTracker,
     value: int,
     *,
     start: float,
@@ -34,10 +34,10 @@ def exported(
     """What one point of a program's OpenTelemetry counter adds; ``start`` and ``at``: seconds after the collector's birth."""
     times = {"start_ns": int((BORN + start) * 10**9), "at_ns": int((BORN + at) * 10**9)}
     point = DataPoint(attributes=attributes, values=(value,), **times)
-    metric = Metric(
+    metric = OtlpMetric(
         resource=RESOURCE, scope=scope, name="fivenines.customer.calls", temporality=temporality, points=(point,)
     )
-    grown = memory.grown(otlp.point_of(metric, point))
+    grown = memory.apply(otlp.to_stream_point(metric, point))
     return grown if isinstance(grown, str) else grown[0]
 
 
@@ -132,11 +132,11 @@ def test_deltas_and_totals_of_one_name_are_two_streams() -> None:
 def test_buckets_that_do_not_add_up_to_their_count_are_no_latencies() -> None:
     """The requests count all the same."""
     point = DataPoint(attributes={}, start_ns=1, at_ns=2, values=(3, 1, 2), bounds=(0.1,))
-    metric = Metric(
+    metric = OtlpMetric(
         resource=RESOURCE, scope="", name="db.client.operation.duration", temporality=DELTA, points=(point,)
     )
-    assert sum(otlp.latencies(metric, point, (3, 1, 2)).values()) == 3
-    assert otlp.latencies(metric, point, (3, 1, 1)) == {}
+    assert sum(otlp.latency_buckets(metric, point, (3, 1, 2)).values()) == 3
+    assert otlp.latency_buckets(metric, point, (3, 1, 1)) == {}
 
 
 # --- Prometheus ---------------------------------------------------------------------------------------------------------------
@@ -145,22 +145,22 @@ RULES = CustomersConfig(counters=(CounterRule(metric="orders_total"),))
 TARGET = {"job": "shop", "instance": "10.0.0.1:9000"}
 
 
-def scraped(memory: Streams, rules: Rules, value: float, at: float, **labels: str) -> int | str:
+def scraped(memory: StreamTracker, rules: CounterMapper, value: float, at: float, **labels: str) -> int | str:
     """What one sample of a program's counter adds; ``at``: seconds after the collector's birth."""
     named = {"__name__": "orders_total", "outcome": "success", **TARGET, **labels}
-    point = rules.point_of(named, Sample(int((BORN + at) * 1000), value))
-    grown = point if isinstance(point, str) else memory.grown(point)
+    point = rules.to_stream_point(named, RemoteSample(int((BORN + at) * 1000), value))
+    grown = point if isinstance(point, str) else memory.apply(point)
     return grown if isinstance(grown, str) else grown[0]
 
 
-def started(rules: Rules, start: float, **labels: str) -> None:
+def started(rules: CounterMapper, start: float, **labels: str) -> None:
     """A program says when it began."""
-    rules.learn({"__name__": START, **TARGET, **labels}, (Sample(0, BORN + start),))
+    rules.learn({"__name__": START, **TARGET, **labels}, (RemoteSample(0, BORN + start),))
 
 
 def test_of_a_pair_that_tells_the_same_one_is_followed() -> None:
     """The other one's older view of a counter is no reset; it takes over when the first is silent, and nothing is lost."""
-    memory, rules = streams(), Rules(RULES)
+    memory, rules = streams(), CounterMapper(RULES)
     one, other = {"prometheus_replica": "a"}, {"prometheus_replica": "b"}
     assert scraped(memory, rules, 1000, 0, **one) == "baseline"
     assert scraped(memory, rules, 999, 0.5, **other) == "repeated"  # its scrape was faster
@@ -174,7 +174,7 @@ def test_of_a_pair_that_tells_the_same_one_is_followed() -> None:
 
 def test_a_pair_is_counted_once_also_when_the_collector_starts_again() -> None:
     """Nobody remembers who was followed: whoever comes first waits until nobody's older view can be taken for a reset."""
-    memory, rules = streams(), Rules(RULES)
+    memory, rules = streams(), CounterMapper(RULES)
     scraped(memory, rules, 1000, 0, __replica__="a")
     again = streams(memory.unwritten, born=BORN + 5)
     assert scraped(again, rules, 999, 0.5, __replica__="b") == "repeated"
@@ -183,7 +183,7 @@ def test_a_pair_is_counted_once_also_when_the_collector_starts_again() -> None:
 
 def test_programs_of_two_clusters_may_have_the_same_job_and_address() -> None:
     """When the one starts again, the other's counter is not taken for new; and neither vouches for the other's past."""
-    memory, rules = streams(), Rules(RULES)
+    memory, rules = streams(), CounterMapper(RULES)
     started(rules, -DAY, cluster="a")
     assert scraped(memory, rules, 500, 1, cluster="a") == "baseline"
     started(rules, -DAY, cluster="b")
@@ -196,7 +196,7 @@ def test_programs_of_two_clusters_may_have_the_same_job_and_address() -> None:
 def test_a_label_that_prometheus_adds_to_everything_brings_no_past_along() -> None:
     """An external label renames all series; a new outcome of a program that is known counts from nought."""
     for knows_start in (False, True):
-        memory, rules = streams(), Rules(RULES)
+        memory, rules = streams(), CounterMapper(RULES)
         for region in ({}, {"region": "eu"}):
             after = HOUR if region else 0
             if knows_start:
@@ -208,7 +208,7 @@ def test_a_label_that_prometheus_adds_to_everything_brings_no_past_along() -> No
 
 def test_a_counter_that_falls_a_little_brings_no_past_along() -> None:
     """A sum over programs is rounded, or loses one of them; after a restart a counter is near nought, and counts."""
-    memory, rules = streams(), Rules(RULES)
+    memory, rules = streams(), CounterMapper(RULES)
     assert scraped(memory, rules, 2.0**60, 0) == "baseline"
     assert scraped(memory, rules, 2.0**60 - 256, 15) == "repeated"
     assert scraped(memory, rules, 2.0**60 + 256, 30) == 256
@@ -224,17 +224,17 @@ def test_a_counter_that_falls_a_little_brings_no_past_along() -> None:
 
 def test_a_gauge_is_no_counter() -> None:
     """Prometheus says so once a minute; from then on nothing is made of its ups and downs."""
-    memory, rules = streams(), Rules(RULES)
+    memory, rules = streams(), CounterMapper(RULES)
     assert scraped(memory, rules, 5, 0) == "baseline"
     metadata = field(3, b"\x08\x02" + field(2, b"orders_total")) + field(3, b"\x08\x01" + field(2, b"others_total"))
     for labels, samples in read(metadata):
         rules.learn(labels, samples)
-    assert rules.meaning_of({"__name__": "orders_total"}) == "not_a_counter"
+    assert rules.dimensions_of({"__name__": "orders_total"}) == "not_a_counter"
 
 
 def test_a_program_whose_clock_is_ahead_restarts_once() -> None:
     """Its start is in our future for a while; that does not make each scrape a restart."""
-    memory, rules = streams(), Rules(RULES)
+    memory, rules = streams(), CounterMapper(RULES)
     assert scraped(memory, rules, 50, 0) == "baseline"
     started(rules, 200)
     assert [scraped(memory, rules, value, 15 * n) for n, value in enumerate((60, 61, 62), 1)] == [60, 1, 1]
@@ -246,10 +246,10 @@ def test_a_program_whose_clock_is_ahead_restarts_once() -> None:
 def outcome(attributes: Mapping[str, str | int]) -> Outcome | None:
     """Of a duration's point with these attributes."""
     point = DataPoint(attributes={"db.system.name": "aws.dynamodb", **attributes}, start_ns=0, at_ns=1, values=(1,))
-    metric = Metric(
+    metric = OtlpMetric(
         resource=RESOURCE, scope="", name="db.client.operation.duration", temporality=CUMULATIVE, points=(point,)
     )
-    meaning = otlp.meaning_of(metric, point, CustomersConfig())
+    meaning = otlp.dimensions_of(metric, point, CustomersConfig())
     assert not isinstance(meaning, str)
     return meaning.outcome
 

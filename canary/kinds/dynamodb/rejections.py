@@ -1,0 +1,72 @@
+"""Decide if a store's rejection of the canary's key, clock or table is the store's fault or the canary's (pure).
+
+If the store accepted the same before and accepts it again shortly after, at any address, the store was at fault: for
+example, one router of six has a wrong clock. Otherwise the canary is misconfigured, and the attempt says nothing about
+the store. So a rejected attempt is held until later attempts decide.
+"""
+
+from typing import Generic, NamedTuple, TypeVar
+
+from fivenines_core.wire.own_faults import OWN_FAULTS
+
+WAIT_SECONDS = 3.0
+LIST_TABLES = "DynamoDB_20120810.ListTables"
+KEY, TABLE = "key", "table"
+
+T = TypeVar("T")
+
+
+class _HeldAttempt(NamedTuple, Generic[T]):
+    at: float
+    reason: str
+    wanted: str
+    """The thing rejected: the key (or the clock), the table, or one operation."""
+    what: T
+
+
+class RejectionTracker(Generic[T]):
+    """Holds one host's rejected attempts on one table until their cause is known.
+
+    ``target`` is the operation, as in ``X-Amz-Target``. All times are monotonic.
+    """
+
+    def __init__(self) -> None:
+        self._waiting: list[_HeldAttempt[T]] = []
+        self._own_faults: list[_HeldAttempt[T]] = []
+        self._accepted: set[str] = set()
+        """The key, table and operations that the store has accepted and has not persistently rejected since."""
+
+    def hold(self, attempt: T, at: float, reason: str, target: str) -> bool:
+        """Hold an attempt that failed at ``at``. Return False if its reason makes it a plain store failure instead."""
+        # Without a network nothing was rejected. A table that existed and then vanished is not a setup mistake.
+        if (
+            reason not in OWN_FAULTS
+            or reason == "no_network"
+            or (reason == "table_missing" and TABLE in self._accepted)
+        ):
+            return False
+        wanted = {"permission_missing": target, "table_missing": TABLE}.get(reason, KEY)
+        self._waiting.append(_HeldAttempt(at, reason, wanted, attempt))
+        return True
+
+    def accepted(self, started_at: float, target: str) -> list[T]:
+        """Record a success that began at ``started_at``, and return the held attempts that were the store's fault."""
+        if target in self._accepted and not self._waiting:  # almost always
+            return []
+        now_accepted = {KEY, target} if target == LIST_TABLES else {KEY, TABLE, target}
+        settled = [held for held in self._waiting if held.at <= started_at and held.wanted in now_accepted]
+        self._waiting = [held for held in self._waiting if held not in settled]
+        self._own_faults += [held for held in settled if held.wanted not in self._accepted]
+        store_faults = [held.what for held in settled if held.wanted in self._accepted]
+        self._accepted |= now_accepted
+        return store_faults
+
+    def overdue(self, at: float) -> list[tuple[str, T]]:
+        """Return the held attempts that were the canary's own fault, each with its reason."""
+        late = [held for held in self._waiting if held.at <= at - WAIT_SECONDS]
+        self._waiting = [held for held in self._waiting if held.at > at - WAIT_SECONDS]
+        for held in late:
+            # Without key or table nothing is accepted. One forbidden operation says nothing about the others.
+            self._accepted = self._accepted - {held.wanted} if held.wanted not in (KEY, TABLE) else set()
+        own_faults, self._own_faults = self._own_faults + late, []
+        return [(held.reason, held.what) for held in own_faults]

@@ -1,0 +1,160 @@
+"""Accumulate a canary host's probe results until the next flush: failures in full, successes as counts (pure).
+
+Results are counted per second and per series, the combination of endpoint, operation, path and other dimensions.
+"""
+
+from bisect import bisect_left
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+
+from canary.schedule.plan import Cell
+from fivenines_core.wire.observation import Connection, Observation, OperationClass, Outcome
+from fivenines_core.wire.series import LATENCY_BOUNDS_MS, Reading, Series, Unobserved
+
+BUCKETS = len(LATENCY_BOUNDS_MS) + 1
+FLUSH_THRESHOLD = 128
+"""The number of readings that triggers an early flush.
+
+Flushing blocks for about 10 µs per reading, so a thousand at the end of a second would delay due probes by 10 ms.
+"""
+
+
+class _SecondCounts:
+    __slots__ = ("counts", "good", "latency", "whole")
+
+    def __init__(self) -> None:
+        self.good = 0
+        self.latency: list[int] | None = None
+        self.counts: dict[Outcome, int] = {}
+        """The counts of all outcomes other than success."""
+        self.whole: list[Observation] = []
+
+
+@dataclass(frozen=True, slots=True)
+class BatchContent:
+    """Readings and unobserved counts that will go into a batch."""
+
+    readings: tuple[Reading, ...] = ()
+    unobserved: tuple[Unobserved, ...] = ()
+
+
+def bucket_of(total_ms: float) -> int:
+    """Return a latency's bucket in the histogram of :data:`~fivenines_core.wire.series.LATENCY_BOUNDS_MS`."""
+    return bisect_left(LATENCY_BOUNDS_MS, total_ms)
+
+
+class SeriesCounter:
+    """The counts of one series. Callers keep it between probes, because looking it up costs more than counting."""
+
+    __slots__ = ("_opened", "_seconds", "series")
+
+    def __init__(self, series: Series, opened: "Callable[[SeriesCounter], None]") -> None:
+        self.series = series
+        self._opened = opened
+        self._seconds: dict[int, _SecondCounts] = {}
+
+    def success(self, at: float, bucket: int) -> None:
+        """Count a success at UTC ``at``. ``bucket`` is :func:`bucket_of` its latency from the intended start."""
+        second = self._seconds.get(int(at)) or self._open(int(at))
+        second.good += 1
+        if second.latency is None:
+            second.latency = [0] * BUCKETS
+        second.latency[bucket] += 1
+
+    def failure(self, observation: Observation) -> None:
+        """Count a bad or excluded attempt, and keep its observation."""
+        at = int(observation.at)
+        second = self._seconds.get(at) or self._open(at)
+        second.counts[observation.outcome] = second.counts.get(observation.outcome, 0) + 1
+        second.whole.append(observation)
+
+    def warning(self, observation: Observation) -> None:
+        """Attach a warning to a success that was just counted."""
+        self._seconds[int(observation.at)].whole.append(observation)
+
+    def _open(self, at: int) -> _SecondCounts:
+        self._opened(self)
+        second = self._seconds[at] = _SecondCounts()
+        return second
+
+    def drain(self) -> Iterator[Reading]:
+        """Return and reset the readings counted since the last call."""
+        seconds, self._seconds = self._seconds, {}
+        return (_reading(self.series, at, second) for at, second in seconds.items())
+
+
+class ResultCounts:
+    """One host's counts since the last flush. A series and second may appear in several flushes, which add up."""
+
+    def __init__(self) -> None:
+        self._opened: list[SeriesCounter] = []
+        self._counter_by_series: dict[Series, SeriesCounter] = {}
+        self._unobserved: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
+
+    def new_counter(self, series: Series) -> SeriesCounter:
+        """Return a new counter for a series, which stays valid across flushes."""
+        return SeriesCounter(series, self._mark_active)
+
+    def _mark_active(self, counter: SeriesCounter) -> None:
+        self._opened.append(counter)
+
+    def success(self, series: Series, at: float, total_ms: float) -> None:
+        """Count a success for a caller that keeps no counter. ``total_ms`` is measured from the intended start."""
+        self._counter_for(series).success(at, bucket_of(total_ms))
+
+    def failure(self, series: Series, observation: Observation) -> None:
+        """Count a bad or excluded attempt for a caller that keeps no counter."""
+        self._counter_for(series).failure(observation)
+
+    def _counter_for(self, series: Series) -> SeriesCounter:
+        return self._counter_by_series.get(series) or self._counter_by_series.setdefault(
+            series, self.new_counter(series)
+        )
+
+    @property
+    def is_full(self) -> bool:
+        """True if there are enough readings to flush now rather than at the end of the second."""
+        return len(self._opened) >= FLUSH_THRESHOLD
+
+    def unobserved(self, cell: Cell, at: float, reason: str, count: int = 1) -> None:
+        """Count ``count`` planned probes that gave no information about the target."""
+        key = (cell.endpoint, cell.connection, cell.operation, int(at), reason)
+        self._unobserved[key] = self._unobserved.get(key, 0) + count
+
+    def flush(self) -> BatchContent:
+        """Return and reset everything counted since the last flush."""
+        opened, self._opened, self._counter_by_series = self._opened, [], {}
+        unobserved, self._unobserved = self._unobserved, {}
+        return BatchContent(
+            tuple(reading for counter in opened for reading in counter.drain()), as_unobserved(unobserved)
+        )
+
+
+def _reading(series: Series, at: int, second: _SecondCounts) -> Reading:
+    latency = tuple(second.latency) if second.latency else ()
+    counts = {Outcome.SUCCESS: second.good, **second.counts} if second.good else second.counts
+    return Reading(series=series, at=at, counts=counts, latency=latency, failures=tuple(second.whole))
+
+
+def as_unobserved(counts: dict[tuple[str, Connection, OperationClass, int, str], int]) -> tuple[Unobserved, ...]:
+    """Convert counts keyed by (endpoint, connection, operation, second, reason) to :class:`Unobserved` rows."""
+    return tuple(
+        Unobserved(endpoint=e, connection=c, operation=o, at=at, count=count, reason=reason)
+        for (e, c, o, at, reason), count in counts.items()
+    )
+
+
+def readings_as_unobserved(readings: Iterable[Reading], reason: str) -> tuple[Unobserved, ...]:
+    """Convert readings that will never be delivered to unobserved counts, so that no loss goes unreported."""
+    counts: dict[tuple[str, Connection, OperationClass, int, str], int] = {}
+    for reading in readings:
+        series = reading.series
+        key = (
+            series.endpoint or "",
+            series.connection or Connection.FRESH,
+            series.operation,
+            reading.at // 60 * 60,
+            reason,
+        )
+        counts[key] = counts.get(key, 0) + sum(reading.counts.values())
+    return as_unobserved(counts)

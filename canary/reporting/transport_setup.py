@@ -1,0 +1,103 @@
+"""Build a canary host's link to the collectors from the configuration: HTTP or JetStream, and the spool (shell).
+
+The spool queues results until a collector has acknowledged them.
+"""
+
+import logging
+import ssl
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from canary.config import CanaryConfig
+from canary.config.transport import CollectorTlsConfig
+from canary.reporting.absence import missed_probes
+from canary.reporting.backlog import BoundBatch, MemoryStore, SpoolStorage
+from canary.reporting.confirmation_requests import (
+    ConfirmationSource,
+    HttpConfirmationSource,
+    JetStreamConfirmationSource,
+)
+from canary.reporting.counts import BatchContent
+from canary.reporting.http import HttpTransport
+from canary.reporting.jetstream import JetStreamTransport
+from canary.reporting.spool import Spool
+from canary.reporting.spool_files import DiskStore
+from canary.reporting.transport import Transport
+from canary.schedule.plan import Host
+from fivenines_core.io.client_tls import client_tls
+from fivenines_core.io.nats_access import require_packages
+from fivenines_core.io.reloading import ReloadingValue
+
+logger = logging.getLogger("canary")
+
+Secret = Callable[[], str | None]
+"""A callable that returns a secret file's current contents."""
+
+
+@dataclass(frozen=True, slots=True)
+class ResultTransport:
+    """A host's spool and its transports to the collectors.
+
+    ``told_until`` is the UTC time up to which earlier runs of the host have reported everything; None on its first run.
+    """
+
+    spool: Spool
+    transports: Sequence[Transport]
+    told_until: float | None
+
+    def report_absence(self, config: CanaryConfig, host: Host, host_count: int, now: float) -> None:
+        """Report the probes planned between the previous run and ``now`` as unobserved. Call it when probing begins.
+
+        The previous run's last ``deadline_seconds`` are included, to cover the probes in flight when it ended.
+        """
+        if self.told_until is None:
+            return
+        missed = missed_probes(config, host, host_count, since=self.told_until - config.deadline_seconds, until=now)
+        if missed:
+            logger.info("%s was away since %.0f: %d probes", host.name, self.told_until, sum(u.count for u in missed))
+            self.spool.add(BatchContent(unobserved=missed), None, now)
+
+
+def build_result_transport(config: CanaryConfig, host: Host, boot: str, token: Secret) -> ResultTransport:
+    """Build the host's spool and transports. Raises ``OSError`` if the spool's folder is unusable."""
+    host_transports = build_transports(config, token, host.rank)
+    names = [transport.name for transport in host_transports]
+    store: SpoolStorage = MemoryStore()
+    earlier: Sequence[BoundBatch] = ()
+    reported_until = None
+    if config.spool.dir is not None:
+        folder = config.spool.dir / host.name
+        store = disk = DiskStore(folder, max_bytes=config.spool.max_bytes, fsync=config.spool.fsync)
+        earlier, reported_until = disk.earlier, disk.last_at
+    doubt = config.spool.doubt_seconds
+    spool = Spool(host.name, host.zone, boot, names, store=store, earlier=earlier, doubt_seconds=doubt)
+    return ResultTransport(spool, host_transports, reported_until)
+
+
+def build_transports(config: CanaryConfig, token: Secret, rank: int) -> list[Transport]:
+    """Return the host's transports, preferred first. Hosts prefer different collectors, to spread the load.
+
+    Raises ``ValueError`` when JetStream is configured and its client is not installed.
+    """
+    if config.jetstream is not None:
+        require_packages(config.jetstream, "canary.jetstream")
+        return [JetStreamTransport(config.jetstream)]
+    urls = config.collectors
+    first = rank % len(urls)
+    tls = _tls(config.collector_tls) if any(url.startswith("https:") for url in urls) else None
+    return [HttpTransport(url, token, tls) for url in (*urls[first:], *urls[:first])]
+
+
+def confirmation_sources(config: CanaryConfig, token: Secret) -> list[ConfirmationSource]:
+    """Return the sources of requests to confirm other zones' failures, or none if the budget for that is 0."""
+    if not config.confirm_probes_per_minute:
+        return []
+    if config.jetstream is not None:
+        return [JetStreamConfirmationSource(config.jetstream)]
+    tls = _tls(config.collector_tls) if any(url.startswith("https:") for url in config.collectors) else None
+    return [HttpConfirmationSource(url, token, tls) for url in config.collectors]
+
+
+def _tls(config: CollectorTlsConfig) -> ReloadingValue[ssl.SSLContext]:
+    files = (config.ca_file, config.certificate_file, config.key_file)
+    return ReloadingValue(lambda: client_tls(*files), *files)

@@ -1,0 +1,230 @@
+"""Run the sequential failure test of :mod:`cfa.statistics.evidence` lazily on millions of rows (pure).
+
+A row is one table's reads or writes, and the test is a mixture Shiryaev–Roberts detector. Successes alone never take a
+row over its threshold, and n of them have a closed form. A row is therefore updated only when it fails or is already
+hot (has some evidence), and its successes since the last update are applied in one step. A healthy row costs nothing.
+
+Counters do not show the order of failures. The seven alternatives of :mod:`cfa.statistics.evidence` assume the least
+favourable order, all failures in a row, and so miss a 5 % failure at 1,000 requests a second, for example. Further
+alternatives are independent of order. With P(fail | previous success) ≤ p0 and P(fail | previous failure) ≤ c, the
+product u^failures · v^successes / H is an e-process in any order if
+
+    c·u < 1,   H = (1−c)·v / (1−c·u),   v = 1 / (1 − p0 + p0·u·(1−c)/(1−c·u))
+
+because h(after success) = 1 and h(after failure) = H then make the expectation of either step exactly h. The mean over
+all alternatives is again an e-detector.
+"""
+
+from dataclasses import dataclass
+from functools import lru_cache
+from math import log
+
+import numpy as np
+from numpy.typing import NDArray
+
+from cfa.config.policy import CLUSTERING, GRID, SECONDS_PER_YEAR
+from cfa.detectors.counters.columns import Counts, Rows
+from cfa.detectors.counters.policy import MIN_UPDATE_RATE, UNORDERED_FACTORS
+from cfa.statistics.evidence import alternatives
+
+Floats = NDArray[np.float64]
+ORDERED = len(GRID)
+WIDTH = ORDERED + len(UNORDERED_FACTORS)
+CEILING = 1e37
+"""The cap on states (ln = 85), which fits a 32-bit float. Lowering a state never makes an alarm more likely."""
+
+CHUNK = 4_096
+"""The number of rows updated at once, chosen so that their data fits the CPU cache."""
+
+
+@dataclass(frozen=True, slots=True)
+class LikelihoodFactors:
+    """The factors by which one request multiplies each alternative's state, with one array row per distinct p0.
+
+    ``first`` is for a failure after a success, ``again`` for a failure after a failure, ``good`` for a success after a
+    success, and ``good_after`` for a success after a failure.
+    """
+
+    first: Floats
+    again: Floats
+    good: Floats
+    good_after: Floats
+    unit: Floats
+    """The amount added to the state before each multiplication: 1, or 1/H for the order-independent alternatives."""
+
+
+def likelihood_factors(allowed: Floats, c: float = CLUSTERING) -> LikelihoodFactors:
+    """Compute the factors for each allowed failure ratio (p0)."""
+    p0 = allowed[:, None]
+    pk = np.array([alternatives(float(ratio)) for ratio in allowed]).reshape(-1, ORDERED)
+    u = np.broadcast_to(np.array(UNORDERED_FACTORS), (len(allowed), len(UNORDERED_FACTORS)))
+    v = 1 / (1 - p0 + p0 * u * (1 - c) / (1 - c * u))
+    unit = np.concatenate([np.ones_like(pk), (1 - c * u) / ((1 - c) * v)], axis=1)
+    good = (1 - pk) / (1 - p0)
+    after = np.where(pk >= c, (1 - pk) / (1 - c), good)
+    return LikelihoodFactors(
+        first=np.concatenate([pk / p0, u], axis=1),
+        again=np.concatenate([np.maximum(pk, c) / c, u], axis=1),
+        good=np.concatenate([good, v], axis=1),
+        good_after=np.concatenate([after, v], axis=1),
+        unit=unit,
+    )
+
+
+class BulkSequentialTest:
+    """The test states of all rows; ``allowed[level[row]]`` is a row's allowed failure ratio (p0).
+
+    ``good`` counts all of a row's successes, and ``weighed`` those already applied to its state ``r``. ``failed`` is
+    true if its last request failed.
+    """
+
+    def __init__(self) -> None:
+        self.capacity = 1024
+        self.allowed: Floats = np.zeros(0)
+        self.level: NDArray[np.uint16] = np.zeros(self.capacity, np.uint16)
+        self.r: NDArray[np.float32] = np.zeros((self.capacity, WIDTH), np.float32)
+        self.failed: NDArray[np.bool_] = np.zeros(self.capacity, np.bool_)
+        self.good: Counts = np.zeros(self.capacity, np.int64)
+        self.weighed: Counts = np.zeros(self.capacity, np.int64)
+        self._factors = likelihood_factors(self.allowed)
+
+    ARRAYS = ("level", "r", "failed", "good", "weighed")
+
+    def reserve(self, rows: int) -> None:
+        """Grow the arrays to hold at least ``rows`` rows."""
+        if rows <= self.capacity:
+            return
+        capacity = max(rows, self.capacity * 3 // 2)
+        for name in self.ARRAYS:
+            old = getattr(self, name)
+            grown = np.zeros((capacity, *old.shape[1:]), old.dtype)
+            grown[: self.capacity] = old
+            setattr(self, name, grown)
+        self.capacity = capacity
+
+    def level_of(self, allowed: float) -> int:
+        """Return the index of an allowed failure ratio, registering it if it is new."""
+        known = np.flatnonzero(self.allowed == allowed)
+        if len(known):
+            return int(known[0])
+        if len(self.allowed) >= 2**16 - 1:
+            raise ValueError("more than 65,535 different objectives")
+        self.allowed = np.append(self.allowed, allowed)
+        self._factors = likelihood_factors(self.allowed)
+        return len(self.allowed) - 1
+
+    def add_successes(self, good: Counts) -> None:
+        """Add ``good[row]`` successes, to be applied at the row's next update. Call after the tick's :meth:`update_rows`."""
+        self.good[: len(good)] += good
+
+    def update_rows(self, rows: Rows, bad: Counts, good: Counts) -> Floats:
+        """Apply to ``rows`` their pending successes, then ``bad`` failures, then ``good`` successes; return ln M.
+
+        The caller must still pass ``good`` to :meth:`add_successes`.
+        """
+        log_m = np.empty(len(rows))
+        for begin in range(0, len(rows), CHUNK):
+            chunk = slice(begin, begin + CHUNK)
+            log_m[chunk] = self._update_chunk(rows[chunk], bad[chunk], good[chunk])
+        return log_m
+
+    def _update_chunk(self, rows: Rows, bad: Counts, good: Counts) -> Floats:
+        f, levels = self._factors, self.level[rows]
+        # Usually all rows share one p0; then the factors and their logarithms are computed once, not per row.
+        if (levels == levels[0]).all():
+            levels = levels[:1]
+        r = self.r[rows].astype(np.float64)
+        last_failed = self.failed[rows]
+        r, last_failed = _apply_successes(r, last_failed, self.good[rows] - self.weighed[rows], f, levels)
+        r, last_failed = _apply_failures(r, last_failed, bad, f, levels)
+        r, last_failed = _apply_successes(r, last_failed, good, f, levels)
+        self.r[rows], self.failed[rows] = r, last_failed
+        self.weighed[rows] = self.good[rows] + good
+        return np.asarray(np.log(np.maximum(r.mean(axis=1), 1e-300)))
+
+    def failures_needed(self, rows: Rows, log_a: Floats) -> Counts:
+        """Return the number of consecutive failures that take each row from no evidence to above its threshold."""
+        levels, needed = self.level[rows], np.ones(len(rows), np.int64)
+        for level in np.unique(levels):
+            selected = levels == level
+            needed[selected] += np.searchsorted(log_evidence_by_streak(float(self.allowed[level])), log_a[selected])
+        return needed
+
+    def reset(self, rows: Rows) -> None:
+        """Clear the evidence of ``rows``. This is always safe, because it only lowers states."""
+        self.r[rows] = 0
+        self.failed[rows] = False
+        self.weighed[rows] = self.good[rows]
+
+
+def log_threshold(updates_per_second: Floats, rows: int, false_pages_per_year: float) -> Floats:
+    """Return ln A for rows with the given request rates, when ``rows`` rows share the yearly false pages.
+
+    Each row gets an equal part: A = its updates per year · rows / false pages. After t years the expected sum of all e
+    = M / A is then at most t · false pages per year, and so is the expected number of times that it reaches 1.
+    """
+    rate = np.maximum(updates_per_second, MIN_UPDATE_RATE)
+    return np.asarray(np.log(rate) + log(SECONDS_PER_YEAR * max(1, rows) / false_pages_per_year))
+
+
+@lru_cache(maxsize=1024)
+def log_evidence_by_streak(allowed: float) -> Floats:
+    """Return ln M after 1, 2, … 99 consecutive failures."""
+    n, levels = np.arange(1, 100), np.zeros(1, np.uint16)
+    r, _ = _apply_failures(
+        np.zeros((len(n), WIDTH)), np.zeros(len(n), np.bool_), n, likelihood_factors(np.array([allowed])), levels
+    )
+    return np.asarray(np.log(r.mean(axis=1)))
+
+
+def significant_mask(log_e: Floats) -> NDArray[np.bool_]:
+    """Return a mask of the significant rows by e-d-BH: the k largest e-values, for the largest k with e(k) ≥ 1/k.
+
+    Rows that fail together thus need less evidence each. This adds no false pages, because it implies Σ e ≥ 1, which
+    the threshold already bounds.
+    """
+    significant = log_e >= 0
+    weak = np.flatnonzero(~significant)
+    order = weak[np.argsort(-log_e[weak], kind="stable")]
+    first = len(log_e) - len(weak) + 1
+    enough = np.flatnonzero(log_e[order] + np.log(np.arange(first, first + len(order))) >= 0)
+    if len(enough):
+        significant[order[: int(enough[-1]) + 1]] = True
+    return significant
+
+
+def _apply_failures(
+    r: Floats, last_failed: NDArray[np.bool_], n: Counts, f: LikelihoodFactors, levels: NDArray[np.uint16]
+) -> tuple[Floats, NDArray[np.bool_]]:
+    has_failures = n > 0
+    if not has_failures.any():
+        return r, last_failed
+    again, unit = f.again[levels], f.unit[levels]
+    factor = np.where(last_failed[:, None], again, f.first[levels])
+    once = np.minimum((unit + r) * factor, CEILING)
+    repeated = np.minimum(repeat_update(once, again, np.minimum(n - 1, 2000)[:, None], unit), CEILING)
+    return np.where(has_failures[:, None], np.where(n[:, None] > 1, repeated, once), r), last_failed | has_failures
+
+
+def _apply_successes(
+    r: Floats, last_failed: NDArray[np.bool_], n: Counts, f: LikelihoodFactors, levels: NDArray[np.uint16]
+) -> tuple[Floats, NDArray[np.bool_]]:
+    has_successes = n > 0
+    if not has_successes.any():
+        return r, last_failed
+    good, unit = f.good[levels], f.unit[levels]
+    after = np.where((last_failed & has_successes)[:, None], (unit + r) * f.good_after[levels], r)
+    remaining = n - (last_failed & has_successes)
+    repeated = repeat_update(after, good, np.maximum(remaining, 0)[:, None], unit)
+    return np.where(remaining[:, None] > 0, repeated, after), last_failed & ~has_successes
+
+
+def repeat_update(r: Floats, factor: Floats, n: NDArray[np.int64], unit: Floats) -> Floats:
+    """Apply ``r ← (unit + r) · q`` ``n`` times in closed form, where q is ``factor``.
+
+    The result is ``qⁿ r + unit · q (1 − qⁿ) / (1 − q)``, or ``r + n · unit`` where q is 1.
+    """
+    near = np.abs(1 - factor) < 1e-12
+    safe = np.where(near, 0.5, factor)
+    power = np.exp(np.minimum(n * np.log(safe), 600.0))
+    return np.asarray(np.where(near, r + n * unit, power * r + unit * safe * (1 - power) / (1 - safe)))

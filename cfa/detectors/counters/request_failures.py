@@ -1,0 +1,234 @@
+"""Detect failing tables and service routes from the request counts in the collector's main feed (pure).
+
+Canaries probe one table and a few routes, whereas customers and servers count requests to all of them. The evaluator
+passes every feed entry to :class:`RequestFailureDetector`. Tables that canaries probe are left to the canary detector, because
+servers count the probes too. Storage nodes count the same requests a second time and are ignored.
+"""
+
+from collections import Counter
+from collections.abc import Collection, Iterable
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+import msgspec
+import numpy as np
+
+from cfa.config.policy import CUSTOMER_VOTES, EPISODE_GAP_SECONDS
+from cfa.detectors.counters.alert import CounterAlert
+from cfa.detectors.counters.causes import causes_of
+from cfa.detectors.counters.counter_set import CounterSet
+from cfa.detectors.counters.describe import AlertContext
+from cfa.detectors.counters.incidents import TableIncidents
+from cfa.detectors.counters.rings import BAD, EXCLUDED, GOOD
+from cfa.detectors.counters.table_index import VANTAGES
+from cfa.incidents.incident import Incident, IncidentEvent
+from cfa.incidents.triage import Triage
+from cfa.statistics.cube import SIDES
+from cfa.statistics.objective import Objective, jeffreys_interval
+from cfa.statistics.windows import sum_by_kind
+from fivenines_core.wire.observation import Level, Vantage
+from fivenines_core.wire.series import FeedEntry, Reading, Series, service_of
+
+MAX_SUBJECTS = 4_000
+"""The limit on (table, vantage) pairs; larger installations use the bulk feed (``docs/dynamodb/tables.md``)."""
+MASKED_RATIO = 0.05
+"""Retries mask failures if the upper bound of the calls' failure ratio is at most this fraction of the requests'."""
+ONE_CUSTOMER_ALONE = "one_customer_alone"
+MAX_ROWS_SAMPLED = 100
+"""The number of an alert's rows whose reporters are examined; the rest are assumed to be similar."""
+
+
+@dataclass(slots=True, kw_only=True)
+class FailureReports:
+    """The current failures of one table's reads or writes by reporting host, and customers' calls including retries."""
+
+    customers: dict[str, int] = field(default_factory=dict)
+    trusted: dict[str, int] = field(default_factory=dict)
+    """Failures reported by servers or canaries, any one of which is trusted on its own."""
+    calls: int = 0
+    calls_failed: int = 0
+    at: float = 0.0
+    """The time of the last failure."""
+
+    @property
+    def is_one_customer(self) -> bool:
+        """True unless a trusted host or two customers report enough failures; one customer may be at fault itself."""
+        return not self.trusted and sum(count >= CUSTOMER_VOTES for count in self.customers.values()) < 2
+
+
+class RequestFailureDetector:
+    """The counter detector for the main feed: :meth:`ingest` counts entries and :meth:`evaluate` runs every 10 s."""
+
+    def __init__(
+        self, settings: tuple[str, Objective, float, str | None], triage: Triage, via: Collection[str] = ()
+    ) -> None:
+        """Set up the detector from ``settings``: region, objective, false pages per year and group pattern.
+
+        ``triage`` knows which incidents have paged. ``via`` lists endpoints that canaries reach through another; their
+        servers name tables without the service prefix.
+        """
+        region, objective, false_pages_per_year, groups = settings
+        self.counter_set = CounterSet(objective, false_pages_per_year, groups)
+        self.incidents = TableIncidents(region, self._alert_context, self._is_already_reported)
+        self._triage, self._via = triage, via
+        self.dropped_requests = 0
+        """The number of requests ignored because their table exceeded :data:`MAX_SUBJECTS`."""
+        self._failure_reports: dict[tuple[str, int], FailureReports] = {}
+        self._probed_tables: set[str] = set()
+        self._attempt_reporters: set[tuple[str, str]] = set()
+        """The (customer, table) pairs that report single attempts; their calls would count the same requests twice."""
+
+    def ingest(self, entry: FeedEntry) -> None:
+        """Count a customer's or server's feed entry; from a canary's, only record which tables it probes."""
+        if entry.vantage is Vantage.CANARY:
+            for series in (reading.series for reading in entry.readings):
+                self._probed_tables.add(series.table)
+                if series.endpoint in self._via:
+                    self._probed_tables.add(series.table.rpartition("/")[2])
+            return
+        for reading in entry.readings:
+            series, (good, bad, excluded) = reading.series, sum_by_kind(reading.counts)
+            if series.node is not None or series.table in self._probed_tables:
+                continue
+            if self._should_count(series):
+                self._count(reading, entry.received_at, (good, bad, excluded))
+            reports = self._failure_reports.get((_table_name(series), SIDES.index(series.operation.side)))
+            if reports is not None and series.level is Level.CALL:
+                reports.calls, reports.calls_failed = reports.calls + good + bad, reports.calls_failed + bad
+
+    def _should_count(self, series: Series) -> bool:
+        """Return whether to count a series: attempts always, calls only from hosts that report no attempts."""
+        reporter = (series.host, series.table)
+        if series.level is Level.ATTEMPT and series.vantage is Vantage.CUSTOMER:
+            self._attempt_reporters.add(reporter)
+        return series.level is Level.ATTEMPT or (series.level is Level.CALL and reporter not in self._attempt_reporters)
+
+    def _count(self, reading: Reading, at: float, counts: tuple[int, int, int]) -> None:
+        """Add a reading's (good, bad, excluded) ``counts`` to its table, and record which host reported failures."""
+        series, table_index = reading.series, self.counter_set.table_index
+        vantage = Vantage.SERVER if series.vantage is Vantage.SERVER else Vantage.CUSTOMER
+        table = _table_name(series)
+        if table_index.find_subject(vantage, table) is None and len(table_index.tables) >= MAX_SUBJECTS:
+            self.dropped_requests += sum(counts)
+            return
+        subject, side = table_index.register(VANTAGES.index(vantage), table), SIDES.index(series.operation.side)
+        self.counter_set.reserve()
+        for kind, count in zip((GOOD, BAD, EXCLUDED), counts, strict=True):
+            if count:
+                self.counter_set.add(at, reading.at, 2 * subject + side, kind, count)
+        if counts[1]:
+            reports = self._failure_reports.get((table, side))
+            if reports is None or at - reports.at > EPISODE_GAP_SECONDS:
+                reports = self._failure_reports[table, side] = FailureReports()
+            reports.at = at
+            by_host = reports.customers if series.vantage is Vantage.CUSTOMER else reports.trusted
+            by_host[series.host] = by_host.get(series.host, 0) + counts[1]
+
+    def evaluate(self, at: float) -> list[IncidentEvent]:
+        """Run a tick if one is due (every ten seconds), and return the resulting incident events."""
+        if not self.counter_set.is_tick_due(at):
+            return []
+        tick = self.counter_set.tick(at)
+        events = self.incidents.evaluate(tick, self.counter_set)
+        watched = {*tick.tables.rows.tolist(), *(row for alert in self.incidents.open for row in alert.rows.tolist())}
+        keep = {(self.counter_set.table_index.tables[row // 2], row % 2) for row in watched}
+        self._failure_reports = {key: reports for key, reports in self._failure_reports.items() if key in keep}
+        return events
+
+    def _alert_context(self, alert: CounterAlert) -> AlertContext:
+        """Return which hosts report the alert, and whether retries or a single reporter limit it to a ticket."""
+        reports = self._combined_reports(alert)
+        hosts = reports.trusted if VANTAGES[alert.vantage] is Vantage.SERVER else reports.customers
+        context = AlertContext(hosts=tuple(sorted(hosts)), finding="not_covered")
+        if (
+            reports.calls
+            and jeffreys_interval(reports.calls_failed, reports.calls)[1] <= MASKED_RATIO * alert.failure_ratio
+        ):
+            text = (
+                f"customers' calls succeed, {reports.calls - reports.calls_failed} of {reports.calls}: retries mask it"
+            )
+            return replace(context, finding="masked_by_retries", text=text, ticket="masked_by_retries")
+        return (
+            replace(context, text="nobody else tells of it", ticket=ONE_CUSTOMER_ALONE)
+            if reports.is_one_customer
+            else context
+        )
+
+    def _combined_reports(self, alert: CounterAlert) -> FailureReports:
+        """Return the failure reports of an alert's rows, added together."""
+        tables, total = self.counter_set.table_index.tables, FailureReports()
+        for row in alert.rows[:MAX_ROWS_SAMPLED].tolist():
+            reports = self._failure_reports.get((tables[row // 2], row % 2), FailureReports())
+            total.customers = dict(Counter(total.customers) + Counter(reports.customers))
+            total.trusted = dict(Counter(total.trusted) + Counter(reports.trusted))
+            total.calls, total.calls_failed = total.calls + reports.calls, total.calls_failed + reports.calls_failed
+        return total
+
+    def _is_already_reported(self, alert: CounterAlert, incident: Incident, at: float) -> bool:
+        """Return whether an incident that has paged explains this one, or one with the same scope is open."""
+        if self._cause_ids(alert, incident, at):
+            alert.spell_at = alert.failed_at  # explained so far; a later cause need only explain later failures
+            return True
+        return any(other.state == "open" and other.scope == incident.scope for other in self.incidents.all_incidents)
+
+    def explaining_ids(self, incident: Incident, at: float) -> list[str]:
+        """Return the ids of the paged incidents that explain ``incident``, if it belongs to this detector."""
+        alerts = (alert for alert in self.incidents.open if alert.incident and alert.incident.id == incident.id)
+        return [cause for alert in alerts for cause in self._cause_ids(alert, incident, at)]
+
+    def _cause_ids(self, alert: CounterAlert, incident: Incident, at: float) -> list[str]:
+        """Return the ids of the causes of the current failures; those before a pause may have had another cause."""
+        incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.spell_at))
+        own_ids = {own.id for own in self.incidents.all_incidents if own.side == incident.side}
+        others = (
+            triaged.view(triaged.incident)
+            for triaged in self._triage.incidents.values()
+            if triaged.incident.id not in own_ids
+        )
+        return [cause.id for cause in causes_of(others, at) if cause.explains(incident)]
+
+    def adopt(self, incident: Incident, vantage: Vantage, tables: Iterable[str]) -> None:
+        """Take over an open incident that another detector opened, when an older snapshot is loaded."""
+        index, scope_table = VANTAGES.index(vantage), incident.scope.get("table")
+        subjects = [
+            self.counter_set.table_index.register(index, table) for table in ([scope_table] if scope_table else tables)
+        ]
+        self.counter_set.reserve()
+        evidence = incident.evidence
+        alert = CounterAlert(
+            vantage=index,
+            kind="table" if scope_table else "service",
+            scope=incident.scope,
+            rows=np.array([2 * s + SIDES.index(side) for s in sorted(subjects) for side in incident.operations]),
+            since=incident.first_failure_at,
+            good=evidence.attempts - evidence.failures,
+            bad=evidence.failures,
+            asked_at=incident.opened_at,
+            incident=incident,
+        )
+        self.incidents.open.append(alert)
+
+    def state(self) -> dict[str, Any]:
+        """Return the state to store in a snapshot."""
+        return {
+            "fleet": self.counter_set.state(),
+            "incidents": self.incidents.state(),
+            "failing": [[*key, reports] for key, reports in self._failure_reports.items()],
+            "asked": sorted(self._probed_tables),
+            "tell_attempts": sorted(self._attempt_reporters),
+        }
+
+    def load(self, state: dict[str, Any]) -> None:
+        """Restore the state returned by :meth:`state`."""
+        self.counter_set.load(state["fleet"])
+        self.incidents.load(state["incidents"])
+        self._probed_tables = set(state["asked"])
+        failing = msgspec.convert(state["failing"], list[tuple[str, int, FailureReports]])
+        self._failure_reports = {(table, side): reports for table, side, reports in failing}
+        self._attempt_reporters = {(host, table) for host, table in state["tell_attempts"]}
+
+
+def _table_name(series: Series) -> str:
+    """Return the name to count a series under; a service without a route gets a trailing slash, as in ``shop/``."""
+    is_service = "/" not in series.table and service_of(series.table, series.operation)
+    return f"{series.table}/" if is_service else series.table

@@ -1,0 +1,154 @@
+"""Map the counter feed's series to array rows, and hold each table's name, group and objective (pure).
+
+A *subject* is one table as counted by one vantage (customers or servers); the two vantages are never added together.
+Each subject has two fixed rows, ``2·subject + side``, for reads and writes. Only single attempts are counted, not whole
+calls with their retries. Canary series are ignored because the canary detector handles them.
+"""
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from cfa.statistics.cube import SIDES
+from cfa.statistics.objective import Objective
+from fivenines_core.wire.column_batch import Frame, FrameError, Names, Texts
+from fivenines_core.wire.observation import Level, OperationClass, Vantage
+from fivenines_core.wire.series import service_of
+
+VANTAGES: tuple[Vantage, ...] = (Vantage.CUSTOMER, Vantage.SERVER)
+NO_ROW = -1
+UNGROUPED = ""
+
+
+class TableIndex:
+    """The registry of subjects and groups by number, and the row of every series id."""
+
+    def __init__(self, objective: Objective, group_pattern: str | None = None) -> None:
+        self._objective = objective
+        self._pattern = re.compile(group_pattern) if group_pattern else None
+        self.number_of: tuple[dict[str, int], ...] = tuple({} for _ in VANTAGES)
+        self.tables: list[str] = []
+        self.vantage: list[int] = []
+        self.groups: list[tuple[int, str]] = []
+        """The vantage and name of each group, including :data:`UNGROUPED`."""
+        self.group: list[int] = []
+        self._group_of: dict[tuple[int, str], int] = {}
+        self._row_of = np.zeros(1024, np.int64)
+        self.series = 0
+        self._vantages = np.zeros(0, np.int64)
+
+    @property
+    def row_of_series(self) -> NDArray[np.int64]:
+        """The row of each series id, or :data:`NO_ROW` for series that are not evaluated here."""
+        return self._row_of[: self.series]
+
+    def vantage_of(self, rows: NDArray[np.int64]) -> NDArray[np.int64]:
+        """Return the vantage index of each row."""
+        return self.vantages[rows // 2]
+
+    @property
+    def vantages(self) -> NDArray[np.int64]:
+        """The vantage index of every subject."""
+        if len(self._vantages) < len(self.vantage):
+            self._vantages = np.array(self.vantage, np.int64)
+        return self._vantages
+
+    def find_subject(self, vantage: Vantage, table: str) -> int | None:
+        """Return the subject number of a table for a vantage, or None if it is unknown."""
+        return self.number_of[VANTAGES.index(vantage)].get(table)
+
+    def allowed(self, subject: int) -> float:
+        """Return the failure ratio that a subject's objective allows (p0)."""
+        return self._objective.allowed(self.tables[subject])
+
+    def add_series(self, frame: Frame) -> None:
+        """Register a page of ``GET /v1/counters/series``; raise :class:`FrameError` if it is not the next page."""
+        if not isinstance(frame.header, Names):
+            raise FrameError("not a page of series")
+        count = frame.header.count
+        if count and int(frame.numbers[0]) != self.series:
+            raise FrameError(f"series {self.series} was asked for, {int(frame.numbers[0])} came")
+        columns = {column.dimension: column for column in frame.columns}
+        vantage = _map_texts(columns.get("vantage"), count, {str(v): n for n, v in enumerate(VANTAGES)})
+        side = _map_texts(columns.get("operation"), count, {str(o): SIDES.index(o.side) for o in OperationClass})
+        level = _map_texts(columns.get("level"), count, {str(Level.ATTEMPT): 0}, none=0)
+        evaluated = (vantage >= 0) & (side >= 0) & (level >= 0)
+        rows = np.full(count, NO_ROW, np.int64)
+        subjects = self._register_subjects(columns.get("table"), vantage, evaluated)
+        rows[evaluated] = 2 * subjects[evaluated] + side[evaluated]
+        self._append_series_rows(rows)
+
+    def _append_series_rows(self, rows: NDArray[np.int64]) -> None:
+        after = self.series + len(rows)
+        if after > len(self._row_of):
+            grown = np.zeros(max(after, 2 * len(self._row_of)), np.int64)
+            grown[: self.series] = self.row_of_series
+            self._row_of = grown
+        self._row_of[self.series : after] = rows
+        self.series = after
+
+    def _register_subjects(
+        self, column: Texts | None, vantage: NDArray[np.int64], evaluated: NDArray[np.bool_]
+    ) -> NDArray[np.int64]:
+        if column is None:
+            raise FrameError("series without a table")
+        codes = np.ones(len(vantage), np.int64) if column.codes is None else column.codes.astype(np.int64)
+        subjects = np.full(len(vantage), -1, np.int64)
+        for v in range(len(VANTAGES)):
+            selected = evaluated & (vantage == v)
+            if selected.any():
+                used, first = np.unique(codes[selected], return_index=True)
+                numbers = np.zeros(len(column.texts) + 1, np.int64)
+                for code in used[np.argsort(first)].tolist():
+                    numbers[code] = self.register(v, column.texts[code - 1])
+                subjects[selected] = numbers[codes[selected]]
+        return subjects
+
+    def register(self, vantage: int, table: str) -> int:
+        """Return a subject's number, registering it if it is new."""
+        known = self.number_of[vantage]
+        number = known.get(table)
+        if number is None:
+            number = known[table] = len(self.tables)
+            self.tables.append(table)
+            self.vantage.append(vantage)
+            self.group.append(self._register_group(vantage, table))
+        return number
+
+    def group_name(self, table: str) -> str:
+        """Return a table's group: its service, or else the group pattern's match, or else :data:`UNGROUPED`."""
+        if service := service_of(table, ""):
+            return service
+        match = self._pattern.search(table) if self._pattern else None
+        return UNGROUPED if match is None else match.group(1 if match.re.groups else 0) or UNGROUPED
+
+    def _register_group(self, vantage: int, table: str) -> int:
+        name = self.group_name(table)
+        number = self._group_of.get((vantage, name))
+        if number is None:
+            number = self._group_of[vantage, name] = len(self.groups)
+            self.groups.append((vantage, name))
+        return number
+
+    def forget_series(self) -> None:
+        """Discard the series ids but keep the subjects, after the collector renumbered its series (a new ledger)."""
+        self.series = 0
+
+    def restore(self, tables: Sequence[str], vantages: Sequence[int], rows: NDArray[np.int64]) -> None:
+        """Restore saved subjects and series rows into an empty index."""
+        for table, vantage in zip(tables, vantages, strict=True):
+            self.register(vantage, table)
+        self._append_series_rows(rows)
+
+
+def _map_texts(column: Texts | None, count: int, known: Mapping[str, Any], none: int = -1) -> NDArray[np.int64]:
+    """Map each row's text to a number through ``known``; unknown texts give -1, and missing ones ``none``."""
+    if column is None:
+        return np.full(count, none, np.int64)
+    values = np.array([none, *(known.get(text, -1) for text in column.texts)], np.int64)
+    if column.codes is None:
+        return np.full(count, values[1] if column.texts else none, np.int64)
+    return values[column.codes]

@@ -1,0 +1,111 @@
+"""HTTP client for a collector's feed (its ordered stream of results) and ledger (its stored counts) (shell)."""
+
+import asyncio
+import contextlib
+import json
+import ssl
+from collections.abc import Callable
+from pathlib import Path
+from typing import TypeVar
+
+import aiohttp
+import msgspec
+
+from cfa.feeds.port import FeedGap, FeedUnavailable
+from fivenines_core.io.secret_file import read_token
+from fivenines_core.wire.codec import UnobservedRow, WireError, decode_feed
+from fivenines_core.wire.series import FeedEntry
+from fivenines_core.wire.totals import Totals
+
+RESPONSE_TIMEOUT_SECONDS = 5.0
+"""The time allowed for a response beyond the requested long-poll wait."""
+LEDGER_TIMEOUT_SECONDS = 120.0
+MAX_RESPONSE_BYTES = 256 * 1024 * 1024
+
+T = TypeVar("T")
+
+
+def bearer_header(token_file: Path | None) -> dict[str, str]:
+    """Return the ``Authorization`` header, reading the token file each time so that the token can be rotated.
+
+    Raises ``OSError`` if there is no token yet.
+    """
+    if token_file is None:
+        return {}
+    return {"Authorization": f"Bearer {read_token(token_file)}"}
+
+
+class CollectorClient:
+    """An HTTP session with one collector; close it when done."""
+
+    def __init__(self, url: str, token_file: Path | None = None, tls: ssl.SSLContext | None = None) -> None:
+        """Open the session. For https, ``tls`` defaults to the system's CAs and no client certificate."""
+        self._url = url.rstrip("/")
+        self._token_file = token_file
+        connector = aiohttp.TCPConnector(ssl=tls or True)
+        self._session = aiohttp.ClientSession(connector=connector, read_bufsize=1 << 20)
+
+    async def close(self) -> None:
+        """Close the connections."""
+        await self._session.close()
+
+    async def read(self, after: int, *, limit: int, wait_seconds: float) -> list[FeedEntry]:
+        """Long-poll ``GET /v1/feed`` for the next entries; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
+        query = {"after": str(after), "limit": str(limit), "wait": f"{wait_seconds:g}"}
+        return _decode_body(
+            "/v1/feed", decode_feed, await self._get("/v1/feed", query, wait_seconds + RESPONSE_TIMEOUT_SECONDS)
+        )
+
+    async def totals(self, kind: str, start: float, end: float) -> Totals:
+        """Fetch the sums of the ledger intervals that begin in ``[start, end)``; raise :class:`FeedUnavailable`."""
+        query = {"kind": kind, "start": f"{start:.0f}", "end": f"{end:.0f}"}
+        return await self.fetch("/v1/totals", query, LEDGER_TIMEOUT_SECONDS, Totals.decode)
+
+    async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:
+        """Fetch the probes that were skipped or gave no usable result; raise :class:`FeedUnavailable`."""
+        query = {"start": f"{start:.0f}", "end": f"{end:.0f}"}
+        return await self.fetch(
+            "/v1/unobserved", query, LEDGER_TIMEOUT_SECONDS, msgspec.json.Decoder(list[UnobservedRow]).decode
+        )
+
+    async def fetch(self, path: str, query: dict[str, str], deadline_seconds: float, decode: Callable[[bytes], T]) -> T:
+        """GET ``path`` and decode the response in a thread; raise :class:`FeedUnavailable` or :class:`FeedGap`."""
+        return await asyncio.to_thread(_decode_body, path, decode, await self._get(path, query, deadline_seconds))
+
+    async def _get(self, path: str, query: dict[str, str], deadline_seconds: float) -> bytes:
+        try:
+            headers = bearer_header(self._token_file)
+            timeout = aiohttp.ClientTimeout(total=deadline_seconds, connect=2.0)
+            async with self._session.get(self._url + path, params=query, headers=headers, timeout=timeout) as response:
+                body = await _read_limited(response)
+        except TimeoutError as error:
+            raise FeedUnavailable(f"no answer within {deadline_seconds:g} s") from error
+        except (aiohttp.ClientError, OSError) as error:
+            raise FeedUnavailable(str(error) or type(error).__name__) from error
+        if response.status == 410:
+            raise FeedGap(_parse_oldest_cursor(body))
+        if response.status not in (200, 204):
+            raise FeedUnavailable(f"HTTP {response.status}: {body[:200].decode(errors='replace')}")
+        return body
+
+
+async def _read_limited(response: aiohttp.ClientResponse) -> bytes:
+    body = bytearray()
+    async for chunk in response.content.iter_any():
+        body += chunk
+        if len(body) > MAX_RESPONSE_BYTES:
+            raise FeedUnavailable(f"the answer is larger than {MAX_RESPONSE_BYTES} bytes")
+    return bytes(body)
+
+
+def _decode_body(path: str, decode: Callable[[bytes], T], body: bytes) -> T:
+    try:
+        return decode(body)
+    except (WireError, msgspec.DecodeError, ValueError) as error:
+        raise FeedUnavailable(f"{path} is not what the contract says: {error}") from error
+
+
+def _parse_oldest_cursor(body: bytes) -> int:
+    with contextlib.suppress(ValueError, TypeError, KeyError):
+        return int(json.loads(body)["oldest"])
+    raise FeedUnavailable("410 without the oldest cursor")

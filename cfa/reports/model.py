@@ -1,0 +1,329 @@
+"""The report's data model, which is also the JSON schema of ``GET /v1/report`` (pure).
+
+A scope is the thing measured (the region, a service, a table, a zone …), a vantage is who counted (canary, customer or
+server), and an interval is five minutes.
+"""
+
+from dataclasses import dataclass, field
+from typing import Literal
+
+from cfa.incidents.incident import Episode, Incident
+from cfa.reports.period import Period
+from cfa.reports.sla import Verdict
+
+View = Literal["sla", "requests", "customer"]
+"""The ways of calculating availability.
+
+* ``sla``: the mean over five-minute intervals of processed requests; errors are HTTP 500 and 503.
+* ``requests``: good / (good + bad) over the requests that were processed.
+* ``customer``: good / (good + bad) over all attempts, so timeouts, refused connections and DNS failures count.
+"""
+
+SOURCE_PRIORITY = ("canary", "customer", "server", "canary_call", "customer_call")
+"""Sources in order of preference: the first that has any data supplies the headline availability."""
+
+
+def source_rank(source: str) -> int:
+    """Return the source's index in :data:`SOURCE_PRIORITY`. Any other source ranks last."""
+    return (*SOURCE_PRIORITY, source).index(source)
+
+
+def source_name(vantage: str, level: str) -> str:
+    """Return the name of a source, such as ``customer`` for attempts and ``customer_call`` for calls."""
+    return vantage if level == "attempt" else f"{vantage}_{level}"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class SourcedLine:
+    """Base class of report rows: the vantage that counted, and the level at which it counted.
+
+    ``level`` is ``attempt`` (each request separately) or ``call`` (the final result of an SDK call, after retries).
+    """
+
+    vantage: str
+    level: str
+
+    @property
+    def source(self) -> str:
+        """The name of the source: the vantage, plus the level unless that is ``attempt``."""
+        return source_name(self.vantage, self.level)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class AvailabilityFigure(SourcedLine):
+    """The availability of one scope, in one view, from one vantage. Different vantages or levels are never added.
+
+    ``n`` is the number of requests counted, ``bad`` the failed ones, and ``excluded`` throttles and customer errors.
+    ``low`` and ``high`` bound the 95 % Jeffreys interval of the count-based views; the SLA view is exact and has none.
+    ``lost_seconds`` (SLA view) expresses the loss as seconds of full outage. ``note`` is human-readable text.
+    ``coverage`` is the fraction of intervals that have any data. ``of_service`` is true for a user's own service, one
+    of its checks (kind ``endpoint``) or one of its components (kind ``table``), and false for anything in a store.
+    """
+
+    level: str = "attempt"
+    scope_kind: str
+    scope: str
+    view: View
+    n: int
+    bad: int
+    excluded: int
+    ratio: float | None
+    low: float | None = None
+    high: float | None = None
+    objective: float
+    verdict: Verdict
+    intervals: int
+    empty_intervals: int
+    failing_intervals: int
+    lost_seconds: float | None = None
+    credit_percent: int | None = None
+    note: str = ""
+    coverage: float = 0.0
+    of_service: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class IntervalLine(SourcedLine):
+    """The region's counts in one five-minute interval from one vantage. Intervals without data have no line."""
+
+    level: str = "attempt"
+    start: int
+    processed: int
+    errors: int
+    attempted: int
+    good: int
+    bad: int
+    excluded: int
+    version: int
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class DayLine(SourcedLine):
+    """One day's availability of the region or a service, in the customer view. ``ratio`` is None without data."""
+
+    scope_kind: str
+    scope: str
+    day: str
+    good: int
+    bad: int
+    ratio: float | None
+    coverage: float
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class LatencyLine(SourcedLine):
+    """The fraction of a service's or table's ``n`` good responses that met its latency limit.
+
+    ``ratio`` is None if no latency was measured.
+    """
+
+    scope: str
+    limit_ms: int
+    n: int
+    slow: int
+    ratio: float | None
+    low: float | None
+    high: float | None
+    objective: float
+    verdict: Verdict
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class CoverageLine:
+    """The coverage of one endpoint from one zone over the period.
+
+    An interval counts as observed if it has an attempt of every operation class that is probed on that endpoint.
+    ``unobserved`` counts planned probes that were not sent or whose results were untrusted.
+    """
+
+    zone: str
+    endpoint: str
+    intervals: int
+    observed_intervals: int
+    unobserved_minutes: int
+    attempts: int
+    unobserved: int
+    reasons: dict[str, int]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ReportedIncident:
+    """One incident of the period, as the report lists it."""
+
+    id: str
+    severity: str
+    state: str
+    scope: dict[str, str]
+    operations: tuple[str, ...]
+    side: str
+    began_at: float
+    paged_at: float | None
+    closed_at: float | None
+    duration_seconds: float | None
+    summary: str
+    episodes: tuple[tuple[float, float | None], ...] = ()
+    """The start and end of each episode. An ongoing episode has no end."""
+    failing_seconds: float | None = None
+    """The time from the first failure to the last. ``duration_seconds`` also includes the wait to confirm recovery."""
+    tables: tuple[str, ...] = ()
+    failures: int = 0
+    attempts: int = 0
+    category: str = "availability"
+    folded_into: str | None = None
+    notes: tuple[str, ...] = ()
+
+    @classmethod
+    def of(cls, incident: Incident) -> "ReportedIncident":
+        """Summarise an incident for the report, with all its episodes, each starting at its first failed attempt."""
+        episodes: tuple[Episode | Incident, ...] = (*incident.earlier, incident)
+        page_times = [episode.paged_at for episode in episodes if episode.paged_at is not None]
+        durations = [
+            episode.closed_at - episode.first_failure_at for episode in episodes if episode.closed_at is not None
+        ]
+        last_failure = incident.recovery and max(incident.recovery.last_failure_at, incident.first_failure_at)
+        confirmation_seconds = (
+            max(0.0, incident.closed_at - last_failure) if incident.closed_at and last_failure else 0.0
+        )
+        scope_names = (incident.scope[key] for key in ("service", "table") if key in incident.scope)
+        return cls(
+            id=incident.id,
+            severity="page" if page_times else incident.severity,
+            state=incident.state,
+            scope=incident.scope,
+            operations=incident.operations,
+            side=incident.side,
+            began_at=episodes[0].first_failure_at,
+            paged_at=min(page_times, default=None),
+            closed_at=incident.closed_at,
+            duration_seconds=None if incident.closed_at is None else sum(durations),
+            summary=incident.summary,
+            episodes=tuple((episode.first_failure_at, episode.closed_at) for episode in episodes),
+            failing_seconds=None if incident.closed_at is None else sum(durations) - confirmation_seconds,
+            tables=tuple(dict.fromkeys((*scope_names, *incident.blast_radius.tables))),
+            failures=incident.evidence.failures,
+            attempts=incident.evidence.attempts,
+            category=incident.category,
+            folded_into=incident.folded_into,
+            notes=tuple(f"{entry.note} ({entry.by})" for entry in incident.timeline if entry.by and entry.note),
+        )
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class TotalLine(SourcedLine):
+    """The totals of one service, component or table over the period. Each gets a line, however many there are."""
+
+    scope_kind: str
+    scope: str
+    n: int
+    bad: int
+    ratio: float | None
+    objective: float
+    verdict: Verdict
+
+
+@dataclass(frozen=True, slots=True)
+class IntervalRun:
+    """Consecutive intervals with the same shade (see :data:`cfa.reports.strip.SHADES`)."""
+
+    start: int
+    end: int
+    shade: str
+    n: int
+    bad: int
+
+    @property
+    def seconds(self) -> int:
+        """The length of the run."""
+        return self.end - self.start
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ScopeSummary(SourcedLine):
+    """The statistics that the page of a service or of the region shows beside its availability.
+
+    ``budget_left`` is the remaining fraction of the 30-day error budget, negative if overspent. ``weeks`` maps week
+    names to availability. Percentiles are upper bounds of histogram buckets; None means above the last bound or, if
+    there is no ``slowest_hour``, not measured.
+    """
+
+    scope_kind: str
+    scope: str
+    budget_left: float | None
+    weeks: dict[str, float | None]
+    runs: tuple[IntervalRun, ...]
+    slowest_hour: int | None
+    slowest_p99_ms: float | None
+    p99_ms: float | None
+
+    @property
+    def gaps(self) -> list[IntervalRun]:
+        """The runs of intervals that have no data."""
+        return [run for run in self.runs if run.shade == "none"]
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Provenance:
+    """A description of the ledger rows behind the report. The same rows give the same digest in any order.
+
+    ``rows_by_version`` counts ledger rows by version. Version 0 is an interval that was not yet sealed (final), so a
+    report with such rows is provisional. ``recused_rows`` counts rows from untrusted canary hosts.
+    """
+
+    rows: int
+    rows_by_version: dict[str, int]
+    recused_rows: int
+    digest: str
+    excluded_attempts: dict[str, int] = field(default_factory=dict)
+    """Attempts removed by ``fivenines ledger exclude``, by source. They count in no statistic."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Report:
+    """The availability report of one region for one period.
+
+    ``until`` is the end of the last evaluated interval; if it is before ``end``, the report is provisional. ``sla``
+    names the agreement for which the page also shows the ``sla`` view and service credits. ``left_out`` counts the
+    services and tables that appear only in ``totals`` because others had more failures. ``incidents_known`` is false if
+    incidents were not fetched.
+    """
+
+    region: str
+    period: str
+    start: int
+    end: int
+    until: int
+    computed_at: float
+    provisional: bool
+    objective: float
+    intervals: int
+    excluded_intervals: int
+    figures: tuple[AvailabilityFigure, ...]
+    timeline: tuple[IntervalLine, ...]
+    worst: tuple[IntervalLine, ...]
+    coverage: tuple[CoverageLine, ...]
+    unwatched_minutes: int
+    incidents: tuple[ReportedIncident, ...]
+    provenance: Provenance
+    accounting: tuple[str, ...]
+    sla: str | None = None
+    days: tuple[DayLine, ...] = ()
+    latency: tuple[LatencyLine, ...] = ()
+    left_out: dict[str, int] = field(default_factory=dict)
+    incidents_known: bool = True
+    time_zone: str = "UTC"
+    summaries: tuple[ScopeSummary, ...] = ()
+    totals: tuple[TotalLine, ...] = ()
+
+    @property
+    def span(self) -> Period:
+        """The report's period, with its time zone."""
+        return Period(self.period, self.start, self.end, self.time_zone)
+
+    def pick(self, *, vantage: str, view: View, scope_kind: str = "region", level: str = "attempt") -> list[AvailabilityFigure]:
+        """Return the figures that match the arguments, ordered by scope."""
+        wanted = (vantage, level, view, scope_kind)
+        return [
+            figure
+            for figure in self.figures
+            if (figure.vantage, figure.level, figure.view, figure.scope_kind) == wanted
+        ]

@@ -1,0 +1,61 @@
+"""The retry policy for remote write: classify a receiver's response, and compute the backoff (pure).
+
+5xx, 429 and connection errors are retried, as remote write 1.0 requires. So are 3xx, 401, 403, 404, 407 and 408, which
+concern the path to the receiver and not the samples: a moved receiver, a token being rotated, a proxy without a backend
+yet. Any other 4xx rejects the samples permanently.
+
+Redirects are not followed. The credentials are meant for the configured address only, and if the POST becomes a GET
+(RFC 9110, 15.4.2), many pages respond with 200 without accepting any samples.
+"""
+
+from datetime import UTC
+from email.utils import parsedate_to_datetime
+from enum import StrEnum
+
+RETRYABLE_STATUSES = frozenset({401, 403, 404, 407, 408, 429})
+RETRY_AFTER_MAX_SECONDS = 300.0
+
+
+class SendResult(StrEnum):
+    """A request's result: accepted (``SENT``), permanently rejected (``REFUSED``) or to be retried (``RETRYABLE_STATUSES``)."""
+
+    SENT = "sent"
+    REFUSED = "refused"
+    AGAIN = "again"
+
+
+def classify_status(status: int | None) -> SendResult:
+    """Classify an HTTP status. ``status`` is None if there was no response."""
+    if status is not None and 200 <= status < 300:
+        return SendResult.SENT
+    if status is None or status < 400 or status >= 500 or status in RETRYABLE_STATUSES:
+        return SendResult.AGAIN
+    return SendResult.REFUSED
+
+
+def wait_seconds(
+    attempt: int, *, first: float, longest: float, jitter: float, retry_after: str | None = None, at: float = 0.0
+) -> float:
+    """Return the delay after attempt number ``attempt``, counted from 1.
+
+    The backoff is exponential, and ``jitter`` in [0, 1) spreads it over its upper half. It is never shorter than the
+    receiver's ``Retry-After``, which is honoured up to five minutes. That header holds seconds, or a date that is
+    compared with ``at`` (UTC epoch seconds).
+    """
+    backoff = min(longest, first * 2.0 ** min(attempt - 1, 30))
+    return max(backoff * (0.5 + jitter / 2), min(_parse_retry_after(retry_after, at), RETRY_AFTER_MAX_SECONDS))
+
+
+def _parse_retry_after(retry_after: str | None, at: float) -> float:
+    if not retry_after:
+        return 0.0
+    text = retry_after.strip()
+    if text.isascii() and text.isdigit():
+        return float(text[:9])
+    try:
+        retry_at = parsedate_to_datetime(text)
+    except ValueError:
+        return 0.0
+    if retry_at.tzinfo is None:
+        retry_at = retry_at.replace(tzinfo=UTC)
+    return max(0.0, retry_at.timestamp() - at)

@@ -1,0 +1,175 @@
+"""The console's HTTP client for the alarm engine (shell).
+
+Responses are cached, so each path is fetched at most twice a second however many browsers are open.
+"""
+
+import asyncio
+import logging
+import time
+from collections import OrderedDict
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TypeVar
+from urllib.parse import unquote
+
+import aiohttp
+import msgspec
+
+from dashboards.console.payloads import EnginePair, Monitoring
+from fivenines_core.io.secret_file import read_token
+from fivenines_core.io.validation_errors import without_secrets
+
+logger = logging.getLogger("dashboards")
+Kind = TypeVar("Kind", bound=msgspec.Struct)
+
+FRESH_SECONDS = 0.5
+TIMEOUT_SECONDS = 2.0
+LONG_TIMEOUT_SECONDS = 30.0
+"""The timeout for actions and history queries, which wait for a disk."""
+BODY_BYTES_MAX = 16 * 1024 * 1024
+PATHS_MAX = 64
+
+
+class Unavailable(Exception):
+    """The alarm engine gave no usable response. The message is a sentence to show to the user."""
+
+
+class NotFound(Unavailable):
+    """There is no such service, incident or report."""
+
+
+class Standby(Unavailable):
+    """This alarm engine is the standby of a pair, and only the active one has data."""
+
+    def __init__(self, pair: EnginePair) -> None:
+        super().__init__(f"Alarm engine {pair.name} stands by; {pair.holder or 'none'} is active")
+        self.active_console = pair.peer_console
+
+
+@dataclass(frozen=True, slots=True)
+class EngineResponse:
+    """A response from the alarm engine. If there was none, ``status`` is 0 and ``problem`` gives the reason."""
+
+    status: int
+    body: bytes
+    problem: str | None = None
+
+
+class AlarmEngineClient:
+    """An alarm engine client with a small cache. Concurrent callers for one path share one request."""
+
+    def __init__(self, url: str, session: aiohttp.ClientSession, token_file: Path | None = None) -> None:
+        self._token_file = token_file
+        self._url = url.rstrip("/")
+        self._session = session
+        self._cache: OrderedDict[str, tuple[float, asyncio.Task[EngineResponse]]] = OrderedDict()
+
+    async def get(self, path: str, timeout_seconds: float = TIMEOUT_SECONDS) -> EngineResponse:
+        """Return the response to ``GET path``, cached for :data:`FRESH_SECONDS`. Never raise or exceed the timeout."""
+        now = time.monotonic()
+        entry = self._cache.get(path)
+        if entry is None or (entry[1].done() and now - entry[0] > FRESH_SECONDS):
+            entry = (now, asyncio.create_task(self._fetch(path, timeout_seconds)))
+            self._cache[path] = entry
+            self._cache.move_to_end(path)
+            self._evict()
+        return await asyncio.shield(entry[1])
+
+    async def read(self, path: str, kind: type[Kind], timeout_seconds: float = TIMEOUT_SECONDS) -> Kind:
+        """Fetch ``path`` and decode the response as ``kind``. Raises :class:`Unavailable`."""
+        response = await self.get(path, timeout_seconds)
+        try:
+            return _decode(response, kind, path)
+        except Unavailable:
+            if response.problem is None:
+                await self._raise_if_standby()
+            raise
+
+    async def _raise_if_standby(self) -> None:
+        """Raise :class:`Standby` for a standby engine. ``/ready`` comes first, as the status may be large."""
+        if b'"follows ' in (await self.get("/ready")).body:
+            pair = _decode(await self.get("/v1/status"), Monitoring, "/v1/status").delivery.pair
+            if pair is not None:
+                raise Standby(pair)
+
+    async def send_action(self, method: str, path: str, body: object, authorization: str) -> EngineResponse:
+        """Send an action with the operator's own token, never the console's. Raises :class:`Unavailable`.
+
+        The ``Origin`` header marks the request as coming from a web page. Otherwise an alarm engine without a token
+        would trust the console as a local program.
+        """
+        headers = {"Authorization": authorization, "Origin": "null"}
+        async with self._request(method, path, headers, LONG_TIMEOUT_SECONDS, body) as response:
+            if response.ok:
+                self._cache = OrderedDict(
+                    (cached_path, entry) for cached_path, entry in self._cache.items() if not entry[1].done()
+                )
+            return EngineResponse(response.status, await response.read())
+
+    @asynccontextmanager
+    async def stream(self, path: str, timeout_seconds: float) -> AsyncIterator[aiohttp.ClientResponse]:
+        """Open ``GET path`` as an unread, uncached response. Raises :class:`Unavailable`."""
+        try:
+            headers = {"Authorization": f"Bearer {read_token(self._token_file)}"} if self._token_file else {}
+        except (OSError, ValueError) as error:
+            raise Unavailable("The file of console.cfa_token_file cannot be read") from error
+        async with self._request("GET", path, headers, timeout_seconds) as response:
+            if response.status == 401:
+                raise Unavailable("The alarm engine needs its read token in console.cfa_token_file")
+            yield response
+
+    async def close(self) -> None:
+        """Cancel the requests in progress."""
+        tasks = [task for _, task in self._cache.values()]
+        for task in tasks:
+            task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+
+    def _evict(self) -> None:
+        """Evict the oldest finished requests until the cache is within ``PATHS_MAX``."""
+        for path in [cached_path for cached_path, (_, task) in self._cache.items() if task.done()]:
+            if len(self._cache) <= PATHS_MAX:
+                return
+            del self._cache[path]
+
+    async def _fetch(self, path: str, timeout_seconds: float) -> EngineResponse:
+        """Fetch a path once, without retrying, and return any failure as a response with ``problem`` set."""
+        try:
+            async with self.stream(path, timeout_seconds) as response:
+                body = bytearray()
+                async for chunk in response.content.iter_any():
+                    body += chunk
+                    if len(body) > BODY_BYTES_MAX:
+                        return EngineResponse(0, b"", "The alarm engine's answer is too large")
+                return EngineResponse(response.status, bytes(body))
+        except Unavailable as problem:
+            return EngineResponse(0, b"", str(problem))
+
+    @asynccontextmanager
+    async def _request(
+        self, method: str, path: str, headers: dict[str, str], timeout_seconds: float, body: object = None
+    ) -> AsyncIterator[aiohttp.ClientResponse]:
+        try:
+            async with (
+                asyncio.timeout(timeout_seconds),
+                self._session.request(method, self._url + path, headers=headers, json=body) as response,
+            ):
+                yield response
+        except TimeoutError as error:
+            raise Unavailable(f"The alarm engine did not answer within {timeout_seconds:.0f} s") from error
+        except (aiohttp.ClientError, OSError) as error:
+            logger.info("alarm engine unreachable: %s", error)
+            raise Unavailable(f"Cannot reach the alarm engine at {without_secrets(self._url)}") from error
+
+
+def _decode(response: EngineResponse, kind: type[Kind], path: str) -> Kind:
+    if response.status == 404:
+        raise NotFound(f"The alarm engine does not know {unquote(path.partition('?')[0])}")
+    if response.status != 200:
+        raise Unavailable(response.problem or f"The alarm engine answered {response.status}")
+    try:
+        return msgspec.json.decode(response.body, type=kind, strict=False)
+    except msgspec.DecodeError as error:
+        raise Unavailable(f"The alarm engine's answer is not understood: {error}") from error

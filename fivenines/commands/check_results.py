@@ -1,0 +1,95 @@
+"""Format the result of running a check once, as text or JSON (pure).
+
+``fivenines watch`` and ``fivenines config check --ask`` print these results.
+"""
+
+from typing import Any
+
+import msgspec
+
+from canary.client.classify import Verdict
+from canary.client.trace import Trace
+from canary.config.checks import AnyCheck, DnsCheck, HttpCheck, PythonCheck
+from fivenines.commands.remedies import suggest_remedy
+
+OK, FAILS = "ok", "FAILS"
+
+
+class CheckResult(msgspec.Struct, frozen=True):
+    """The result of one attempt at a check. ``certificate_days``: days until its certificate expires, if it has one."""
+
+    check: AnyCheck
+    trace: Trace
+    verdict: Verdict
+    certificate_days: float | None = None
+
+    @property
+    def passed(self) -> bool:
+        """True if the response met the check's expectations."""
+        return not self.verdict.reason
+
+    @property
+    def problem(self) -> str:
+        """The failure reason, its detail and a suggested fix; empty if the check passed."""
+        if self.passed:
+            return ""
+        detail = f" ({self.verdict.detail})" if self.verdict.detail else ""
+        return f"{self.verdict.reason}{detail}. {suggest_remedy(self.verdict.reason, self.trace)}"
+
+
+def check_target(check: AnyCheck) -> str:
+    """Return the check's target: a URL, a DNS query, a Python function or ``host:port``."""
+    match check:
+        case HttpCheck():
+            return check.url
+        case DnsCheck():
+            return f"{check.query} {check.type}"
+        case PythonCheck():
+            return check.probe
+        case _:
+            return f"{check.host}:{check.port}"
+
+
+def format_steps(result: CheckResult) -> list[str]:
+    """Return one line per step of the attempt, with its duration, then ``ok`` or the failure and a suggested fix."""
+    trace, days = result.trace, result.certificate_days
+    phases = (
+        ("DNS", trace.dns_ms, ""),
+        ("connect", trace.tcp_ms, trace.address or ""),
+        ("TLS", trace.tls_ms, "" if days is None else f"certificate valid for {days:.0f} days"),
+        ("answer", trace.http_ms, _describe_response(trace)),
+    )
+    lines = [f"  {name:<8}{ms:>7.1f} ms  {detail}".rstrip() for name, ms, detail in phases if ms is not None]
+    return [check_target(result.check), *lines, f"  FAILS   {result.problem}" if result.problem else "  ok"]
+
+
+def format_row(result: CheckResult) -> tuple[str, ...]:
+    """Return the result as a table row: status, check name, target and details."""
+    total_ms = sum(ms or 0.0 for ms in _phase_times(result.trace).values())
+    details = result.problem or ", ".join(filter(None, (_describe_response(result.trace), f"{total_ms:.0f} ms")))
+    return OK if result.passed else FAILS, result.check.name, check_target(result.check), details
+
+
+def as_json(result: CheckResult) -> dict[str, Any]:
+    """Return the result as a JSON object for ``--json``."""
+    trace, verdict = result.trace, result.verdict
+    return {
+        "name": result.check.name,
+        "place": check_target(result.check),
+        "ok": result.passed,
+        "reason": verdict.reason or None,
+        "detail": verdict.detail,
+        "remedy": None if result.passed else suggest_remedy(verdict.reason, trace),
+        "ms": {name: None if ms is None else round(ms, 3) for name, ms in _phase_times(trace).items()},
+        "status": trace.status,
+        "bytes": None if trace.status is None else len(trace.body),
+        "certificate_days": None if result.certificate_days is None else round(result.certificate_days, 1),
+    }
+
+
+def _phase_times(trace: Trace) -> dict[str, float | None]:
+    return {"dns": trace.dns_ms, "connect": trace.tcp_ms, "tls": trace.tls_ms, "answer": trace.http_ms}
+
+
+def _describe_response(trace: Trace) -> str:
+    return "" if trace.status is None else f"status {trace.status}, {len(trace.body)} bytes"

@@ -1,0 +1,129 @@
+"""The commands ``fivenines cluster|canary|collector|cfa|console run`` (shell).
+
+Each runs one component in its own process, as in a production deployment.
+"""
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from canary.client.credentials import MissingBotocore
+from cfa.delivery.destinations.by_apprise import MissingPackage
+from fivenines.commands.options import ConfigOption, fail, first_cause, load_config_or_exit, load_effective_config
+from fivenines.embedded.part import configure_logging
+from fivenines.embedded.reloading import Reloader
+from fivenines.embedded.resolved import read_resolved
+from fivenines.embedded.single import serve
+
+cluster = typer.Typer(
+    help="Run or restore the bundled DynamoDB-compatible store.\n\nExample: fivenines cluster run --zone az1",
+    no_args_is_help=True,
+)
+canary = typer.Typer(
+    help="Run the canaries, which probe your services.\n\nExample: fivenines canary run --zone az1",
+    no_args_is_help=True,
+)
+collector = typer.Typer(
+    help="Run the collector, which stores the results.\n\nExample: fivenines collector run", no_args_is_help=True
+)
+console = typer.Typer(help="Run the web console.\n\nExample: fivenines console run", no_args_is_help=True)
+cfa = typer.Typer(
+    help="Run the alarm engine, which opens incidents and pages.\n\nExample: fivenines cfa run", no_args_is_help=True
+)
+
+ZoneOption = Annotated[str, typer.Option("--zone", help="The zone to run.")]
+RegionOption = Annotated[
+    str | None, typer.Option("--region", help="The region to run (one of cluster.regions). Default: cluster.region.")
+]
+
+
+@cluster.callback()
+@canary.callback()
+@collector.callback()
+@cfa.callback()
+@console.callback()
+def _group() -> None:
+    """Group the commands of one component."""
+
+
+@cluster.command("run")
+def run_cluster(zone: ZoneOption, config: ConfigOption = None, region: RegionOption = None) -> None:
+    """Run one zone of the bundled store.
+
+    A zone consists of routers, storage nodes and MemDS, the routing metadata service. With --zone dns, run the store's
+    name server instead.
+
+    Example: fivenines cluster run --zone az1 --config fivenines.yaml
+    """
+    loaded = _make_reloader(config)
+    if region is not None and region not in (regions := loaded.config.cluster.region_names):
+        fail(f"No region '{region}'. Configured: {', '.join(regions)}.")
+    if zone == "dns":
+        return _serve("dns", loaded, None, region)
+    _check_zone(zone, loaded.config.cluster.zones)
+    return _serve("zone", loaded, zone, region)
+
+
+@canary.command("run")
+def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
+    """Run the canaries of one zone. They probe your services and send the results to the collector.
+
+    Example: fivenines canary run --zone az1 --config fivenines.yaml
+    """
+    loaded = _make_reloader(config)
+    _check_zone(zone, loaded.config.canary.zones)
+    if not loaded.config.canary.endpoints and not loaded.config.canary.checks:
+        fail("fivenines canary run: canary.endpoints and canary.checks are empty; name what to ask in fivenines.yaml")
+    _serve("canary", loaded, zone)
+
+
+@collector.command("run")
+def run_collector(config: ConfigOption = None) -> None:
+    """Run the collector. It stores the results and passes them on to the alarm engine.
+
+    Example: fivenines collector run --config fivenines.yaml
+    """
+    _serve("collector", _make_reloader(config), None)
+
+
+@cfa.command("run")
+def run_cfa(config: ConfigOption = None) -> None:
+    """Run the alarm engine. It evaluates the collector's results, opens incidents and sends pages.
+
+    Example: fivenines cfa run --config fivenines.yaml
+    """
+    _serve("cfa", _make_reloader(config), None)
+
+
+@console.command("run")
+def run_console(config: ConfigOption = None) -> None:
+    """Run the web console. It shows status and incidents in a browser.
+
+    Example: fivenines console run --config fivenines.yaml
+    """
+    _serve("console", _make_reloader(config), None)
+
+
+def _make_reloader(path: Path | None) -> Reloader:
+    """Load ``path`` as written, ignoring values left by ``fivenines up``; those apply only if no path is given."""
+    return (
+        Reloader(load_effective_config(None), None, read_resolved)
+        if path is None
+        else Reloader(load_config_or_exit(path), path)
+    )
+
+
+def _serve(kind: str, reloader: Reloader, zone: str | None, region: str | None = None) -> None:
+    configure_logging()
+    try:
+        serve(kind, reloader, zone, region)
+    except ExceptionGroup as group:
+        if not isinstance(error := first_cause(group), OSError | ValueError | MissingPackage | MissingBotocore):
+            raise
+        fail(f"fivenines: {error}")
+
+
+def _check_zone(zone: str, zones: tuple[str, ...]) -> None:
+    if zone not in zones:
+        fail(f"No zone '{zone}'. Configured: {', '.join(zones)}.")

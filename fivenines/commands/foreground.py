@@ -1,0 +1,113 @@
+"""Run ``fivenines up`` or ``fivenines demo`` in the foreground until Ctrl-C (shell).
+
+On a terminal it shows a live status table; otherwise it prints a line whenever an incident changes.
+"""
+
+import asyncio
+import contextlib
+import signal
+import sys
+import time
+from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager
+from functools import partial
+from pathlib import Path
+from typing import TypeVar
+
+import typer
+from rich.console import Console
+from rich.live import Live
+
+from fivenines.clients.alarm_engine import AlarmEngineClient, EngineUnreachable
+from fivenines.commands.options import load_config_or_exit
+from fivenines.commands.region_status import render_regions
+from fivenines.commands.status import render_screen
+from fivenines.config import Config
+from fivenines.config.regions import is_witness, region_configs
+from fivenines.embedded.reloading import Reloader
+
+Running = TypeVar("Running")
+
+
+def print_progress(line: str) -> None:
+    """Print a progress message on standard error."""
+    typer.echo(f"fivenines: {line}", err=True)
+
+
+def make_reloader(path: Path | None, state_dir: Path | None) -> Reloader:
+    """Load the configuration for ``--config`` and ``--state-dir``; the latter is applied again on each reload."""
+
+    def amend(config: Config) -> Config:
+        return config.model_copy(update={"state_dir": state_dir}) if state_dir else config
+
+    return Reloader(load_config_or_exit(path, state_dir), path, amend, print_progress)
+
+
+async def run_in_foreground(
+    running: AbstractAsyncContextManager[Running], greet: Callable[[Running], None], reloader: Reloader, *, quiet: bool
+) -> None:
+    """Enter ``running``, call ``greet`` when it is ready, and show the monitoring status until SIGINT or SIGTERM."""
+    stop = asyncio.Event()
+    task = asyncio.current_task()
+    loop = asyncio.get_running_loop()
+    started = False
+
+    def on_signal() -> None:
+        stop.set()
+        if not started and task is not None:
+            task.cancel()
+
+    for signal_number in (signal.SIGINT, signal.SIGTERM):
+        loop.add_signal_handler(signal_number, on_signal)
+    reloader.catch_sighup()
+    since = time.time()
+
+    with contextlib.suppress(asyncio.CancelledError):
+        async with running as instance:
+            started = True
+            greet(instance)
+            sys.stdout.flush()
+            await (
+                _print_incident_changes(reloader, since, stop)
+                if quiet or not sys.stdout.isatty()
+                else _show_live_status(reloader, stop)
+            )
+            print_progress("stopping")
+    print_progress("stopped; nothing is left running")
+
+
+async def _show_live_status(reloader: Reloader, stop: asyncio.Event) -> None:
+    with Live(console=Console(), auto_refresh=False) as live:
+        while not stop.is_set():
+            with contextlib.suppress(EngineUnreachable):
+                configs, client = region_configs(reloader.config), AlarmEngineClient.from_config(reloader.config.cfa)
+                build_screen = partial(render_regions, configs) if len(configs) > 1 else partial(render_screen, client)
+                view, _ = await asyncio.to_thread(build_screen, live.console.width)
+                live.update(view, refresh=True)
+            with contextlib.suppress(TimeoutError):
+                await asyncio.wait_for(stop.wait(), 1.0)
+
+
+async def _print_incident_changes(reloader: Reloader, since: float, stop: asyncio.Event) -> None:
+    """Print a line whenever an incident opens, changes severity or closes."""
+    last_states: dict[str, tuple[str, str]] = {}
+    while not stop.is_set():
+        watched = {
+            name: region_config
+            for name, region_config in region_configs(reloader.config).items()
+            if not is_witness(region_config)
+        }
+        for name, config in watched.items():
+            prefix = f"{name}: " if len(watched) > 1 else ""
+            with contextlib.suppress(EngineUnreachable):
+                for incident in await asyncio.to_thread(
+                    AlarmEngineClient.from_config(config.cfa).incidents, "all", since
+                ):
+                    current = (incident["state"], incident["severity"])
+                    if last_states.get(prefix + incident["id"]) != current:
+                        last_states[prefix + incident["id"]] = current
+                        print_progress(
+                            f"{prefix}incident {incident['state']} ({incident['severity']}): {incident['summary']}"
+                        )
+        with contextlib.suppress(TimeoutError):
+            await asyncio.wait_for(stop.wait(), 1.0)

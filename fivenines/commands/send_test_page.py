@@ -1,0 +1,54 @@
+"""Send each notification destination a test page and its resolution, for ``fivenines config check --ask`` (shell).
+
+The page is the same as that of ``fivenines drill page``, but it bypasses the outbox. It therefore needs no running
+alarm engine, and is not retried.
+"""
+
+import asyncio
+import time
+
+import msgspec
+
+from cfa.config import CfaConfig
+from cfa.config.destinations import LOG_NAME
+from cfa.delivery.build import build_destinations
+from cfa.delivery.destinations.port import DeliveryFailed, DestinationClient
+from cfa.delivery.fire_drill import OVER, start_drill
+from cfa.delivery.planning import Planner
+from cfa.incidents.incident import IncidentEvent
+from cfa.incidents.lifecycle import close_incident
+
+
+class PageDeliveryResult(msgspec.Struct, frozen=True):
+    """The result of the test page at one destination; ``error`` is None if it was accepted."""
+
+    destination: str
+    seconds: float
+    error: str | None = None
+
+
+async def send_test_pages(config: CfaConfig, by: str) -> list[PageDeliveryResult]:
+    """Page all destinations but the local log concurrently; raise ``RuntimeError`` if one lacks its package."""
+    targets = build_destinations(config)
+    now = time.time()
+    opening_events = start_drill({"region": config.region}, by, now)
+    events = [*opening_events, close_incident(opening_events[-1].incident, now, OVER)]
+    try:
+        return await asyncio.gather(
+            *(_send_to(destination, config, events) for destination in targets if destination.name != LOG_NAME)
+        )
+    finally:
+        for destination in targets:
+            await destination.close()
+
+
+async def _send_to(
+    destination: DestinationClient, config: CfaConfig, events: list[IncidentEvent]
+) -> PageDeliveryResult:
+    planner, began = Planner((destination.name,), config.region), time.monotonic()
+    try:
+        for notification in (planned for event in events for planned in planner.plan(event)):
+            await destination.send(notification, time.time())
+    except DeliveryFailed as failure:
+        return PageDeliveryResult(destination.name, time.monotonic() - began, str(failure))
+    return PageDeliveryResult(destination.name, time.monotonic() - began)

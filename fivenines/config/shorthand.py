@@ -1,0 +1,118 @@
+"""Expand the shorthand sections ``services``, ``notify`` and ``report`` into the components' own settings (pure).
+
+This runs on the file's raw values, before they are validated. Values that the user sets explicitly take precedence.
+"""
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+from pydantic import BaseModel, ConfigDict, Field, ValidationError
+
+from canary.config import CanaryConfig
+from cfa.config.destinations import Destination, destinations_by_name
+from fivenines.config.notify import Notices
+from fivenines.config.report import WeeklyReport
+from fivenines.config.services import Services, expand_services
+
+
+class Watched(BaseModel):
+    """The services to monitor and the people to notify (docs/guide/services.md)."""
+
+    model_config = ConfigDict(frozen=True, extra="forbid")
+
+    services: Services = Field(
+        {}, description="the services by name, each with its URLs, or with checks and an objective"
+    )
+    notify: Notices = Field((), description="destinations for pages and tickets")
+    report: WeeklyReport | None = Field(
+        None, description="schedule and recipients of the weekly report; if unset, reports are made only on demand"
+    )
+
+
+def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
+    """Return the file's values merged with the settings derived from its shorthand sections."""
+    shorthand = {key: values[key] for key in Watched.model_fields if key in values}
+    try:
+        watched = Watched.model_validate_json(json.dumps(shorthand, default=str))
+    except ValidationError:
+        return values  # the caller's validation reports it, with the file's other errors
+    settings = expand_services(watched.services, _explicit_names(values.get("canary")))
+    settings = merge_settings({"cfa": _build_routes(watched) | _cadences(watched, values.get("canary"))}, settings)
+    if watched.report is not None:
+        settings = merge_settings({"cfa": {"report": watched.report.settings(watched.services)}}, settings)
+        if isinstance(cfa := values.get("cfa"), dict) and not cfa.get("report"):  # null, as in the annotated file
+            values = values | {"cfa": cfa | {"report": {}}}
+    expanded: dict[str, Any] = merge_settings(values, settings)
+    return expanded
+
+
+def _cadences(watched: Watched, canary: Any) -> dict[str, Any]:
+    """Return each service's probe interval, so the alarm engine can list it early and notice overdue results."""
+    default_cadence = canary.get("cadence_seconds") if isinstance(canary, dict) else None
+    if not isinstance(default_cadence, int | float):
+        default_cadence = CanaryConfig.model_fields["cadence_seconds"].default
+    cadences = {
+        name: min((check.cadence_seconds or default_cadence for check in service.checks), default=default_cadence)
+        for name, service in watched.services.items()
+    }
+    return {"services": cadences} if cadences else {}
+
+
+def _build_routes(watched: Watched) -> dict[str, Any]:
+    """Return destinations and routes: top-level ``notify`` gets all incidents, a service's only its own."""
+    global_destinations = [notice.destination for notice in watched.notify]
+    by_service = {
+        name: [notice.destination for notice in definition.notify]
+        for name, definition in watched.services.items()
+        if definition.notify
+    }
+    if not by_service:
+        return {"destinations": _dump_destinations(global_destinations)} if global_destinations else {}
+    destinations = list(_with_names(global_destinations))
+    routes: list[dict[str, Any]] = [{"to": [destination.name for destination in destinations]}] if destinations else []
+    for service, service_destinations in by_service.items():
+        named_destinations = list(_with_names(service_destinations, f"{service}-"))
+        destinations += named_destinations
+        routes.append(
+            {
+                "tables": watched.services[service].tables(service),
+                "to": [destination.name for destination in named_destinations],
+            }
+        )
+    return {"destinations": _dump_destinations(destinations), "routes": routes}
+
+
+def _with_names(destinations: list[Destination], prefix: str = "") -> Iterator[Destination]:
+    """Yield each destination with a name that a route can refer to."""
+    for name, destination in destinations_by_name(destinations).items():
+        if destination in destinations:
+            yield destination.model_copy(
+                update={"name": destination.name or (name if destination.kind == "log" else prefix + name)}
+            )
+
+
+def _dump_destinations(destinations: list[Destination]) -> list[dict[str, Any]]:
+    return [destination.model_dump(mode="json") for destination in destinations]
+
+
+def merge_settings(explicit: Any, derived: Any) -> Any:
+    """Merge recursively: lists of mappings are concatenated, and otherwise the explicit value wins."""
+    if isinstance(explicit, dict) and isinstance(derived, dict):
+        shared = {key: merge_settings(value, derived[key]) for key, value in explicit.items() if key in derived}
+        return derived | explicit | shared
+    if isinstance(explicit, list) and isinstance(derived, list) and all(isinstance(entry, dict) for entry in derived):
+        return explicit + derived
+    return explicit
+
+
+def _explicit_names(canary: Any) -> set[str]:
+    """Return the names of the endpoints and checks that the ``canary`` section lists explicitly."""
+    entries = [canary.get(key) for key in ("endpoints", "checks")] if isinstance(canary, dict) else []
+    return {
+        str(entry.get("name"))
+        for section in entries
+        if isinstance(section, list)
+        for entry in section
+        if isinstance(entry, dict)
+    }

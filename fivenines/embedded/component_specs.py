@@ -1,0 +1,70 @@
+"""List the components of the stack, with their names, readiness URLs and listening addresses (pure)."""
+
+from dataclasses import dataclass
+
+from cluster.config.topology import Address, Topology
+from fivenines.config import Config
+from fivenines.config.regions import is_witness
+
+
+@dataclass(frozen=True, slots=True)
+class ComponentSpec:
+    """One component to run.
+
+    ``kind`` and ``zone`` select the program. ``ready_url`` returns 200 once it is ready. Components with a lower
+    ``wave`` start first.
+    """
+
+    name: str
+    kind: str
+    zone: str | None
+    ready_url: str
+    wave: int
+    listens: tuple[Address, ...] = ()
+
+    @property
+    def section(self) -> str:
+        """The configuration section that this component uses."""
+        return "cluster" if self.kind in ("zone", "dns") else self.kind
+
+
+def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec, ...]:
+    """Return every component of the stack: the store, the monitoring components and the sample traffic."""
+    zones = tuple(_zone_part(topology, index) for index in range(len(topology.zones)))
+    if is_witness(config):
+        return zones
+    dns = ComponentSpec("dns", "dns", None, f"http://{topology.dns_admin}/ready", 0, (topology.dns, topology.dns_admin))
+    traffic = Address(config.traffic.admin_host, config.traffic.admin_port)
+    return (
+        dns,
+        *zones,
+        *monitoring_components(config),
+        ComponentSpec("traffic", "traffic", None, f"http://{traffic}/ready", 1, (traffic,)),
+    )
+
+
+def monitoring_components(config: Config) -> tuple[ComponentSpec, ...]:
+    """Return the components needed for monitoring: collector, alarm engine and console, then the canaries."""
+    collector = Address(config.collector.host, config.collector.port)
+    cfa = Address(config.cfa.host, config.cfa.port)
+    console = Address(config.console.host, config.console.port)
+    canaries = (
+        (zone, Address(config.canary.admin_host, config.canary.admin_port(zone))) for zone in config.canary.zones
+    )
+    return (
+        ComponentSpec("collector", "collector", None, f"http://{collector}/ready", 0, (collector,)),
+        ComponentSpec("cfa", "cfa", None, f"http://{cfa}/ready", 0, (cfa,)),
+        ComponentSpec("console", "console", None, f"http://{console}/api/health", 0, (console,)),
+        *(
+            ComponentSpec(f"canary-{zone}", "canary", zone, f"http://{address}/ready", 1, (address,))
+            for zone, address in canaries
+        ),
+    )
+
+
+def _zone_part(topology: Topology, index: int) -> ComponentSpec:
+    zone = topology.zones[index]
+    listens = [zone.transport, zone.admin, *(node.metrics for node in zone.nodes)]
+    for router in zone.routers:
+        listens += [router.https, *router.http.values()]
+    return ComponentSpec(f"zone-{zone.name}", "zone", zone.name, f"http://{zone.admin}/ready", 0, tuple(listens))

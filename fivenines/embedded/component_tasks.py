@@ -1,0 +1,71 @@
+"""Run components as asyncio tasks of this process, so that a reload can restart them one by one (shell)."""
+
+import asyncio
+import contextlib
+from abc import abstractmethod
+from collections.abc import AsyncIterator
+
+from fivenines.config import Config
+from fivenines.embedded.component_specs import ComponentSpec
+from fivenines.embedded.reloading import ComponentRunner, Reloader
+
+READY_TIMEOUT_SECONDS = 10.0
+
+
+class ComponentTasks(ComponentRunner):
+    """Base class that runs each component as a task.
+
+    A failure during startup is raised by :meth:`start`; a later failure ends the :meth:`running` block.
+    """
+
+    def __init__(self) -> None:
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+        self._group = asyncio.TaskGroup()
+
+    @abstractmethod
+    async def run(self, part: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
+        """Run one component until it is cancelled, setting ``ready`` once it is ready."""
+
+    @contextlib.asynccontextmanager
+    async def running(self, reloader: Reloader) -> AsyncIterator[None]:
+        """Run all components for the duration of the block; their errors are raised in an ``ExceptionGroup``."""
+        config = self.resolve(reloader.config)
+        async with self._group:
+            try:
+                for part in self.parts(config):
+                    await self.start(part, config)
+                async with reloader.serving(self):
+                    yield
+            finally:
+                for name in reversed(list(self._tasks)):  # stop the canaries before the collector
+                    await self._cancel_and_wait(name)
+
+    async def start(self, part: ComponentSpec, config: Config) -> None:
+        """Start a component and wait a limited time for it to be ready.
+
+        A timeout is not an error: the component may be held up by the very outage that it has to report.
+        """
+        ready = asyncio.Event()
+        task = self._tasks[part.name] = asyncio.create_task(self.run(part, config, ready))
+        task.add_done_callback(lambda _: ready.set())
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(READY_TIMEOUT_SECONDS):
+                await ready.wait()
+        if task.done():
+            self._tasks.pop(part.name).result()
+        self._group.create_task(_propagate_failure(task))
+
+    async def stop(self, part: ComponentSpec) -> None:
+        """Stop a component, if it is running, and wait for it to finish."""
+        await self._cancel_and_wait(part.name)
+
+    async def _cancel_and_wait(self, name: str) -> None:
+        if task := self._tasks.get(name):
+            if not task.cancelling():  # a second cancellation would cut its last writes short
+                task.cancel()
+            await asyncio.wait([task])
+            del self._tasks[name]
+
+
+async def _propagate_failure(task: asyncio.Task[None]) -> None:
+    await asyncio.shield(task)

@@ -1,0 +1,77 @@
+"""Run the collector, alarm engine, console and canaries together in this process (shell).
+
+This is how ``fivenines up`` and ``fivenines watch`` monitor the user's own services, without the bundled store.
+"""
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator
+from importlib import import_module
+from logging.handlers import RotatingFileHandler
+from pathlib import Path
+
+from prometheus_client import disable_created_metrics
+
+from fivenines.config import Config
+from fivenines.embedded import preflight, secrets
+from fivenines.embedded.component_specs import ComponentSpec, monitoring_components
+from fivenines.embedded.component_tasks import ComponentTasks
+from fivenines.embedded.loop_thread import run_in_own_loop
+from fivenines.embedded.part import component_coroutine, configure_logging, tune_gc
+from fivenines.embedded.reloading import Reloader, ReloadRejected
+from fivenines.embedded.resolved import save
+from fivenines.embedded.wiring import resolve_monitoring
+
+LOG_BYTES = 10_000_000
+PROGRAMS = ("canary.process", "cfa.process", "collector.process", "dashboards.console.app")
+
+
+def log_file(state_dir: Path) -> Path:
+    """Return the log file shared by all components; one rotated log is kept next to it."""
+    return state_dir / "logs" / "fivenines.log"
+
+
+@contextlib.asynccontextmanager
+async def run_monitoring(reloader: Reloader) -> AsyncIterator[Config]:
+    """Run all monitoring components for the duration of the block, and yield the resolved configuration.
+
+    Raises :class:`~fivenines.embedded.preflight.StartupConflict` before anything starts. If a component fails, the block ends
+    and the error is raised in an ``ExceptionGroup``.
+    """
+    config = reloader.config
+    state_dir = config.state_dir.resolve()
+    with preflight.lock_state_dir(state_dir, f"http://{config.console.host}:{config.console.port}"):
+        preflight.check_ports(monitoring_components(config))
+        secrets.ensure(state_dir)
+        resolved = resolve_monitoring(config, state_dir)
+        save(state_dir, config, resolved)
+        log = log_file(state_dir)
+        log.parent.mkdir(exist_ok=True)
+        configure_logging(RotatingFileHandler(log, maxBytes=LOG_BYTES, backupCount=1, encoding="utf-8"))
+        for program in PROGRAMS:  # imported late, because most commands need none of them
+            import_module(program)
+        disable_created_metrics()  # type: ignore[no-untyped-call]  # they would double the size of /metrics
+        tune_gc()
+        async with _MonitoringComponents().running(reloader):
+            yield resolved
+
+
+class _MonitoringComponents(ComponentTasks):
+    def resolve(self, config: Config) -> Config:
+        if not config.services:
+            raise ReloadRejected("services is empty; to watch nothing, stop fivenines")
+        return resolve_monitoring(config, config.state_dir.resolve())
+
+    def parts(self, config: Config) -> tuple[ComponentSpec, ...]:
+        probes = config.canary.checks or config.canary.endpoints  # else only the services' own counters are read
+        return tuple(part for part in monitoring_components(config) if probes or part.kind != "canary")
+
+    def save(self, given: Config, resolved: Config) -> None:
+        save(resolved.state_dir, given, resolved)
+
+    async def run(self, part: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
+        async def run_component(started: asyncio.Event) -> None:
+            await component_coroutine(part.kind, config, part.zone, started)
+
+        # A canary that is stalled distrusts its own results, and the alarm engine can block the loop for that long.
+        await (run_in_own_loop(run_component, ready) if part.kind == "canary" else run_component(ready))

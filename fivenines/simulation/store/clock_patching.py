@@ -1,0 +1,46 @@
+"""Replace the process's clock functions with virtual ones while a simulation runs (shell).
+
+Production code calls clocks directly: ``time.time()``, or ``from time import monotonic`` on hot paths. Passing a clock
+to all of it would slow every probe for the simulation's sake. Instead, this module patches the functions of ``time``,
+and the copies that the project's modules have imported. No real time leaks in, and everything is restored afterwards.
+"""
+
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from types import ModuleType
+
+PATCHED_PACKAGES = ("canary", "cfa", "cluster", "collector", "fivenines")
+_REAL = {name: getattr(time, name) for name in ("time", "monotonic", "perf_counter", "time_ns", "monotonic_ns")}
+
+
+@contextmanager
+def patched_clocks(monotonic: Callable[[], float], wall: Callable[[], float]) -> Iterator[None]:
+    """Use these clocks, both in seconds, for the duration of the block. Modules must already be imported."""
+    virtual: dict[str, Callable[[], float]] = {
+        "time": wall,
+        "monotonic": monotonic,
+        "perf_counter": monotonic,
+        "time_ns": lambda: int(wall() * 1e9),
+        "monotonic_ns": lambda: int(monotonic() * 1e9),
+    }
+    patches = [(time, name, _REAL[name], virtual[name]) for name in _REAL]
+    patches += [
+        (module, name, value, virtual[clock_name])
+        for module in _project_modules()
+        for name, value in vars(module).items()
+        for clock_name, real in _REAL.items()
+        if value is real
+    ]
+    for module, name, _, replacement in patches:
+        setattr(module, name, replacement)
+    try:
+        yield
+    finally:
+        for module, name, real, _ in patches:
+            setattr(module, name, real)
+
+
+def _project_modules() -> list[ModuleType]:
+    return [module for name, module in list(sys.modules.items()) if name.partition(".")[0] in PATCHED_PACKAGES]
