@@ -1,14 +1,17 @@
-"""Imported before anything of the product, this puts the process's wall clock to PROMISED_TIME (UTC epoch seconds); it goes on from there."""
+"""Sets the process's wall clock to PROMISED_TIME (UTC epoch seconds), from which it keeps running.
+
+Import this before the product, which keeps references to `time.time`.
+"""
 
 import os
 import time
 
-_BEGAN = time.monotonic()
+_STARTED = time.monotonic()
 _TIME = float(os.environ["PROMISED_TIME"])
 
 
 def _now() -> float:
-    return _TIME + time.monotonic() - _BEGAN
+    return _TIME + time.monotonic() - _STARTED
 
 
 time.time = _now

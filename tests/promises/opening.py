@@ -1,11 +1,10 @@
-"""Opens a state folder at its own time: parts of the product in a process whose clock says what it said then, asked over HTTP."""
+"""Runs components on bb358b5's state folder, in a process whose clock is set to the time at which it was written."""
 
 import asyncio
 import contextlib
-import os
 import sys
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -15,17 +14,16 @@ import yaml
 from aiohttp import web
 
 from tests.collector.receivers import FakeReceiver
+from tests.promises.support import FIXTURES, environment_at
 
-ROOT = Path(__file__).resolve().parents[2]
-FOLDER = Path(__file__).parent / "fixtures"
-STATE, TOLD = FOLDER / "bb358b5-state.tar.xz", FOLDER / "bb358b5-state.json"
-"""The folder as it was left, and what its programs last said of it."""
+STATE, FACTS = FIXTURES / "bb358b5-state.tar.xz", FIXTURES / "bb358b5-state.json"
+"""The state folder, and what the release last reported about it."""
 COLLECTOR, CFA, ZONE, RECEIVER, SHOP = 17003, 17004, 17160, 17008, 17009
-"""Ports never change: a canary's spool knows its collector by its address."""
+"""The ports are fixed because a canary's spool identifies its collector by address."""
 SERVERS = {"collector": COLLECTOR, "cfa": CFA, "router": 17110, "az1": ZONE, "az2": ZONE + 100, "az3": ZONE + 200}
 SECRETS = {"collector": "collector_token", "cfa": "operator_token"}
 FOREVER = 1e12
-"""Whatever the parts would forget after some time, they keep."""
+"""A retention period that never ends."""
 CONFIGURATION: dict[str, Any] = {
     "state_dir": "state",
     "cluster": {
@@ -53,73 +51,65 @@ CONFIGURATION: dict[str, Any] = {
 
 
 @dataclass
-class Opened:
-    """A folder, and the parts that work in it."""
+class Region:
+    """A state folder and the process that runs components on it."""
 
     folder: Path
     process: asyncio.subprocess.Process
     session: aiohttp.ClientSession
     at: float
-    began: float = field(default_factory=time.monotonic)
+    started: float = field(default_factory=time.monotonic)
 
     def now(self) -> float:
-        """What the parts take for the time."""
-        return self.at + time.monotonic() - self.began
+        """Return the time on the components' clock."""
+        return self.at + time.monotonic() - self.started
 
-    def start(self, *parts: str) -> None:
-        """Each a kind, and a zone if it has one."""
+    def start(self, *components: str) -> None:
+        """Start components, each given as its kind and, if it has one, its zone."""
         assert self.process.stdin is not None
-        self.process.stdin.write("".join(f"start {part}\n" for part in parts).encode())
+        self.process.stdin.write("".join(f"start {component}\n" for component in components).encode())
 
-    async def stop(self, part: str) -> None:
-        """In good order; returns when it has ended."""
+    async def stop(self, component: str) -> None:
+        """Stop a component gracefully and wait for it to end."""
         assert self.process.stdin is not None
         assert self.process.stdout is not None
-        self.process.stdin.write(f"stop {part}\n".encode())
-        assert (await self.process.stdout.readline()).decode().strip() == part
+        self.process.stdin.write(f"stop {component}\n".encode())
+        assert (await self.process.stdout.readline()).decode().strip() == component
 
-    async def ask(self, server: str, path: str, body: Any = None, **headers: str) -> Any:
-        """The JSON of an answer; None: refused, or not there yet."""
+    async def request(self, server: str, path: str, body: Any = None, **headers: str) -> Any:
+        """Return the JSON of a response, or None if the request is rejected or the server does not listen yet."""
         secret = self.folder / "state" / "secrets" / SECRETS.get(server, "admin_token")
         url = f"http://127.0.0.1:{SERVERS[server]}{path}"
         with contextlib.suppress(aiohttp.ClientConnectionError, FileNotFoundError):
             headers["Authorization"] = f"Bearer {secret.read_text(encoding='utf-8').strip()}"
             method = "GET" if body is None else "POST"
-            async with self.session.request(method, url, json=body, headers=headers) as answer:
-                return await answer.json(content_type=None) if answer.status < 300 else None
+            async with self.session.request(method, url, json=body, headers=headers) as response:
+                return await response.json(content_type=None) if response.status < 300 else None
         return None
 
     async def store(self, operation: str, **body: Any) -> Any:
-        """What the store answers to one of DynamoDB's operations."""
-        return await self.ask("router", "/", body, **{"X-Amz-Target": f"DynamoDB_20120810.{operation}"})
+        """Send a DynamoDB request to the store."""
+        return await self.request("router", "/", body, **{"X-Amz-Target": f"DynamoDB_20120810.{operation}"})
 
 
-def counts(intervals: list[dict[str, Any]]) -> dict[str, dict[str, int]]:
-    """What was counted, by interval and series; of a series those parts that it has."""
-    found = {}
+def counts_by_series(intervals: list[dict[str, Any]]) -> dict[str, dict[str, int]]:
+    """Key the counts by interval and by the series' non-null dimensions."""
+    result = {}
     for row in intervals:
         names = [f"{key}={value}" for key, value in sorted(row["series"].items()) if value is not None]
-        found[" ".join([str(row["start"]), *names])] = row["counts"]
-    return found
+        result[" ".join([str(row["start"]), *names])] = row["counts"]
+    return result
 
 
-async def month(region: Opened) -> int | None:
-    """How many writes to the table `orders` were good in 30 days, as the judgement of single tables has it."""
-    found = await region.ask("cfa", "/v1/tables/orders")
-    return found and int(found["views"][0]["sides"]["write"]["30d"]["good"])
-
-
-async def until(condition: Callable[[], Awaitable[Any]], seconds: float = 60.0) -> Any:
-    """What the condition says as soon as it says something, or at last."""
-    ends = time.monotonic() + seconds
-    while not (found := await condition()) and time.monotonic() < ends:
-        await asyncio.sleep(0.05)
-    return found
+async def monthly_writes(region: Region) -> int | None:
+    """Return the alarm engine's count of successful writes to `orders` in 30 days."""
+    result = await region.request("cfa", "/v1/tables/orders")
+    return result and int(result["views"][0]["sides"]["write"]["30d"]["good"])
 
 
 @contextlib.asynccontextmanager
-async def receiving() -> AsyncIterator[FakeReceiver]:
-    """Whom the collector tells by remote write."""
+async def remote_write_receiver() -> AsyncIterator[FakeReceiver]:
+    """Receive the collector's remote writes."""
     receiver = FakeReceiver()
     application = web.Application()
     application.router.add_post("/write", receiver.answer)
@@ -133,20 +123,19 @@ async def receiving() -> AsyncIterator[FakeReceiver]:
 
 
 @contextlib.asynccontextmanager
-async def opened(folder: Path, at: float, feed_seconds: float = FOREVER) -> AsyncIterator[Opened]:
-    """No part runs yet; in the end all that do are stopped in good order. ``at``: the time that it is for them."""
+async def open_region(folder: Path, at: float, feed_seconds: float = FOREVER) -> AsyncIterator[Region]:
+    """Start the process with its clock set to ``at`` and no component running, and stop it gracefully afterwards."""
     collector = CONFIGURATION["collector"] | {"feed_retention_seconds": feed_seconds}
     (folder / "fivenines.yaml").write_text(yaml.safe_dump(CONFIGURATION | {"collector": collector}), encoding="utf-8")
-    environment = os.environ | {"PROMISED_TIME": str(at), "PYTHONPATH": str(ROOT)}
-    with (folder / "parts.log").open("a") as log:
+    with (folder / "components.log").open("a") as log:
         process = await asyncio.create_subprocess_exec(
-            sys.executable, "-m", "tests.promises.parts", "fivenines.yaml",
-            cwd=folder, env=environment, stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE, stderr=log,
+            sys.executable, "-m", "tests.promises.components", "fivenines.yaml",
+            cwd=folder, env=environment_at(at), stdin=asyncio.subprocess.PIPE, stdout=asyncio.subprocess.PIPE, stderr=log,
         )  # fmt: skip
     assert process.stdin is not None
     async with aiohttp.ClientSession(timeout=aiohttp.ClientTimeout(10)) as session:
         try:
-            yield Opened(folder, process, session, at)
+            yield Region(folder, process, session, at)
         finally:
             process.stdin.close()
             await process.wait()

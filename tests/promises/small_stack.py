@@ -1,4 +1,4 @@
-"""Every server of the product, small: one zone, all in this process, on ports that nobody else has, asked over HTTP."""
+"""Runs every server of the product in this process, with the bundled store in one zone, on free ports."""
 
 import asyncio
 import contextlib
@@ -12,40 +12,39 @@ import aiohttp
 from aiohttp import web
 
 from fivenines.config import Config, load
-from fivenines.embedded.part import coroutine_of
+from fivenines.embedded.part import component_coroutine
 from fivenines.embedded.stack import prepare
-from tests.cfa.shell_world import serving
 from tests.ports import free_port
+from tests.promises.support import TIMEOUT_SECONDS, serving
 
-TIMEOUT = aiohttp.ClientTimeout(30)
 SERVERS = ("collector", "cfa", "follower", "console", "canary", "traffic", "dns", "zone", "router", "node")
-SECRETS = {"collector": "collector_token", "cfa": "operator_token", "follower": "operator_token"}
-"""Which token a server wants to see; all others take the admin's, or none."""
+TOKENS = {"collector": "collector_token", "cfa": "operator_token", "follower": "operator_token"}
+"""The token that each server requires. The others take the admin token, or none."""
 
 
 @dataclass(frozen=True)
 class SmallStack:
-    """Where each server listens, and how it is asked."""
+    """An HTTP client for the running servers."""
 
     secrets: Path
     addresses: dict[str, str]
     session: aiohttp.ClientSession
 
-    async def ask(self, server: str, method: str, path: str) -> tuple[int, str]:
-        """Status and text of an answer; a server that does not listen yet answers 0."""
-        body = {"json": {"by": "ann"}} if method in ("POST", "PUT") else {}
-        token = (self.secrets / SECRETS.get(server, "admin_token")).read_text(encoding="utf-8").strip()
-        headers = {"Authorization": f"Bearer {token}"}
+    async def request(self, server: str, method: str, path: str) -> tuple[int, str]:
+        """Return the status and text of a response. The status is 0 if the server does not listen yet."""
+        body = {"by": "ann"} if method in ("POST", "PUT") else None
+        token = (self.secrets / TOKENS.get(server, "admin_token")).read_text(encoding="utf-8").strip()
+        url, headers = self.addresses[server] + path, {"Authorization": f"Bearer {token}"}
         try:
-            async with self.session.request(method, self.addresses[server] + path, headers=headers, **body) as answer:
-                return answer.status, await answer.text(errors="replace")
+            async with self.session.request(method, url, headers=headers, json=body) as response:
+                return response.status, await response.text(errors="replace")
         except aiohttp.ClientConnectionError:
             return 0, ""
 
 
 def _configuration(folder: Path, port: dict[str, int], receiver: str) -> dict[str, Any]:
-    """What is off by default is on where it has routes or metrics of its own."""
-    # With one address for all, a zone's ports begin 100 after the configured ones, and its first member's 10 after that.
+    """Return a configuration that enables the optional features which have their own routes or metrics."""
+    # On a single address, a zone's ports begin 100 after the configured ones, and its first member's 10 after that.
     cluster = {
         "zones": ["az1"], "routers_per_zone": 1, "nodes_per_zone": 1, "loopback": "single", "endpoints": ["standard"],
         "http_port": port["router"] - 110, "https_port": free_port() - 110, "transport_port": free_port() - 100,
@@ -75,16 +74,19 @@ def _configuration(folder: Path, port: dict[str, int], receiver: str) -> dict[st
 
 @contextlib.asynccontextmanager
 async def small_stack(folder: Path) -> AsyncIterator[SmallStack]:
-    """All servers while the block runs; they come one after the other, within seconds."""
-    async with serving(_receiver()) as receiver, aiohttp.ClientSession(timeout=TIMEOUT) as session:
+    """Start all servers, without waiting for them to listen."""
+    timeout = aiohttp.ClientTimeout(TIMEOUT_SECONDS)
+    async with serving(_accept) as receiver, aiohttp.ClientSession(timeout=timeout) as session:
         port = {name: free_port() for name in SERVERS}
-        config = _prepared(folder / "fivenines.yaml", _configuration(folder, port, receiver))
+        config = _prepare(folder / "fivenines.yaml", _configuration(folder, port, receiver))
         secrets = folder / "state" / "secrets"
         pair = {"name": "b", "peer": f"http://127.0.0.1:{port['cfa']}", "token_file": str(secrets / "admin_token")}
-        of_second = {"port": port["follower"], "data_dir": folder / "second", "pair": pair, "heartbeat": None}
-        second = config.model_copy(update={"cfa": type(config.cfa).model_validate({**dict(config.cfa), **of_second})})
-        parts = [(kind, config) for kind in ("collector", "cfa", "console", "dns", "zone", "canary", "traffic")]
-        tasks = [asyncio.ensure_future(coroutine_of(kind, its, "az1")) for kind, its in (*parts, ("cfa", second))]
+        changes = {"port": port["follower"], "data_dir": folder / "second", "pair": pair, "heartbeat": None}
+        changes["collector"] = f"{receiver}/unavailable"  # without a lease it stays the standby, however long it runs
+        follower = config.model_copy(update={"cfa": type(config.cfa).model_validate({**dict(config.cfa), **changes})})
+        components = [(kind, config) for kind in ("collector", "cfa", "console", "dns", "zone", "canary", "traffic")]
+        components.append(("cfa", follower))
+        tasks = [asyncio.ensure_future(component_coroutine(kind, settings, "az1")) for kind, settings in components]
         try:
             yield SmallStack(secrets, {name: f"http://127.0.0.1:{number}" for name, number in port.items()}, session)
         finally:
@@ -93,18 +95,12 @@ async def small_stack(folder: Path) -> AsyncIterator[SmallStack]:
             await asyncio.gather(*tasks, return_exceptions=True)
 
 
-def _prepared(path: Path, configuration: dict[str, Any]) -> Config:
-    """As `fivenines up` does it: secrets and certificates made, everything filled in that follows."""
+def _prepare(path: Path, configuration: dict[str, Any]) -> Config:
+    """Create secrets and certificates and fill in derived settings, as `fivenines up` does."""
     path.write_text(json.dumps(configuration), encoding="utf-8")
     return prepare(load(path))[0]
 
 
-def _receiver() -> web.Application:
-    """Who is told of pages, signs of life and samples: takes everything."""
-
-    async def take(_: web.Request) -> web.Response:
-        return web.Response()
-
-    app = web.Application()
-    app.router.add_post("/{path:.*}", take)
-    return app
+async def _accept(request: web.Request) -> web.Response:
+    """Accept pages, heartbeats and remote writes."""
+    return web.Response(status=503 if request.path.startswith("/unavailable") else 200)

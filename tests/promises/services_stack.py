@@ -1,0 +1,203 @@
+"""Runs the real `fivenines up` with a `services:` configuration, at a chosen date, against a local HTTP server.
+
+It uses only the command line and HTTP, so it works with every release that has `services:`.
+"""
+
+import asyncio
+import contextlib
+import hashlib
+import json
+import sys
+import tarfile
+import time
+from asyncio.subprocess import PIPE, Process
+from collections import Counter
+from collections.abc import AsyncIterator, Awaitable, Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+from aiohttp import web
+
+from tests.ports import free_port
+from tests.promises.support import FIXTURES, TIMEOUT_SECONDS, environment_at, poll, serving
+
+COMMAND = (sys.executable, "-m", "tests.promises.shifted_cli")
+TOKENS = {"collector": "collector_token", "cfa": "operator_token", "canary": "admin_token"}
+
+
+@dataclass
+class Site:
+    """The monitored services, and the receivers of notifications."""
+
+    failing: set[str]
+    requests: Counter[str] = field(default_factory=Counter)
+    received: dict[str, list[Any]] = field(default_factory=lambda: {"webhook": [], "alertmanager": []})
+
+    async def handle(self, request: web.Request) -> web.Response:
+        """Respond as the service or receiver that the first segment of the path names."""
+        name = request.path.split("/")[1]
+        self.requests[name] += 1
+        if name in self.received:
+            self.received[name].append(await request.json())
+        if name == "metrics":
+            total = 10 * self.requests[name]
+            return web.Response(text=f'# TYPE requests_total counter\nrequests_total{{code="200"}} {total}\n')
+        return web.Response(status=500 if name in self.failing else 200, headers={"X-Version": "1.0"})
+
+
+@dataclass
+class ServicesStack:
+    """A running `fivenines up`, and clients for it."""
+
+    folder: Path
+    site: Site
+    ports: dict[str, int]
+    session: aiohttp.ClientSession
+    up: Process
+    commands: Process
+    started_at: float
+    started: float = field(default_factory=time.monotonic)
+
+    def now(self) -> float:
+        """Return the time on the stack's clock, which is behind this by the process's start-up time."""
+        return self.started_at + time.monotonic() - self.started
+
+    async def request(self, server: str, method: str, path: str, body: Any = None) -> tuple[int, str]:
+        """Return the status and text of a response. The status is 0 if the server does not listen yet."""
+        assert self.up.returncode is None, (self.folder / "up.log").read_text(encoding="utf-8")
+        url, headers = f"http://127.0.0.1:{self.ports[server]}{path}", {}
+        with contextlib.suppress(aiohttp.ClientConnectionError, FileNotFoundError):
+            if server in TOKENS:
+                token = (self.folder / "state/secrets" / TOKENS[server]).read_text(encoding="utf-8")
+                headers["Authorization"] = f"Bearer {token.strip()}"
+            async with self.session.request(method, url, json=body, headers=headers) as response:
+                return response.status, await response.text(errors="replace")
+        return 0, ""
+
+    async def get(self, path: str, server: str = "cfa") -> Any:
+        """Return the JSON of a response, retrying until the server is ready."""
+
+        async def attempt() -> str | None:
+            status, text = await self.request(server, "GET", path)
+            assert status in (0, 200, 502, 503), f"GET {path}: {status} {text}"
+            return text if status == 200 else None
+
+        return json.loads(await self.wait_for(f"a response to GET {path}", attempt))
+
+    async def run(self, command: str) -> Any:
+        """Run a `fivenines` command with `--json` and return its output."""
+        assert self.commands.stdin is not None
+        assert self.commands.stdout is not None
+        self.commands.stdin.write(f"{command} --json\n".encode())
+        output, error = json.loads(await self.commands.stdout.readline())
+        assert output, f"fivenines {command}: {error}"
+        return json.loads(output)
+
+    async def wait_for(self, description: str, condition: Callable[[], Awaitable[Any]]) -> Any:
+        """Return the condition's first true result, or fail at the timeout."""
+        result = await poll(condition)
+        assert result, f"timed out waiting for {description}; the logs are in {self.folder}"
+        return result
+
+    async def wait_for_probes(self, service: str, after: float) -> None:
+        """Wait until the alarm engine has evaluated a probe of the service from after that time."""
+
+        async def probed() -> bool:
+            return any((cell["last_at"] or 0) > after for cell in (await self.get(f"/v1/services/{service}"))["matrix"])
+
+        await self.wait_for(f"probes of {service}", probed)
+
+    async def wait_for_webhook(self, status: str, **labels: str) -> str:
+        """Wait for a webhook with this status and these labels, and return its incident's id."""
+
+        async def incident() -> str | None:
+            for body in self.site.received["webhook"]:
+                if body["status"] == status and labels.items() <= body["commonLabels"].items():
+                    return str(body["incident"]["id"])
+            return None
+
+        return str(await self.wait_for(f"a {status} webhook with {labels}", incident))
+
+
+def _configuration(site: str, ports: dict[str, int]) -> dict[str, Any]:
+    def checks(service: str) -> list[dict[str, str]]:
+        # The long timeout keeps a busy machine from failing the healthy services.
+        return [{"get": f"{site}/{service}", "every": "1s", "within": "30s"}]
+
+    counters = {"scrape": f"{site}/metrics", "total": "requests_total", "bad": 'code=~"5.."'}
+    return {
+        "state_dir": "state",
+        "services": {
+            "shop": {"checks": checks("shop"), "objective": "99.9 %"},
+            "music": {"checks": checks("music")},
+            "books": {"checks": checks("books"), "slow": "5 s", "version_header": "X-Version", "counters": counters},
+        },
+        "notify": [{"webhook": f"{site}/webhook"}, {"alertmanager": f"{site}/alertmanager"}],
+        "report": {"every": "monday 08:00", "time_zone": "Europe/Berlin", "formats": ["csv", "json"], "to": "./sent"},
+        "canary": {"admin_ports": {"local": ports["canary"]}},
+        "collector": {"port": ports["collector"], "scrape_timeout_seconds": 2},
+        "cfa": {"port": ports["cfa"]},
+        "console": {"port": ports["console"]},
+    }
+
+
+@contextlib.asynccontextmanager
+async def services_stack(folder: Path, at: float, failing: set[str]) -> AsyncIterator[ServicesStack]:
+    """Run `fivenines up` in the folder with its clock set to `at`, and stop it with SIGTERM afterwards."""
+    site = Site(failing)
+    ports = {name: free_port() for name in ("collector", "cfa", "console", "canary")}
+    timeout = aiohttp.ClientTimeout(TIMEOUT_SECONDS)
+    async with serving(site.handle) as url, aiohttp.ClientSession(timeout=timeout) as session:
+        (folder / "fivenines.yaml").write_text(json.dumps(_configuration(url, ports)), encoding="utf-8")
+        options: dict[str, Any] = {"cwd": folder, "env": environment_at(at)}
+        with (folder / "up.log").open("a") as log:
+            up = await asyncio.create_subprocess_exec(*COMMAND, "up", stdout=log, stderr=log, **options)
+        commands = await asyncio.create_subprocess_exec(*COMMAND, stdin=PIPE, stdout=PIPE, limit=2**24, **options)
+        try:
+            stack = ServicesStack(folder, site, ports, session, up, commands, at)
+            await stack.get("/ready")
+            yield stack
+        finally:
+            for process in (commands, up):
+                with contextlib.suppress(ProcessLookupError):
+                    process.terminate()
+                await process.wait()
+
+
+@contextlib.asynccontextmanager
+async def reopen_state(folder: Path, release: str) -> AsyncIterator[tuple[ServicesStack, dict[str, Any]]]:
+    """Run `fivenines up` on a release's state folder, just after that release stopped and while `shop` still fails.
+
+    Yields the stack and the facts that the release reported.
+    """
+    facts = json.loads((FIXTURES / f"{release}-services.json").read_text(encoding="utf-8"))
+    with tarfile.open(FIXTURES / f"{release}-services.tar.xz") as archive:
+        archive.extractall(folder)
+    async with services_stack(folder, facts["stopped_at"] + 30, failing={"shop"}) as stack:
+        await stack.wait_for_probes("shop", stack.started_at)
+        yield stack, facts
+
+
+async def read_facts(stack: ServicesStack, incident: str, counted_until: float) -> dict[str, Any]:
+    """Return everything that must survive an upgrade. The counts are those of the day before `counted_until`."""
+    reports = (await stack.get("/v1/reports"))["reports"]
+    files = {}
+    for report in reports:
+        for name in report["files"]:
+            _, text = await stack.request("cfa", "GET", f"/v1/reports/{report['period']}/{name}")
+            files[name] = hashlib.sha256(text.encode()).hexdigest()
+    span = f"start={counted_until - 86400}&end={counted_until}"
+    return {
+        "incident": await stack.get(f"/v1/incidents/{incident}"),
+        "incidents": (await stack.get("/v1/incidents?state=all"))["incidents"],
+        "pages": (await stack.get("/v1/pages?since=0"))["pages"],
+        "actions": (await stack.get("/v1/actions?since=0"))["actions"],
+        "silences": (await stack.get("/v1/silences"))["silences"],
+        "maintenance": (await stack.get("/v1/maintenance"))["maintenance"],
+        "reports": reports,
+        "report files": files,
+        "intervals": await stack.get(f"/v1/intervals?{span}", "collector"),
+        "services": (await stack.get("/v1/services"))["services"],
+    }

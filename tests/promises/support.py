@@ -1,0 +1,53 @@
+"""Helpers that the tests share with the recording scripts."""
+
+import asyncio
+import contextlib
+import json
+import os
+import time
+from collections.abc import AsyncIterator, Awaitable, Callable
+from pathlib import Path
+from typing import Any
+
+from aiohttp import web
+
+HERE = Path(__file__).parent
+FIXTURES = HERE / "fixtures"
+RECORDS: dict[str, dict[str, Any]] = {
+    path.stem: json.loads(path.read_text(encoding="utf-8")) for path in sorted(HERE.glob("*.json"))
+}
+"""The recorded interface of each release, by its commit."""
+TIMEOUT_SECONDS = 120.0
+
+
+def releases_with(section: str) -> list[str]:
+    """Return the releases whose record has this section. Older records have fewer sections."""
+    return [release for release, record in RECORDS.items() if section in record]
+
+
+def environment_at(at: float) -> dict[str, str]:
+    """Return the environment of a process that imports `tests.promises.clock`."""
+    # Links are not resolved: a recording links to `tests` so that it does not import the product from this checkout.
+    return os.environ | {"PROMISED_TIME": str(at), "PYTHONPATH": str(HERE.parents[1])}
+
+
+async def poll(condition: Callable[[], Awaitable[Any]], seconds: float = TIMEOUT_SECONDS) -> Any:
+    """Return the condition's first true result, or its last result at the timeout."""
+    deadline = time.monotonic() + seconds
+    while not (result := await condition()) and time.monotonic() < deadline:
+        await asyncio.sleep(0.2)
+    return result
+
+
+@contextlib.asynccontextmanager
+async def serving(handler: Callable[[web.Request], Awaitable[web.Response]]) -> AsyncIterator[str]:
+    """Serve every path with the handler on a free loopback port, and yield the base URL."""
+    app = web.Application()
+    app.router.add_route("*", "/{path:.*}", handler)
+    runner = web.AppRunner(app, shutdown_timeout=0.1, auto_decompress=False)
+    await runner.setup()
+    try:
+        await web.TCPSite(runner, "127.0.0.1", 0).start()
+        yield f"http://127.0.0.1:{runner.addresses[0][1]}"
+    finally:
+        await runner.cleanup()

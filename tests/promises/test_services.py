@@ -1,0 +1,151 @@
+"""Today's `fivenines up` continues from a release's state folder, and keeps its JSON fields, metrics and alert labels.
+
+`fixtures/make_services_state.py` made the folder. The stack runs once for each release, with its clock set to just after
+that release stopped, so today's date does not matter.
+"""
+
+import asyncio
+from collections import Counter
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.promises.observation import Observations, observe_services
+from tests.promises.services_stack import read_facts, reopen_state
+from tests.promises.support import RECORDS, releases_with
+
+pytestmark = pytest.mark.slow
+
+SETTLE_SECONDS = 15.0
+"""Long enough for an incident to page again, and for the check for unsent reports 10 s after the start."""
+
+
+@dataclass
+class Upgrade:
+    """The facts before and after an upgrade, and what the upgraded stack showed when it was used afterwards."""
+
+    record: dict[str, Any]
+    before: dict[str, Any]
+    after: dict[str, Any]
+    webhooks: list[Any]
+    sent_reports: list[Path]
+    observations: Observations
+    error: Exception | None = None
+
+    def missing(self, section: str) -> dict[str, list[str]]:
+        """Return the recorded entries that the stack did not show."""
+        if self.error:
+            raise self.error
+        return self.observations.missing(self.record, section)
+
+
+async def run_upgrade(folder: Path, release: str) -> Upgrade:
+    """Open the state folder, read the facts, and then use the stack."""
+    record = RECORDS[release]
+    async with reopen_state(folder, release) as (stack, before):
+        incident = before["incident"]["id"]
+        await stack.wait_for_probes("shop", (await stack.get("/v1/status"))["at"] + SETTLE_SECONDS)
+        after = await read_facts(stack, incident, before["counted_until"])
+        sent = await asyncio.to_thread(lambda: list(folder.glob("sent/**/*.*")))
+        upgrade = Upgrade(record, before, after, list(stack.site.received["webhook"]), sent, Observations([record]))
+        try:
+            await observe_services(stack, upgrade.observations, incident)
+        except AssertionError as error:  # fails only the tests that need the observations
+            upgrade.error = error
+    return upgrade
+
+
+@pytest.fixture(scope="module", params=releases_with("alerts"))
+def upgrade(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Upgrade:
+    return asyncio.run(run_upgrade(tmp_path_factory.mktemp("upgrade"), request.param))
+
+
+def restrict(value: Any, recorded: Any) -> Any:
+    """Drop the fields that the recorded value lacks, because a later release may add some."""
+    if isinstance(value, dict) and isinstance(recorded, dict):
+        return {key: restrict(item, recorded[key]) for key, item in value.items() if key in recorded}
+    if isinstance(value, list) and isinstance(recorded, list) and len(value) == len(recorded):
+        return [restrict(*pair) for pair in zip(value, recorded, strict=True)]
+    return value
+
+
+def test_the_incident_stays_open_and_acknowledged(upgrade: Upgrade) -> None:
+    before, after = upgrade.before["incident"], upgrade.after["incident"]
+    assert (after["state"], after["acknowledged_by"]) == ("open", "ann")
+    for key in ("id", "scope", "severity", "opened_at", "first_failure_at", "paged_at", "acknowledged_at", "earlier"):
+        assert after[key] == before[key], key
+    assert after["evidence"]["failures"] > before["evidence"]["failures"]
+
+    def events(incident: dict[str, Any]) -> list[tuple[float, str]]:
+        return [(entry["at"], entry["event"]) for entry in incident["timeline"] if entry["event"] != "updated"]
+
+    assert events(after) == events(before)
+
+
+def test_no_incident_is_lost_or_duplicated(upgrade: Upgrade) -> None:
+    def pages(facts: dict[str, Any]) -> list[tuple[str, str, float | None]]:
+        incidents = (incident for incident in facts["incidents"] if incident["severity"] == "page")
+        return [(incident["id"], incident["state"], incident["closed_at"]) for incident in incidents]
+
+    assert pages(upgrade.after) == pages(upgrade.before)
+
+
+def test_the_incident_is_neither_paged_again_nor_resolved(upgrade: Upgrade) -> None:
+    def notifications(facts: dict[str, Any]) -> list[tuple[str, str, str, float]]:
+        pages = (page for page in facts["pages"] if page["severity"] == "page" and page["event"] != "update")
+        return sorted((page["incident"], page["event"], page["destination"], page["delivered_at"]) for page in pages)
+
+    assert notifications(upgrade.after) == notifications(upgrade.before)
+    # An update that notifies nobody is fine, and so is a ticket about a busy machine.
+    webhooks = [body for body in upgrade.webhooks if body["incident"]["severity"] == "page"]
+    assert [body["notice"] for body in webhooks if body["notify"] or body["status"] != "firing"] == []
+
+
+@pytest.mark.parametrize("fact", ["silences", "maintenance", "actions"])
+def test_operator_actions_are_intact(upgrade: Upgrade, fact: str) -> None:
+    assert restrict(upgrade.after[fact], upgrade.before[fact]) == upgrade.before[fact]
+
+
+def test_the_report_is_intact_and_not_sent_again(upgrade: Upgrade) -> None:
+    assert restrict(upgrade.after["reports"], upgrade.before["reports"]) == upgrade.before["reports"]
+    assert upgrade.after["report files"] == upgrade.before["report files"]
+    assert upgrade.sent_reports == []
+
+
+def test_the_ledger_has_the_same_counts(upgrade: Upgrade) -> None:
+    def counts(facts: dict[str, Any]) -> Counter[tuple[object, ...]]:
+        totals = Counter[tuple[object, ...]]()
+        for row in facts["intervals"]:
+            series = tuple(row["series"][key] for key in ("vantage", "host", "table", "endpoint", "operation"))
+            for outcome, count in (*row["counts"].items(), *enumerate(row["latency"] or ())):
+                totals[row["start"], *series, row["recused"], outcome] += count
+        return totals
+
+    assert counts(upgrade.after) == counts(upgrade.before)
+
+
+def test_the_error_budgets_continue(upgrade: Upgrade) -> None:
+    """`shop` only fails after the upgrade and `music` only succeeds, so their other counts must not move."""
+    before, after = ({row["name"]: row for row in facts["services"]} for facts in (upgrade.before, upgrade.after))
+    assert (after["shop"]["good"], after["music"]["bad"]) == (before["shop"]["good"], before["music"]["bad"])
+    assert after["shop"]["bad"] > before["shop"]["bad"]
+    assert after["music"]["good"] > before["music"]["good"]
+
+
+def test_no_response_field_is_missing(upgrade: Upgrade) -> None:
+    assert upgrade.missing("services response fields") == {}
+
+
+def test_no_field_of_a_json_command_is_missing(upgrade: Upgrade) -> None:
+    assert upgrade.missing("command fields") == {}
+
+
+def test_no_metric_or_metric_label_is_missing(upgrade: Upgrade) -> None:
+    assert upgrade.missing("services metrics") == {}
+    assert upgrade.missing("services metric labels") == {}
+
+
+def test_no_alert_label_annotation_or_webhook_field_is_missing(upgrade: Upgrade) -> None:
+    assert upgrade.missing("alerts") == {}
