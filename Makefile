@@ -5,57 +5,64 @@
 PYTHON ?= $(shell for p in /usr/bin/python3 python3.13 python3.12 python3.11 python3; do \
 	if command -v $$p >/dev/null 2>&1 && $$p -c 'import sys, venv, ensurepip; sys.exit(sys.version_info < (3, 11))' 2>/dev/null; then echo $$p; break; fi; done)
 BIN := .venv/bin
+PYTEST := $(BIN)/python -m pytest -q
+PROOFS ?= proof
 NAME ?=
 SEEDS ?= 100
 SECONDS ?= 600
 
-# Images for containers often forbid it; then each of the stack's processes would compile every module anew.
+# Images for containers often forbid it; then each of the stack's processes would compile every module again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help install up test wheel prove prove-simulated prove-live simulate fuzz lint lint-source bench pictures lock clean check-python
+.PHONY: help install up test test-slow wheel prove prove-simulated prove-live simulate fuzz lint lint-source bench pictures lock clean check-python
 .DEFAULT_GOAL := help
 
 help:  ## this list
-	@awk 'BEGIN {FS = ":.*## "} /^[a-z-]+:.*## / {printf "  make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk 'BEGIN {FS = ":.*## "} /^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-install: .venv/run.ok  ## fivenines into .venv, with the tested versions of what it needs
+install: .venv/run.ok  ## install fivenines into .venv, with the tested versions of its dependencies
 
-up: .venv/run.ok  ## the whole loop on this machine; Ctrl-C ends it
+up: .venv/run.ok  ## start everything on this machine; Ctrl-C stops it
 	@exec $(BIN)/fivenines up
 
-test: .venv/dev.ok  ## everything proved: the rooms side by side, then the whole stack by itself
-	@# Three on two cores: nearly half of the tests' time is waiting for sockets, disks and processes.
-	@$(BIN)/python -m pytest -q -n 3 --dist worksteal -m "not end_to_end and not proof" $(ARGS)
-	@$(BIN)/python -m pytest -q -n 2 -m "end_to_end and not whole_stack and not proof" tests/end_to_end $(ARGS)
-	@$(BIN)/python -m pytest -q -m "whole_stack and not proof" tests/end_to_end $(ARGS)
+# More workers than cores: nearly half of the tests' time is spent waiting for sockets, disks and processes.
+test: .venv/dev.ok  ## the fast tests, and one run from `watch` to a page; needs only Python
+	@$(PYTEST) -n 4 --dist worksteal -m "not slow and not proof" $(ARGS)
 
-wheel: .venv/run.ok  ## the package by pip with the newest dependencies, in an empty folder: it starts, and a drill passes
+# The stack with the bundled store needs most of a core and its default ports, so its tests run alone.
+test-slow: .venv/dev.ok  ## the other tests: long ones, real peers, the browser, the whole stack
+	@$(PYTEST) -n 3 --dist worksteal -m "slow and not whole_stack and not proof" $(ARGS)
+	@$(PYTEST) -m "whole_stack and not proof" tests/end_to_end $(ARGS)
+
+wheel: .venv/run.ok  ## install the wheel with the newest dependencies in an empty folder, start it and run a drill
 	@.ci/wheel
 
-prove: prove-simulated prove-live  ## what takes longer: kill tests, long searches, the specification (needs spin and gcc), power-offs on real processes
+prove: prove-simulated prove-live  ## every simulated drill, 60 seeds, the model checker (needs spin and gcc), kill and upgrade runs
 
-# Their proofs need no real clock, so they may wait for the processor.
+# These proofs need no real clock, so they can run at low priority beside other work.
 SIMULATED := tests/simulation tests/cluster/test_specification.py tests/cluster/test_replication_simulation.py \
 	tests/dashboards/test_rules.py tests/cfa/test_one_day.py tests/fivenines/test_regions.py
 
+prove-simulated: SEEDS = 60
 prove-simulated: .venv/dev.ok
-	@$(BIN)/python -m pytest -q -n 2 --dist worksteal -m proof $(SIMULATED) $(ARGS)
+	@$(PYTEST) -n 2 --dist worksteal -m "$(PROOFS)" $(SIMULATED) $(ARGS)
+	@$(BIN)/python -m fivenines.simulation --seeds $(SEEDS)
 
 prove-live: .venv/dev.ok
-	@$(BIN)/python -m pytest -q -n 4 --dist worksteal -m "proof and not end_to_end" $(SIMULATED:%=--ignore %) $(ARGS)
-	@$(BIN)/python -m pytest -q -n 2 --dist loadfile -m "proof and end_to_end and not whole_stack" $(ARGS)
-	@$(BIN)/python -m pytest -q -m "proof and whole_stack" tests/end_to_end $(ARGS)
+	@$(PYTEST) -n 4 --dist worksteal -m "$(PROOFS) and not end_to_end" $(SIMULATED:%=--ignore %) $(ARGS)
+	@$(PYTEST) -n 2 --dist loadfile -m "$(PROOFS) and end_to_end and not whole_stack" $(ARGS)
+	@$(PYTEST) -m "$(PROOFS) and whole_stack" tests/end_to_end $(ARGS)
 
-simulate: .venv/dev.ok  ## SEEDS=100 worlds in virtual time, each twice, every promise checked
+simulate: .venv/dev.ok  ## simulate the store under faults for SEEDS=100 seeds, each twice, and check every invariant
 	@exec $(BIN)/python -m fivenines.simulation --seeds $(SEEDS) $(ARGS)
 
-fuzz: .venv/dev.ok  ## SECONDS=600 of hostile input at a collector's doors: typed refusals, counts that add up, flat memory
+fuzz: .venv/dev.ok  ## send malformed input to a collector for SECONDS=600; check its errors, counts and memory
 	@exec $(BIN)/python -m tests.fuzz --seconds $(SECONDS) $(ARGS)
 
-lint: lint-source  ## style, types, house rules
-	$(BIN)/python -m pytest -q tests/architecture
+lint: lint-source  ## style, types, architecture rules
+	$(PYTEST) tests/architecture
 
-# Without the house rules, which `make test` checks too.
+# Without the architecture rules, which the tests check too.
 lint-source: .venv/dev.ok
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
@@ -64,10 +71,10 @@ lint-source: .venv/dev.ok
 bench: .venv/dev.ok  ## benchmarks against the alternative (NAME=… for one)
 	@exec $(BIN)/python -m benchmarks $(NAME)
 
-pictures: .venv/dev.ok  ## docs/pictures anew, from sample data (NAME=… for one; needs what .ci/run installs)
+pictures: .venv/dev.ok  ## redraw docs/pictures from sample data (NAME=… for one; needs what .ci/run installs)
 	@exec $(BIN)/python -m tests.pictures $(NAME)
 
-lock:  ## resolve the dependencies anew into requirements/
+lock:  ## update the pinned dependencies in requirements/
 	$(BIN)/pip install --quiet uv
 	$(BIN)/uv pip compile --quiet --upgrade pyproject.toml --group build --group dev --universal --generate-hashes --no-emit-index-url --no-annotate --python-version 3.11 -o requirements/dev.txt
 	@# What runs is what was tested: the same versions.

@@ -1,12 +1,17 @@
-"""For all tests."""
+"""Settings for all tests, and the rules that keep `make test` fast."""
 
 import gc
 import os
+import sys
+import time
 
 import pytest
 from hypothesis import HealthCheck, settings
 
 os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # as the command does
+
+MAX_FAST_CPU_SECONDS = 10.0
+"""Twenty times the guideline for a fast test: a slow machine and a worker's first imports must not reach it."""
 
 # A machine may stand still for longer than Hypothesis allows an example, or its making, to last: that is no fault of the code.
 settings.register_profile(
@@ -27,3 +32,21 @@ def pytest_collection():
     finally:
         gc.freeze()
         gc.enable()
+
+
+def pytest_itemcollected(item):
+    """`make test` needs no third-party program, so a test that needs one is slow."""
+    if item.get_closest_marker("peer"):
+        item.add_marker("slow")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item):
+    """Fail a test in the fast tier that needs far more CPU time than the tier allows."""
+    started = time.process_time()
+    result = yield
+    used = time.process_time() - started
+    is_fast = not (item.get_closest_marker("slow") or item.get_closest_marker("proof"))
+    if is_fast and used > MAX_FAST_CPU_SECONDS and sys.gettrace() is None:  # coverage and debuggers multiply the cost
+        pytest.fail(f"it used {used:.1f} s of CPU time: make it cheaper, or mark it with @pytest.mark.slow")
+    return result

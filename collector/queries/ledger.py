@@ -223,7 +223,7 @@ class LedgerReader:
         """
         max_version, where = version, where or {}
         first = interval_of(start)
-        work = partial(self._read_local_totals, kind=kind, first=first, end=end, asked=max_version, where=where)
+        work = partial(self._read_local_totals, kind=kind, first=first, end=end, max_version=max_version, where=where)
         ledger, local_starts, local = await self._run_in(self._query_thread, work)
         if self._history is None:
             return local

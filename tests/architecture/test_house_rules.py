@@ -74,6 +74,7 @@ def kind(module: str) -> str | None:
     return kinds().get(module)
 
 
+@pytest.mark.slow
 def test_rooms_import_only_along_the_arrows() -> None:
     """A room imports only what the design's arrows allow."""
     wrong = []
@@ -86,6 +87,7 @@ def test_rooms_import_only_along_the_arrows() -> None:
     assert wrong == []
 
 
+@pytest.mark.slow
 def test_every_module_says_whether_it_is_pure_or_a_shell() -> None:
     """Each module's first paragraph says (pure) or (shell); packages and configuration are exempt."""
     silent = [
@@ -98,6 +100,7 @@ def test_every_module_says_whether_it_is_pure_or_a_shell() -> None:
     assert silent == []
 
 
+@pytest.mark.slow
 def test_pure_modules_do_no_io_and_ask_no_clock() -> None:
     """A pure module imports nothing that does I/O, logs, draws random numbers or tells the time."""
     wrong = []
@@ -117,6 +120,7 @@ def test_pure_modules_do_no_io_and_ask_no_clock() -> None:
     assert wrong == []
 
 
+@pytest.mark.slow
 def test_pure_modules_never_import_shells() -> None:
     """A pure module imports no module that calls itself a shell."""
     wrong = [
@@ -143,6 +147,7 @@ def folder_imports() -> dict[tuple[str, str], list[str]]:
     return found
 
 
+@pytest.mark.slow
 def test_a_folder_never_imports_its_parent() -> None:
     """Loose files stand on top: they start programs, and nothing below needs them."""
     wrong = [
@@ -151,6 +156,7 @@ def test_a_folder_never_imports_its_parent() -> None:
     assert wrong == []
 
 
+@pytest.mark.slow
 def test_two_folders_never_import_each_other() -> None:
     """Nor do several in a circle: the folders of a room have an order in which each imports only what stands below it."""
     below: dict[str, set[str]] = {}
@@ -165,6 +171,7 @@ def test_two_folders_never_import_each_other() -> None:
     assert wrong == []
 
 
+@pytest.mark.slow
 def test_modules_never_import_each_other() -> None:
     """No import cycle exists, not even for type checking only."""
     modules = {module_name(path): imported(tree) for path, tree in trees().items()}
@@ -173,6 +180,7 @@ def test_modules_never_import_each_other() -> None:
     TopologicalSorter(graph).prepare()
 
 
+@pytest.mark.slow
 def test_functions_fit_in_the_head() -> None:
     """No function has more than 50 lines."""
     wrong = []

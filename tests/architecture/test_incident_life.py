@@ -4,6 +4,8 @@ import ast
 from functools import cache
 from pathlib import Path
 
+import pytest
+
 ROOT = Path(__file__).resolve().parents[2]
 LIFECYCLE, COMMIT = "cfa/incidents/lifecycle.py", "cfa/delivery/commit.py"
 STATE = {"state", "opened_at", "paged_at", "closed_at", "closed_reason", "earlier"}
@@ -25,17 +27,20 @@ def calls(name):
             yield path, node
 
 
+@pytest.mark.slow
 def test_one_file_builds_incidents():
     """Detectors say what is so; ids, states and times come from the lifecycle."""
     assert {path for path, _ in calls("Incident")} == {LIFECYCLE}
 
 
+@pytest.mark.slow
 def test_one_file_changes_their_states():
     """Nobody else opens, pages or closes one by replacing its fields."""
     changed = {path for path, node in calls("replace") if STATE & {keyword.arg for keyword in node.keywords}}
     assert changed == {LIFECYCLE, VIEW}
 
 
+@pytest.mark.slow
 def test_one_file_commits_incidents():
     """What is durable together is written in one transaction, in one place."""
     assert {path for path, node in nodes() if isinstance(node, ast.Attribute) and node.attr == "apply"} == {COMMIT}

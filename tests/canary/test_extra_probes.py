@@ -1,5 +1,6 @@
 """What has just failed is asked more often, here and in other zones, within a budget, until it has been well for a while."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -70,6 +71,7 @@ def test_keys_that_are_no_more_are_forgotten() -> None:
     assert pool.due(1.0) == (place(2),)
 
 
+@pytest.mark.slow
 @given(
     places=st.integers(1, 400),
     rate=st.floats(0.1, 20.0),

@@ -34,6 +34,7 @@ def test_anything_else_is_no_path(path: str) -> None:
         parse_path(path)
 
 
+@pytest.mark.slow
 @given(st.text(max_size=30))
 def test_any_text_is_a_path_or_refused(text: str) -> None:
     """Never another error."""

@@ -150,6 +150,7 @@ def refusal(name: str) -> Answer:
     return 400, {}, json.dumps({"__type": f"com.amazonaws.dynamodb.v20120810#{name}", "message": "no"}).encode()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mode", "hook", "reason"),
     [
@@ -215,6 +216,7 @@ async def test_a_store_that_forgets_an_acknowledged_write_is_caught(operation: O
         assert {f.outcome for f in failures} == {Outcome.WRONG_ANSWER}
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("tireless")
 async def test_a_sick_host_recuses_itself_and_the_other_does_not() -> None:
     """A broken network on one host is told at once as that host's own verdict; its neighbour stays believed."""
@@ -258,6 +260,7 @@ async def test_a_host_with_a_wrong_clock_recuses_itself_and_signs_with_that_cloc
         assert max(dates) - min(dates) > dt.timedelta(minutes=19)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("tireless")
 async def test_a_host_whose_neighbour_zones_never_came_up_believes_itself() -> None:
     """az2 and az3 have no canary process at all: refused echoes prove that the network works."""
@@ -540,7 +543,7 @@ async def test_one_bad_router_of_three_behind_a_name_is_found() -> None:
 
 
 @pytest.mark.usefixtures("tireless")
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_a_partition_that_fails_is_asked_more_often_within_the_budget_until_it_is_well() -> None:
     """One bad partition of three gets extra probes, the others none; they end when it has been well for a while."""
     async with world() as (dns, store, collector):

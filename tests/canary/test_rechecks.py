@@ -71,6 +71,7 @@ def test_without_a_budget_nothing_is_asked_again() -> None:
     assert asked_again(watch, 0.0, 60.0, is_bad=True) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("cadence", [10.0, 60.0, 300.0])
 def test_a_service_that_one_canary_asks_seldom_is_paged_within_seconds(cadence: float) -> None:
     """Virtual time, the whole judgement: well for an hour, then all attempts fail; the page is there five seconds after the first."""

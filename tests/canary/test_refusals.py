@@ -99,6 +99,7 @@ def unobserved(told: FakeCollector) -> list[Unobserved]:
     return [one for batch in told.batches for one in batch.unobserved if one.reason in OWN_FAULTS]
 
 
+@pytest.mark.slow
 async def test_a_key_that_expires_fails_nothing_and_is_told() -> None:
     """From then on nothing is counted of the store, and each attempt is unobserved with the reason."""
     error = b'{"__type": "com.amazon.coral.service#ExpiredTokenException", "message": "expired"}'

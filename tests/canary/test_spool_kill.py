@@ -16,7 +16,7 @@ from tests.canary.world import FakeCollector, collector_server
 ROOT = Path(__file__).resolve().parents[2]
 
 
-@pytest.mark.proof
+@pytest.mark.proof(ci=True)
 @pytest.mark.end_to_end
 async def test_a_killed_canary_loses_only_what_its_next_life_tells_as_a_gap(tmp_path: Path) -> None:
     """Seven lives, the collector losing answers, busy or away among them: nothing twice, no gap that is not told."""
@@ -89,6 +89,7 @@ def test_what_was_missed_is_counted_by_the_schedule(tmp_path: Path) -> None:
     assert sum(row.count for row in whole) == sum(row.count for row in parts)
 
 
+@pytest.mark.slow
 def test_longer_than_the_ledger_takes_is_not_told(tmp_path: Path) -> None:
     """A host that was off for a month tells of six days."""
     config = config_of(tmp_path, "http://a")

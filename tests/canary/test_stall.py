@@ -48,6 +48,7 @@ class Intentions:
         monkeypatch.setattr(Schedule, "step", counted)
 
 
+@pytest.mark.slow
 async def test_a_stalled_target_loses_no_intended_probe(
     store: subprocess.Popen[bytes], monkeypatch: pytest.MonkeyPatch
 ) -> None:

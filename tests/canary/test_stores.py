@@ -107,6 +107,7 @@ class Canary:
         return asked.question.target.rpartition(".")[2], verdict.reason
 
 
+@pytest.mark.slow
 async def test_writes_reads_and_deletes_go_round_without_a_complaint(store: Store) -> None:
     """Eight rounds over five keys: main and brief items written, deleted, read strongly and eventually, queried, in batches."""
     canary, seen = Canary(store), set[str]()
@@ -119,6 +120,7 @@ async def test_writes_reads_and_deletes_go_round_without_a_complaint(store: Stor
     assert seen == {"PutItem", "DeleteItem", "GetItem", "Query", "BatchGetItem"}
 
 
+@pytest.mark.slow
 async def test_two_zones_read_each_others_items_without_a_complaint(store: Store) -> None:
     """What one host wrote, a host of another zone reads whole, again and again."""
     writer, reader = Canary(store), Canary(store, "az2-canary-1", "other")

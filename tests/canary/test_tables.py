@@ -75,6 +75,7 @@ async def test_what_earlier_versions_have_left_is_removed_once_nobody_writes_it(
             await told.until(lambda: kept not in store.items)
 
 
+@pytest.mark.slow
 async def test_each_service_is_asked_about_its_own_table_and_counted_under_its_name() -> None:
     """Two stores, two tables, two access keys, one host; one that is down holds up no other."""
     async with dns_server() as dns, store_server() as first, store_server() as second, collector_server() as told:

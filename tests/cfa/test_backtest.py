@@ -58,6 +58,7 @@ def today(feed: list[FeedEntry]) -> Backtest:
     return trial
 
 
+@pytest.mark.slow
 def test_the_policy_of_that_time_sends_the_pages_of_that_time(
     feed: list[FeedEntry], recorded: list[Incident], today: Backtest
 ) -> None:
@@ -72,6 +73,7 @@ def test_the_policy_of_that_time_sends_the_pages_of_that_time(
     assert found.entries == len(feed)
 
 
+@pytest.mark.slow
 def test_a_laxer_policy_misses_what_was_recorded(feed: list[FeedEntry], recorded: list[Incident]) -> None:
     """Who wants no false page in all time is told of nothing in 20 seconds: the recorded page is missed, and there is none that is false."""
     found = tried(feed, recorded, false_pages_per_year=1e-250)
@@ -79,6 +81,7 @@ def test_a_laxer_policy_misses_what_was_recorded(feed: list[FeedEntry], recorded
     assert [one.verdict for one in found.incidents if one.recorded_delay_seconds is not None] == ["missed"]
 
 
+@pytest.mark.slow
 def test_a_page_without_a_record_is_false(recorded: list[Incident], today: Backtest) -> None:
     """Where nothing was recorded, every page is a false one; an incident that was no page and gets none is not missed."""
     found = today.result([])
@@ -87,6 +90,7 @@ def test_a_page_without_a_record_is_false(recorded: list[Incident], today: Backt
     assert [one.verdict for one in today.result([ticket]).incidents] == ["no_page_needed"]
 
 
+@pytest.mark.slow
 def test_what_comes_before_the_span_only_warms_up(feed: list[FeedEntry], recorded: list[Incident]) -> None:
     """Pages before --from and incidents outside of the span are not counted."""
     trial = Backtest("new", CfaConfig(), since=START + 110, until=START + SECONDS)
@@ -97,6 +101,7 @@ def test_what_comes_before_the_span_only_warms_up(feed: list[FeedEntry], recorde
     assert trial.result(outside).incidents == ()
 
 
+@pytest.mark.slow
 def test_silence_is_ticked_as_in_the_engine(monkeypatch: pytest.MonkeyPatch, feed: list[FeedEntry]) -> None:
     """Two minutes without an entry are told to the judgement second by second until it must know, and not for ever."""
     ticks: list[float] = []
@@ -136,6 +141,7 @@ def in_intervals(feed: list[FeedEntry]) -> tuple[list[IntervalRow], list[Failure
     return rows, failures
 
 
+@pytest.mark.slow
 def test_what_is_rebuilt_adds_up_and_pages_with_the_recorded_delay(
     feed: list[FeedEntry], recorded: list[Incident]
 ) -> None:

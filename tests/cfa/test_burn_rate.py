@@ -80,6 +80,7 @@ def events(rules: str) -> list[tuple[str, str]]:
     return [(e.event, e.reason) for entry in world.run(120) for e in judgement.step(entry)]
 
 
+@pytest.mark.slow
 def test_only_where_they_are_wanted() -> None:
     """With the rules a second of errors is a page for burn_rate; without, nobody is told of it."""
     assert ("paged", "burn_rate") in events("builtin")

@@ -42,6 +42,7 @@ def moved(entry: FeedEntry, seconds: float) -> FeedEntry:
     return replace(entry, received_at=entry.received_at + seconds, readings=readings, health=health)
 
 
+@pytest.mark.slow
 def test_an_outage_after_the_clock_was_set_back_pages_as_soon_as_any_other() -> None:
     """The time that was wrong is not waited for."""
     judgement = Evaluator(CfaConfig())
@@ -50,6 +51,7 @@ def test_an_outage_after_the_clock_was_set_back_pages_as_soon_as_any_other() -> 
     assert pages == [pytest.approx(15, abs=2)]
 
 
+@pytest.mark.slow
 def test_an_outage_in_which_the_clock_is_set_back_is_one_incident() -> None:
     """It is paged once, and over when it is over."""
     judgement = Evaluator(CfaConfig())
@@ -73,6 +75,7 @@ def test_windows_keep_their_counts_when_the_clock_is_set_back(seconds: int) -> N
     assert not windows.sums[0].any()
 
 
+@pytest.mark.slow
 def test_a_clock_that_is_set_forward_silences_no_canary() -> None:
     """An hour is gone in which nobody was heard, because it never was: nobody is told of anything."""
     entries = (moved(one, AHEAD) if one.received_at >= START + 20 else one for one in World().run(60))

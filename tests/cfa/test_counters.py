@@ -52,6 +52,7 @@ def a_third(of: str, since: int = 60, until: int = 200) -> Share:
     return lambda table, second: 1 / 3 if table == of and since <= second < until else 1e-5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failing", ["orders", "shop/checkout"])
 def test_what_no_canary_asks_pages_by_its_name_while_it_fails(failing: str) -> None:
     """A third of its requests fail: one page within a minute, open until it is over, and its end is told."""
@@ -69,6 +70,7 @@ def test_what_no_canary_asks_pages_by_its_name_while_it_fails(failing: str) -> N
     assert START + 200 <= end.at <= START + 260
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("every", "pages"), [(600, range(1)), (100, range(1, 4))])
 def test_a_fail_over_heals_itself_and_flapping_does_not(every: int, pages: range) -> None:
     """All requests of five seconds fail: every ten minutes nobody hears of it, every hundred seconds it pages a few times and is then one long incident."""
@@ -77,6 +79,7 @@ def test_a_fail_over_heals_itself_and_flapping_does_not(every: int, pages: range
     assert sum(event.notify == "trigger" for event in events) in pages
 
 
+@pytest.mark.slow
 def test_what_canaries_ask_is_theirs_to_judge() -> None:
     """Servers count the canaries' requests, too: one fault, one page."""
     assert judged(servers(200, a_third("canary"), tables=("canary",)), World(scraping=False).run(200.0)) == []
@@ -119,6 +122,7 @@ def test_an_old_outage_is_no_part_of_a_new_fail_over() -> None:
     assert judged(servers(900, share, tables=("orders", "sessions"), rate=1)) == []
 
 
+@pytest.mark.slow
 def test_a_table_that_is_seldom_asked_stays_down_until_it_is_well() -> None:
     """Three requests an hour, all of which fail: one page, open for as long as they do."""
 
@@ -134,6 +138,7 @@ def test_a_table_that_is_seldom_asked_stays_down_until_it_is_well() -> None:
     assert [event.event for event in judged(seldom())] == ["opened", "paged"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("until", "own_page"), [(190, False), (330, True)])
 def test_outages_in_a_row_explain_a_table_together(until: int, own_page: bool) -> None:
     """A table fails through the outages of two routers: it pages by itself only if it outlasts both."""

@@ -227,6 +227,7 @@ def _fast(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(dispatch_module, "POLL_SECONDS", 0.005)
 
 
+@pytest.mark.slow
 async def test_killed_at_some_points_nothing_is_lost_or_told_twice() -> None:
     """A spread of the points, for every day."""
     calm = await disturbed(None)
@@ -235,7 +236,7 @@ async def test_killed_at_some_points_nothing_is_lost_or_told_twice() -> None:
         check(mortality, world, judge, calm[2])
 
 
-@pytest.mark.proof
+@pytest.mark.proof(ci=True)
 async def test_killed_at_every_point_nothing_is_lost_or_told_twice() -> None:
     """All of them."""
     calm = await disturbed(None)

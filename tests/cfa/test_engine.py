@@ -140,7 +140,7 @@ class MortalStore(StateStore):
         raise Killed
 
 
-@pytest.mark.proof
+@pytest.mark.proof(ci=True)
 @settings(deadline=None, max_examples=60)
 @given(st.lists(st.tuples(st.integers(1, 4), st.integers(1, 6), st.booleans(), st.booleans()), max_size=6))
 def test_a_crash_between_any_two_steps_neither_repeats_nor_loses_a_page(
@@ -315,6 +315,7 @@ def test_a_stack_is_ready_when_the_cells_asked_every_second_have_answered_not_ot
     assert responding_cells(dataclasses.replace(one, readings=(confirming,))) == set()
 
 
+@pytest.mark.slow
 async def test_kill_minus_nine_at_any_moment_neither_repeats_nor_loses_a_page(tmp_path: Path) -> None:
     """A real process, killed again and again while pages flow, has told each of them in order and planned each once."""
     collector, receiver, chance = FakeCollector(), Receiver(), random.Random(7)

@@ -83,6 +83,7 @@ def test_average_run_length_at_the_objective() -> None:
     assert np.mean(length) > 2_000
 
 
+@pytest.mark.slow
 def test_bursts_of_one_host_do_not_alarm() -> None:
     """Failures that come in bursts of one host (P(F|F) = 0.3) alarm no sooner than promised."""
     allowed, rng = 1e-4, np.random.default_rng(2)

@@ -48,6 +48,7 @@ def test_equals_a_recomputation_in_fractions(probes: list[tuple[int, bool]]) -> 
     assert exp(evidence.log_evidence()[0, 0]) == pytest.approx(float(exact(probes)), rel=1e-9)
 
 
+@pytest.mark.slow
 @settings(max_examples=40, deadline=None)
 @given(st.lists(st.tuples(st.integers(0, 400), st.integers(1, 3)), min_size=1, max_size=6))
 def test_gaps_in_closed_form_equal_single_steps(runs: list[tuple[int, int]]) -> None:
@@ -70,6 +71,7 @@ def test_gaps_in_closed_form_equal_single_steps(runs: list[tuple[int, int]]) -> 
     assert at_once.log_evidence()[0, 0] == pytest.approx(single.log_evidence()[0, 0], rel=1e-9)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("again", [0.05, 0.35])
 def test_expected_evidence_is_at_most_the_number_of_updates(again: float) -> None:
     """E[M] ≤ updates at the objective, for independent failures and for bursts as dense as c: what the threshold rests on.
@@ -91,6 +93,7 @@ def test_expected_evidence_is_at_most_the_number_of_updates(again: float) -> Non
         assert m.mean() <= n + 4 * m.std() / np.sqrt(series)
 
 
+@pytest.mark.slow
 def test_looking_closely_at_what_has_failed_breaks_no_promise() -> None:
     """Whoever asks a cell five times after each of its failures, and else another: E[M] ≤ updates still holds, in both and in the whole.
 
@@ -145,6 +148,7 @@ def test_bursts_that_every_host_sees() -> None:
 evidences = st.lists(st.floats(-5, 40), min_size=1, max_size=30).map(np.array)
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(evidences)
 def test_lent_strength_is_the_e_d_bh_rule(log_m: np.ndarray) -> None:
@@ -157,6 +161,7 @@ def test_lent_strength_is_the_e_d_bh_rule(log_m: np.ndarray) -> None:
     assert log_a - log(len(log_m)) - 1e-9 <= threshold <= log_a
 
 
+@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(evidences)
 def test_lent_strength_never_exceeds_what_all_have_together(log_m: np.ndarray) -> None:

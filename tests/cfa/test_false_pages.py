@@ -17,12 +17,14 @@ def test_the_share_of_failures_is_kept(again: float) -> None:
     assert len(gaps) / (gaps.sum() + len(gaps)) == pytest.approx(1e-4, rel=0.02)
 
 
+@pytest.mark.slow
 def test_the_bound_is_exact() -> None:
     """No event in three years: with 95 % confidence fewer than one a year."""
     assert upper_bound(0) / 3 == pytest.approx(0.9986, abs=1e-4)
     assert upper_bound(1) == pytest.approx(4.744, abs=1e-3)
 
 
+@pytest.mark.slow
 def test_the_simulated_counters_would_show_a_page() -> None:
     """A week with a fail-over of each table wakes nobody; the same week with a minute's outage of one table's writes pages once."""
     stack = Stack(np.random.default_rng(1), weeks=1)

@@ -82,6 +82,7 @@ def judged(world: World, seconds: float, *, ticks: bool = False) -> list[Inciden
     return [event for event in events if event.reason != "figures"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("word", "finding"), [(None, "gray_failure"), ("not_seen", "never_arrived"), ("seen_late", "gray_failure")]
 )
@@ -110,6 +111,7 @@ def test_what_routers_say_of_single_requests_decides_what_it_is(word: str | None
     assert any(e.notify == "trigger" for e in found)
 
 
+@pytest.mark.slow
 def test_silent_canaries_are_a_ticket_for_the_monitoring_told_once() -> None:
     """Servers are well and no canary is heard: one ticket, which closes by itself, and no page of the store."""
     world = World()
@@ -122,6 +124,7 @@ def test_silent_canaries_are_a_ticket_for_the_monitoring_told_once() -> None:
     assert "servers ok" in events[0].incident.summary
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("ticks", [False, True])
 def test_a_collector_that_is_away_is_the_same_ticket_whoever_notices(ticks: bool) -> None:
     """A clock that notices live and a replay that only sees the entries give the same incident, once."""
@@ -169,6 +172,7 @@ def told(events: list[IncidentEvent]) -> list[tuple[str, str, str, str, str | No
     return [(e.event, e.incident.severity, e.reason, e.incident.finding, e.notify) for e in events]
 
 
+@pytest.mark.slow
 def test_two_customers_whose_calls_fail_are_a_page_while_canaries_are_well() -> None:
     """Most calls of two programs fail: a page that names table and hosts, and its end is told."""
     events = with_customers(("shop", "till"), good=5, bad=8)
@@ -182,6 +186,7 @@ def test_two_customers_whose_calls_fail_are_a_page_while_canaries_are_well() -> 
     assert events[0].at <= START + 51
 
 
+@pytest.mark.slow
 def test_one_customer_alone_may_be_at_fault_itself() -> None:
     """Nobody is woken for what a single program tells of, and it leaves a trace."""
     events = with_customers(("shop",), good=5, bad=8)
@@ -192,6 +197,7 @@ def test_one_customer_alone_may_be_at_fault_itself() -> None:
     assert events[0].reason == "one_customer_alone"
 
 
+@pytest.mark.slow
 def test_what_retries_mask_is_a_ticket() -> None:
     """Attempts fail and the calls that they belong to succeed: nobody is hurt yet."""
     events = with_customers(("shop", "till"), good=5, bad=8, retried=True)
@@ -200,6 +206,7 @@ def test_what_retries_mask_is_a_ticket() -> None:
     assert {event.notify for event in events} == {None}
 
 
+@pytest.mark.slow
 def test_few_failures_are_a_ticket() -> None:
     """Evidence without materiality does not wake anyone."""
     events = with_customers(("shop", "till"), good=300, bad=3)

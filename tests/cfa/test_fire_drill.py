@@ -161,6 +161,7 @@ def test_a_late_page_is_seen_to_be_late_before_the_drill_ends() -> None:
         FireDrill(objective_seconds=60, open_seconds=30)
 
 
+@pytest.mark.slow
 async def test_a_drill_runs_on_its_day_and_ends_by_itself(tmp_path: Path) -> None:
     """It pages and resolves everybody once, has its time to page, and is in no list of what was real."""
     with StateStore(tmp_path / "cfa.sqlite") as store:

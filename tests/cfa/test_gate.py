@@ -140,6 +140,7 @@ def test_a_recused_canary_takes_back_its_last_minute_and_counts_no_more() -> Non
     assert judge.versions.counts("shop", judge.at)["canaries"]["2"].sum() == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("outcome", "bucket"), [(Outcome.SUCCESS, SLOW), (Outcome.SERVER_FAULT, FAST)])
 @pytest.mark.parametrize("set_back", [0, 3600])
 def test_the_baseline_outlives_a_restart_and_a_step_of_the_clock(outcome: Outcome, bucket: int, set_back: int) -> None:

@@ -39,12 +39,14 @@ def unbroken() -> tuple[list[FeedEntry], list[Told], bytes]:
     return entries, told, judgement.snapshot()
 
 
+@pytest.mark.slow
 def test_same_entries_same_events(unbroken: tuple[list[FeedEntry], list[Told], bytes]) -> None:
     """Two judgements that read the same feed say the same, with the same incident ids."""
     entries, told, _ = unbroken
     assert fed(entries)[1] == told
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("at", [19, 21, 22, 30, 41, 47])
 def test_restart_at_any_moment(at: int, unbroken: tuple[list[FeedEntry], list[Told], bytes]) -> None:
     """A judgement restored from a snapshot in mid-incident tells the rest exactly as if it had never stopped."""
@@ -56,6 +58,7 @@ def test_restart_at_any_moment(at: int, unbroken: tuple[list[FeedEntry], list[To
     assert second.snapshot() == last
 
 
+@pytest.mark.slow
 def test_restart_with_every_kind_of_state() -> None:
     """A snapshot carries recused hosts, masked failures and closed incidents, too."""
     world = World()
@@ -76,6 +79,7 @@ def test_damaged_snapshots_are_refused(data: bytes) -> None:
         Evaluator.restore(CfaConfig(), data)
 
 
+@pytest.mark.slow
 def test_incidents_survive_json() -> None:
     """The JSON form of an incident is the incident."""
     judgement, _ = fed(outage())
@@ -90,6 +94,7 @@ def test_incidents_survive_json() -> None:
     assert "az1 fails reads and writes for canaries in az2 and az3" in incident.summary
 
 
+@pytest.mark.slow
 def test_zone_power_off_is_paged_with_its_name_in_time() -> None:
     """Within ten seconds of the fault, one page names the zone, both sides, reads and writes."""
     judgement, told = fed(outage())
@@ -101,6 +106,7 @@ def test_zone_power_off_is_paged_with_its_name_in_time() -> None:
     assert incident.state == "closed"
 
 
+@pytest.mark.slow
 def test_what_is_over_begins_no_new_episode() -> None:
     """After a close the next failure begins an episode of its own: the last one of the fault that is over does not."""
     judgement, told = fed(outage(seconds=55))
@@ -149,6 +155,7 @@ def test_hours_of_calm_page_nobody() -> None:
     assert region["windows"]["1h"]["bad"] > 0  # type: ignore[index]
 
 
+@pytest.mark.slow
 def test_the_past_pages_nobody() -> None:
     """An outage that arrives an hour late counts in the windows and opens nothing."""
     late = [replace(e, received_at=e.received_at + 3_600) for e in outage()]
@@ -158,6 +165,7 @@ def test_the_past_pages_nobody() -> None:
     assert region["windows"]["6h"]["bad"] > 50  # type: ignore[index]
 
 
+@pytest.mark.slow
 def test_what_never_counted_is_not_taken_back() -> None:
     """A host that is recused twice within a minute: no window holds less than nothing."""
     world = World()
@@ -166,6 +174,7 @@ def test_what_never_counted_is_not_taken_back() -> None:
     assert judgement.intake.windows.sums.min() == 0
 
 
+@pytest.mark.slow
 def test_a_recused_host_is_taken_back_from_the_windows() -> None:
     """What a sick host said in the minute before it was recused is in no availability figure."""
     world = World()
@@ -176,6 +185,7 @@ def test_a_recused_host_is_taken_back_from_the_windows() -> None:
     assert judgement.status(judgement.at)["recused"] == []
 
 
+@pytest.mark.slow
 def test_what_was_never_counted_is_not_taken_back() -> None:
     """A host that is recused again soon after its return: what it said while nobody believed it is in no figure, nor below zero."""
     world = World()
@@ -193,6 +203,7 @@ def test_a_snapshot_with_less_than_nothing_has_a_status() -> None:
     assert {row["windows"]["5m"]["verdict"] for row in rows} == {"unobserved"}  # type: ignore[index]
 
 
+@pytest.mark.slow
 def test_windows_count_every_attempt_once() -> None:
     """The region's five minutes hold exactly the attempts that were asked."""
     entries = list(World().run(30))
@@ -202,6 +213,7 @@ def test_windows_count_every_attempt_once() -> None:
     assert sum(r["windows"]["5m"]["good"] for r in rows) == asked  # type: ignore[index]
 
 
+@pytest.mark.slow
 def test_status_speaks_the_contract() -> None:
     """The status has the fields of the API page, 72 cells that answered, and every target."""
     judgement, _ = fed(World().run(30))
@@ -215,6 +227,7 @@ def test_status_speaks_the_contract() -> None:
     assert all(2 <= cell["latency_ms_p50"] <= 5 for cell in matrix)
 
 
+@pytest.mark.slow
 def test_silence_is_not_good_health() -> None:
     """Without data the cells are unobserved, availability is null, the state INSUFFICIENT_DATA; a ticket says so, of the monitoring alone."""
     judgement, _ = fed(World().run(30))
@@ -236,6 +249,7 @@ def test_an_empty_judgement_answers() -> None:
     assert Evaluator.restore(CfaConfig(), judgement.snapshot()).incidents() == []
 
 
+@pytest.mark.slow
 def test_a_step_is_quick() -> None:
     """A calm entry costs about a millisecond of processor time, the worst evaluation of an outage some 20."""
     entries = outage(seconds=60)
@@ -248,6 +262,7 @@ def test_a_step_is_quick() -> None:
     assert np.quantile(spent, 0.99) < 0.05
 
 
+@pytest.mark.slow
 def test_an_outage_that_began_while_the_collector_was_down_is_dated_by_late_results() -> None:
     """The incident and its summary begin with the outage, not with the collector's return."""
     world = World()

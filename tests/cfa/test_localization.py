@@ -7,6 +7,7 @@ from benchmarks.localization_cases import Setting
 from benchmarks.localizers import Ours, Vote
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("setting", "least"),
     [

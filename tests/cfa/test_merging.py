@@ -110,6 +110,7 @@ def test_an_order_that_cannot_be_followed_is_given_up_and_forgotten() -> None:
 LIVES = st.lists(st.tuples(st.integers(0, 30), st.integers(0, 2**32), st.integers(0, 3)), min_size=1, max_size=5)
 
 
+@pytest.mark.slow
 @settings(deadline=None, max_examples=200)
 @given(
     gaps=st.lists(st.tuples(st.sampled_from(FEEDS), st.integers(0, 3)), max_size=40),
@@ -217,7 +218,7 @@ async def live(store: StateStore, feeds: dict[str, Half], entries: int) -> Engin
     return engine
 
 
-@pytest.mark.proof
+@pytest.mark.proof(ci=True)
 @settings(deadline=None, max_examples=15)
 @given(ends=st.lists(st.integers(1, 12), max_size=4), seed=st.integers(0, 1000))
 def test_an_engine_with_two_feeds_that_is_killed_again_and_again_tells_each_page_once(

@@ -256,6 +256,7 @@ async def test_a_mail_server_that_refuses_is_a_failed_delivery(tmp_path: Path) -
             await SmtpDestination("mail", stranger, CONSOLE).send(notification(), EPOCH)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
 async def test_apprise_delivers_and_says_when_it_cannot(tmp_path: Path) -> None:
     """Through the real library: a message arrives; a refused one and an unknown address are failed deliveries without the address."""

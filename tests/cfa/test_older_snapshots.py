@@ -53,6 +53,7 @@ def services():
     return feed(SECONDS, lambda second, service, *_: service == "shop" and 20 <= second < 60)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("story", "at", "known", "rest"),
     [
@@ -90,6 +91,7 @@ def test_open_incidents_stay_open_and_end_once(story, at, known, rest):
     goes_on(story, 5, at, known, rest)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("story", "at", "known", "rest"),
     [
@@ -118,6 +120,7 @@ def test_what_two_detectors_had_open_goes_on_in_one(story, at, known, rest):
     goes_on(story, 7, at, known, rest)
 
 
+@pytest.mark.slow
 def test_a_snapshot_without_the_gates_history_goes_on():
     """Version 9 has none."""
     router, monitoring = "160022-router-az1-router-1-743485a7fff1", "160045-region-local-monitoring"

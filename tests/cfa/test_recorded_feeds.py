@@ -26,6 +26,7 @@ def line_of(event: IncidentEvent, start: float) -> str:
     return f"{event.at - start:6.1f} {event.event} {i.severity} [{scope}] {'+'.join(i.operations)} {event.reason}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", FEEDS, ids=lambda path: path.name.removesuffix(".json.gz"))
 def test_what_is_said_of_a_recorded_feed(path: Path) -> None:
     """The same incidents at the same moments, figures aside."""

@@ -43,6 +43,7 @@ def test_each_window_begins_at_its_local_time_and_lasts_its_hour(
     assert [len(one) for one in windows] == [6, 6, 6]
 
 
+@pytest.mark.slow
 def test_a_later_window_holds_a_page_back_until_it_ends_also_after_a_restart() -> None:
     """A clock that is set back afterwards does not move the windows."""
     judge = Evaluator(CfaConfig())

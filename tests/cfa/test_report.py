@@ -168,6 +168,7 @@ def test_a_week_in_progress_is_provisional() -> None:
     assert not build_report(TERMS, WEEK, [row(0, {SUCCESS: 1})], now=NOW).provisional
 
 
+@pytest.mark.slow
 def test_a_report_survives_json() -> None:
     """What the API sends is what the files are made of."""
     report = rich_report()
@@ -212,6 +213,7 @@ class Links(HTMLParser):
         self.fetched += [value or "" for name, value in attrs if name in ("src", "href")]
 
 
+@pytest.mark.slow
 def test_the_page_is_self_contained_and_escapes_what_it_is_told() -> None:
     """Nothing is fetched, no script runs, and every headline figure of the report is on the page."""
     report = rich_report()
@@ -243,6 +245,7 @@ def test_a_report_of_the_first_minutes_says_when_there_will_be_more() -> None:
     assert "fivenines status" in page
 
 
+@pytest.mark.slow
 def test_every_figure_in_the_csv_is_in_the_json(tmp_path: Path) -> None:
     """CSV, JSON and HTML are made of the same numbers, and empty tables still have their header."""
     report = rich_report()
@@ -284,6 +287,7 @@ def test_percentages_are_rounded_down() -> None:
     ]
 
 
+@pytest.mark.slow
 async def test_the_report_travels_from_the_ledger_to_files(tmp_path: Path) -> None:
     """Collector's ledger → alarm engine's API → CSV and HTML in a folder, and an honest error when nobody answers."""
     collector = FakeCollector(
@@ -330,6 +334,7 @@ def test_pages_that_burn_at_the_same_time_burn_once() -> None:
     assert "4 incidents; pages burned for 1 min in all" in render(build_report(TERMS, WEEK, [], (), pages, now=NOW))
 
 
+@pytest.mark.slow
 def test_unknown_formats_are_refused_with_those_there_are(tmp_path: Path) -> None:
     """Before anything is written."""
     with pytest.raises(ValueError, match="html, csv, json"):
@@ -443,6 +448,7 @@ def test_what_was_excluded_is_in_no_figure() -> None:
     assert report.provenance.excluded_attempts == {"canary": 10}
 
 
+@pytest.mark.slow
 def test_names_stay_text_in_a_spreadsheet(tmp_path: Path) -> None:
     """What would be a formula, number or date gets an apostrophe; other names, and our own days, do not."""
     guarded = ["=1+1", "@shop", "-x", "00123", "1e5", "2026-11-24", "SEPT2", "true", "10:30 pm", "'quoted"]

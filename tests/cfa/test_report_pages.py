@@ -34,6 +34,7 @@ def tables(names: list[str], terms: ReportTerms = TERMS) -> Report:
     return build_report(terms, WEEK, found, now=WEEK.end)
 
 
+@pytest.mark.slow
 def test_a_service_has_its_budget_trend_gaps_and_own_incidents() -> None:
     """Times are local, an incident ends with its last failure, and its note is on the page and in the mail."""
     report = sample("shop", "payments")
@@ -74,6 +75,7 @@ def test_an_overspent_budget_and_a_promise_of_100_percent_have_words() -> None:
     assert [one.verdict for one in report.totals] == ["breach", "not_enough_evidence"]
 
 
+@pytest.mark.slow
 def test_every_table_is_in_the_totals_and_shorter_lists_say_so(tmp_path: Path) -> None:
     """DuckDB finds all names as they were written, and typed columns in an empty table."""
     names = [*(f"t{number}" for number in range(250 - len(NAMES))), *NAMES]
@@ -90,7 +92,7 @@ def test_every_table_is_in_the_totals_and_shorter_lists_say_so(tmp_path: Path) -
     assert all("&lt;b&gt;x&amp;" in body and "<b>x&" not in body for body in (page, html))
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.peer("libreoffice")
 def test_libreoffice_reads_text_as_text_and_numbers_as_numbers(tmp_path: Path) -> None:
     (book,) = write_report(tables(NAMES), ["xlsx"], tmp_path)
@@ -107,7 +109,7 @@ def test_libreoffice_reads_text_as_text_and_numbers_as_numbers(tmp_path: Path) -
     assert set(re.findall(r'table:formula="of:=(.*?)"', book.with_suffix(".fods").read_text())) <= {"TRUE()", "FALSE()"}
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.peer("pdftotext")
 def test_the_pdf_has_a_page_a_service_and_keeps_other_scripts(tmp_path: Path) -> None:
     reader, report = program("pdftotext"), sample("shop", "payments")

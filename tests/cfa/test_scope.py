@@ -120,6 +120,7 @@ def test_attempts_without_an_answer_are_explained_by_their_router() -> None:
     assert [scope_of(cube.nodes[e.node]) for e in found] == [{"zone": "az1"}]
 
 
+@pytest.mark.slow
 def test_accuracy_on_few_failures() -> None:
     """Five failures of a total fault name it nine times in ten; with rare failures elsewhere, too."""
     hits, cases = 0, 60

@@ -5,6 +5,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -170,6 +171,7 @@ async def test_a_broken_pager_path_is_an_incident_told_to_the_others(tmp_path: P
     assert heard(oncall) == ["trigger"]
 
 
+@pytest.mark.slow
 async def test_a_broken_path_resolved_by_hand_opens_again_for_new_pages_only(tmp_path: Path) -> None:
     """Whoever resolved it knows of the page that waits; one that is refused later is another matter."""
     settings = config({"name": "oncall", "broken_after_seconds": 30}, {"name": "chat"})
@@ -312,6 +314,7 @@ def test_what_is_over_the_limit_is_told_together_later() -> None:
     assert sorted(number for _, numbers in told for number in numbers) == list(range(20))
 
 
+@pytest.mark.slow
 @given(
     st.lists(
         st.tuples(st.integers(0, 5), st.sampled_from(["trigger", "update", "resolve"]), st.floats(0, 100)), max_size=30

@@ -8,6 +8,7 @@ from tests.cfa.services import feed
 from tests.cfa.world import START
 
 
+@pytest.mark.slow
 def test_a_service_that_keeps_its_own_promise_alarms_nobody() -> None:
     """One of two hundred answers may fail at 99 %, though the default is 99.99 %: no page, no ticket, of the region neither."""
     judgement = Evaluator(CfaConfig.model_validate({"objectives": {"tables": {"shop": 0.99}}}))
@@ -29,6 +30,7 @@ def paged_after(objectives: dict[str, object], *, lasts: int) -> float | None:
     return next((event.at - START - 10 for event in events if event.notify == "trigger"), None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("objective", "after"), [(0.9999, 3.5), (0.999, 3.5), (0.995, 12.0), (0.99, 23.0), (0.95, 50.0), (0.5, 50.0)]
 )
@@ -38,12 +40,14 @@ def test_what_is_dead_pages_soon_whatever_its_objective(objective: float, after:
     assert paged <= after
 
 
+@pytest.mark.slow
 def test_a_restart_wakes_nobody_where_seven_hours_a_month_may_fail() -> None:
     """Of six seconds; at 99.9 % it does."""
     assert paged_after({"default": 0.99}, lasts=6) is None
     assert paged_after({"default": 0.999}, lasts=6) is not None
 
 
+@pytest.mark.slow
 def test_a_loose_objective_delays_no_page_of_a_strict_one() -> None:
     """What fails together is as urgent as the strictest of it."""
     paged = paged_after({"default": 0.9999, "tables": {"wiki": 0.99}}, lasts=20)

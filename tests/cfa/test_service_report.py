@@ -59,6 +59,7 @@ async def test_a_day_of_refused_connections_is_0_percent_first_and_largest(world
     assert "credit" not in page
 
 
+@pytest.mark.slow
 async def test_only_what_was_seen_is_judged_and_the_page_says_how_much_it_was(world: World) -> None:
     """Five good hours of a week are no good week, and one bad day among five is a fifth."""
     await world.hear([reading for day in range(5) for reading in check("shop", day, DOWN if day == 2 else UP)])
@@ -68,6 +69,7 @@ async def test_only_what_was_seen_is_judged_and_the_page_says_how_much_it_was(wo
     assert "watched 71 % of the time" in render(report)
 
 
+@pytest.mark.slow
 async def test_a_service_stands_under_its_name_against_its_own_objective(world: World) -> None:
     """Its parts' counts are its own, the worst service is first, and none of them is called a table."""
     counters = make_series(vantage=Vantage.SERVER, table="shop/orders", endpoint=None, partition=None)
@@ -86,6 +88,7 @@ async def test_a_service_stands_under_its_name_against_its_own_objective(world: 
     ]
 
 
+@pytest.mark.slow
 async def test_a_store_beside_a_service_keeps_its_letter_to_itself(world: World) -> None:
     """Where DynamoDB's SLA is asked for, the region has its view and credits; the service still says what customers had."""
     store = Reading(series=make_series(), at=WEEK.start, counts={Outcome.SERVER_FAULT: 9})

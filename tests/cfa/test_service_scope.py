@@ -39,6 +39,7 @@ def triggers(events):
     return [(event.incident.scope, event.at - START - 10) for event in events if event.notify == "trigger"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("services", "fails", "scope"),
     [
@@ -67,6 +68,7 @@ def test_one_cause_is_one_page_with_its_name(services, fails: Fails, scope: dict
     assert after <= 5
 
 
+@pytest.mark.slow
 def test_a_zone_that_one_service_has_for_itself_is_told_as_that_service() -> None:
     """The zone would explain it as well, but no other service is there to suffer."""
     judgement = Evaluator(CfaConfig())
@@ -78,6 +80,7 @@ def test_a_zone_that_one_service_has_for_itself_is_told_as_that_service() -> Non
     assert found in ({"service": "shop"}, {"zone": "az1", "service": "shop"})
 
 
+@pytest.mark.slow
 def test_a_service_with_one_table_is_told_as_the_service() -> None:
     """A DynamoDB endpoint's counts stand under its table; the page comes as soon as for any other service."""
     judgement = Evaluator(CfaConfig())
@@ -98,6 +101,7 @@ def of_table(reading):
     return replace(reading, series=replace(reading.series, **asked), failures=failures)
 
 
+@pytest.mark.slow
 def test_an_address_of_no_known_zone_is_named_itself() -> None:
     """One of three addresses of a name is dead."""
     judgement = Evaluator(CfaConfig())
@@ -111,6 +115,7 @@ def test_an_address_of_no_known_zone_is_named_itself() -> None:
     assert [e.incident.scope for e in events if e.notify == "trigger"] == [{"router": "shop-az2"}]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("muted", [{"service": "shop"}, {"table": "shop"}], ids=str)
 @pytest.mark.parametrize(
     "fails",
@@ -126,6 +131,7 @@ def test_a_silence_of_a_service_holds_for_each_of_its_parts(fails: Fails, muted:
     assert pages(SHOPS, fails, muted=muted) == []
 
 
+@pytest.mark.slow
 def test_maintenance_of_a_service_mutes_it_and_nothing_else() -> None:
     """Another service that fails meanwhile pages."""
     window = {"muted": {"service": "shop"}, "kind": "maintenance"}

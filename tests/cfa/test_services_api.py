@@ -63,6 +63,7 @@ async def test_the_history_adds_up_ledgers_with_their_open_intervals(tmp_path: P
             assert (await get(config, "/v1/history?service=shop&range=1y"))[0] == 400
 
 
+@pytest.mark.slow
 async def test_an_exclusion_changes_a_step_that_was_read_before(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -95,6 +96,7 @@ async def test_a_new_engine_lists_what_is_configured_and_says_that_it_is_blind(t
         assert [(await get(config, f"/v1/{path}"))[0] for path in paths] == [200, 404, 400, 502]
 
 
+@pytest.mark.slow
 async def test_the_search_reaches_the_oldest_of_more_than_a_thousand_incidents(tmp_path: Path) -> None:
     now, old = time.time(), time.time() - 399 * 86_400
     note = TimelineEntry(at=old, event="noted", severity="ticket", reason="note", note="Größe 100% erreicht")

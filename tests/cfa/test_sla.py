@@ -193,6 +193,7 @@ def test_thirty_minutes_at_four_percent() -> None:
     assert f"{float(compute_uptime(outage(6, errors=12), DAYS_30).ratio) * 100:.5f}" == "99.99722"
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(1, 10**6).flatmap(lambda r: st.tuples(st.just(r), st.integers(0, r))), max_size=60))
 def test_the_sum_is_exact(pairs: list[tuple[int, int]]) -> None:
     """The fast sum of shares equals the naive sum of fractions, and fsum to within rounding."""

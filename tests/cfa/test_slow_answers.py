@@ -35,6 +35,7 @@ def said(judgement: Evaluator, entries: Iterator[FeedEntry]) -> list[IncidentEve
     return [event for entry in entries for event in judgement.step(entry) if event.reason != "figures"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hosts", [1, 6])
 def test_answers_that_take_longer_than_promised_are_told_as_slow_within_a_minute(hosts: int) -> None:
     """One page that names the service and says slow, its end, and an availability of 100 % all the while."""
@@ -59,6 +60,7 @@ def test_answers_that_take_longer_than_promised_are_told_as_slow_within_a_minute
     assert shop["windows"]["5m"]["availability"] == 1.0
 
 
+@pytest.mark.slow
 def test_an_outage_is_no_slowness() -> None:
     """What fails has one page, of the outage."""
     entries = feed(200, lambda second, service, *_: service == "shop" and 60 <= second < 160)
@@ -66,6 +68,7 @@ def test_an_outage_is_no_slowness() -> None:
     assert [page.incident.category for page in pages] == ["availability"]
 
 
+@pytest.mark.slow
 def test_what_is_slow_outlives_a_restart() -> None:
     """Half-way through, a snapshot goes on with the same incident."""
     entries = list(measured(260, range(60, 160)))

@@ -114,6 +114,7 @@ def play(commands: list[str]) -> list[str]:
     return trace or ["(nothing)"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: path.stem)
 def test_timeline(script: Path) -> None:
     """The judgement says of a script's faults exactly what was recorded and reviewed."""

@@ -280,6 +280,7 @@ def judged(kills: list[tuple[int, int]], seed: int) -> list[Any]:
     return [events[key] for key in sorted(events)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, 2, 3])
 def test_entries_and_actions_replayed_from_any_snapshot_give_the_same_events(seed: int) -> None:
     """Killed twice anywhere, restored from any older snapshot: the journaled actions fall in the same places, every event is equal."""
@@ -390,6 +391,7 @@ def test_any_text_is_either_refused_or_stays_as_it_is(by: str, text: str) -> Non
         assert by.replace("\n", " ").isprintable()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("share", ["1", "0.3"])
 def test_a_failure_elsewhere_pages_faster_during_maintenance(share: str) -> None:
     """A router of az2 that fails wholly, or three times in ten, while az1 is under maintenance: sooner than on other days."""

@@ -168,6 +168,7 @@ async def test_the_report_comes_on_monday_at_eight_with_the_ledgers_figures(site
     assert attached == {name: (site.folder / "out" / name).read_bytes() for name in names}
 
 
+@pytest.mark.slow
 async def test_missed_weeks_reach_each_receiver_once_whatever_fails(site: Site) -> None:
     """The machine is off for two Mondays; then one mailbox is full for a while, and the schedule changes."""
     to = [BOSS, TEAM]
@@ -183,7 +184,7 @@ async def test_missed_weeks_reach_each_receiver_once_whatever_fails(site: Site) 
     assert site.mailbox.reached == [[BOSS], [BOSS], [TEAM], [TEAM]]
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_only_the_active_engine_sends_and_its_successor_does_not_repeat_it(site: Site) -> None:
     """Nothing goes out without the ledger or the lease; the successor makes the files for the console."""
     with pytest.raises(ReportFailed, match="the collector's ledger"):
@@ -201,6 +202,7 @@ async def test_only_the_active_engine_sends_and_its_successor_does_not_repeat_it
     assert [one.period for one in list_editions(site.folder / "two/reports")] == ["2026-W43"]
 
 
+@pytest.mark.slow
 async def test_a_reload_while_the_server_takes_the_mail_repeats_nothing(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -223,7 +225,7 @@ async def test_a_reload_while_the_server_takes_the_mail_repeats_nothing(
     assert "fivenines-2026-W43.xlsx is too large" in mail.get_body().get_content()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_an_alarm_engine_catches_up_lists_and_serves_its_report(
     site: Site, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -260,6 +262,7 @@ async def test_an_alarm_engine_catches_up_lists_and_serves_its_report(
     assert site.mails[site.mailbox.reached.index([TEAM])][0] == "W41"
 
 
+@pytest.mark.slow
 async def test_tables_that_are_counted_in_columns_are_in_the_report(tmp_path: Path) -> None:
     """Sealed and open intervals of all hosts add up by table, and the day before stays out."""
     day, now = Period.parse("2026-10-20"), 0.0

@@ -1,6 +1,7 @@
 """Rolling windows equal a naive recount, whatever the order of arrival."""
 
 import numpy as np
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -24,6 +25,7 @@ def naive(added: list[tuple[float, int]], now: float, window: int) -> int:
     return sum(n for at, n in added if last - WINDOWS[window][1] // width < min(at // width, last) <= last)
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.tuples(st.floats(0, 20_000), st.floats(0, 9_000), st.integers(1, 9)), min_size=1, max_size=40))
 def test_windows_equal_a_recount(steps: list[tuple[float, float, int]]) -> None:
@@ -49,6 +51,7 @@ def test_what_is_taken_back_leaves_no_trace() -> None:
     assert not windows.sums.any()
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(
     st.lists(st.tuples(st.integers(0, 599), st.integers(0, 9), st.integers(0, 9)), max_size=20), st.integers(0, 7000)

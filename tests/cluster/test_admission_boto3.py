@@ -15,7 +15,7 @@ from cluster.contract.store import Index, KeyAttribute, Table
 from fivenines.commands.restore_writer import write_table
 from tests.cluster.test_documented_api import url  # noqa: F401 (a fixture)
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.slow
 KEY = {"pk": {"S": "a"}}
 LARGE = KEY | {"g": {"S": "a"}, "v": {"S": "x" * 390_000}}
 

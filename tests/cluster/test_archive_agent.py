@@ -241,6 +241,7 @@ def test_a_replica_that_begins_in_the_middle_finds_its_place():
     run(story())
 
 
+@pytest.mark.slow
 def test_a_replica_that_starts_again_is_soon_level_with_the_archive():
     """It compares a log of two hundred segments with the archive, and archives new entries again, in twenty seconds."""
 

@@ -1,5 +1,6 @@
 """Where a segment ends: with a round of the archive's agent, or within one that is too large."""
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -11,6 +12,7 @@ LIMITS = Limits(seal_entries=10, seal_bytes=20 * ENTRY_BYTES)
 ROUNDS = st.lists(st.lists(st.integers(0, 8 * ENTRY_BYTES), min_size=1, max_size=25), min_size=1, max_size=12)
 
 
+@pytest.mark.slow
 @given(ROUNDS)
 def test_every_segment_is_within_its_limits_and_nothing_is_left_out(rounds):
     """Segments cut one after the other hold every entry once; a full one has not more entries than it may, nor many bytes more."""

@@ -24,6 +24,7 @@ ENTRIES = st.integers(1, 10**12).flatmap(
 )
 
 
+@pytest.mark.slow
 @given(ENTRIES)
 def test_a_segment_holds_exactly_what_was_sealed(entries):
     """Decoding a segment gives the entries that were encoded, and encoding them again the same bytes."""
@@ -33,6 +34,7 @@ def test_a_segment_holds_exactly_what_was_sealed(entries):
     assert segment.encode(found.place, found.entries) == data
 
 
+@pytest.mark.slow
 @given(ENTRIES, st.data())
 def test_no_changed_byte_goes_unnoticed(entries, data):
     """A segment with any one byte changed is refused with a reason."""
@@ -42,6 +44,7 @@ def test_no_changed_byte_goes_unnoticed(entries, data):
         segment.decode(bytes(sealed), group=GROUP)
 
 
+@pytest.mark.slow
 @given(ENTRIES, st.data())
 def test_a_segment_that_is_cut_off_anywhere_is_truncated(entries, data):
     """A segment that ends too early is refused as truncated."""
@@ -101,6 +104,7 @@ def test_a_manifest_says_what_is_inside():
         segment.decode_manifest(b"{}", key="k")
 
 
+@pytest.mark.slow
 @given(ENTRIES)
 def test_a_snapshot_holds_exactly_its_rows(entries):
     """Decoding a snapshot gives the rows that were encoded."""

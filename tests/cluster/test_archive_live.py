@@ -93,6 +93,7 @@ async def test_a_region_fills_its_archive_and_a_table_comes_back_as_of_any_secon
         assert name in page
 
 
+@pytest.mark.slow
 async def test_what_was_not_archived_before_a_power_off_is_archived_after_it(region, tmp_path):
     """Entries that were applied and durable, but not archived, when all power went are in the archive later: no hole."""
     await region.put("a", "1")
@@ -113,6 +114,7 @@ async def test_what_was_not_archived_before_a_power_off_is_archived_after_it(reg
     assert sum(node.metrics.archive._gaps._value.get() for node in nodes(region)) == 0
 
 
+@pytest.mark.slow
 async def test_a_zone_that_cannot_archive_does_not_hold_the_others_up(region, tmp_path):
     """While one zone's nodes cannot reach the archive, followers elsewhere archive for the leaders there."""
     await region.zones["az1"].actions.add("stall", Fault.model_validate({"kind": "archive_stall", "zone": "az1"}))
@@ -136,6 +138,7 @@ async def test_a_zone_that_cannot_archive_does_not_hold_the_others_up(region, tm
     assert await whole(tmp_path / "archive") == 4
 
 
+@pytest.mark.slow
 async def test_writes_are_shed_before_the_disk_is_full_and_come_back(make_region, tmp_path):
     """A stalled archive lets the log grow to its budget; then writes are refused in words, reads go on, and afterwards all is well."""
     archive = ArchiveConfig(directory=tmp_path / "archive", seal_seconds=0.5, wal_budget_bytes=1024 * 1024)

@@ -61,6 +61,7 @@ LOG = st.lists(
 )
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(LOG, st.sets(st.integers(1, 40), max_size=6), st.data())
 def test_the_reference_is_what_the_writes_make_as_of_any_lsn(log, cuts, data):
@@ -79,6 +80,7 @@ def test_the_reference_is_what_the_writes_make_as_of_any_lsn(log, cuts, data):
     run(story())
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(LOG, st.sets(st.integers(1, 40), max_size=6), st.floats(999.0, 1016.0), st.data())
 def test_the_reference_is_what_the_writes_make_as_of_any_time(log, cuts, at, data):

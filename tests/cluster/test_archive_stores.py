@@ -48,6 +48,7 @@ def store(request, tmp_path):
     return S3Store(client, bucket=bucket, prefix="some/where")
 
 
+@pytest.mark.slow
 async def test_an_object_is_stored_once(store):
     """The first put wins, later ones say so and change nothing."""
     assert await store.put_if_absent("g/0/1.wal", b"first")
@@ -163,6 +164,7 @@ async def test_s3_that_was_away_is_tried_again(s3_url, credentials):
     assert await store.put_if_absent("k", b"x")
 
 
+@pytest.mark.slow
 def test_the_configured_archive(tmp_path):
     """By default the archive lies beside the data; off means none; an address names any other."""
     config = ClusterConfig(data_dir=tmp_path / "cluster")

@@ -4,6 +4,7 @@ from collections import Counter
 from dataclasses import replace
 
 import msgspec
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -36,6 +37,7 @@ def spread(places: list[tuple[str, ...]]) -> int:
     )
 
 
+@pytest.mark.slow
 @given(st.lists(ON_OTHERS, min_size=1, max_size=24), st.integers(0, 23))
 def test_moves_end_with_replicas_spread_evenly(places: list[tuple[str, ...]], offset: int) -> None:
     """Wherever they are at first, each move brings them nearer, zones stay as they are, and at the end nothing moves any more."""

@@ -73,6 +73,7 @@ class LogHistory:
         return WalRecord(group, Ballot(self.ballots, "x"), first - 1, entries)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("first", range(0, 150, 50))
 def test_a_log_keeps_what_it_acknowledged_whatever_ends_its_lives(monkeypatch, first):
     """Every acknowledged promise and entry that is still needed is there in the next life, and no crash is taken for damage."""
@@ -132,6 +133,7 @@ class TableHistory:
 
 
 # Seeds below 10,000 that have found something: torn marks and headers of SQLite's log, met again in a later life.
+@pytest.mark.slow
 @pytest.mark.parametrize("seeds", [(1603, 1617, 2335, 3003, 4112), range(40), range(40, 80)], ids=["found", "0", "40"])
 def test_a_table_keeps_what_was_durable_whatever_ends_its_lives(seeds):
     """The items are those of one LSN, at or after the durable one, in every next life; no crash is taken for damage."""

@@ -205,6 +205,7 @@ def responder(single=False):
     return Responder(build(config, single=single), config.domain)
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=80), st.integers(min_value=0, max_value=15), st.booleans())
 def test_no_packet_breaks_the_server(noise, opcode, tcp):
     """Any bytes, any opcode, whole or damaged: an answer or none, never an exception."""

@@ -213,6 +213,7 @@ def test_mixing_both_forms_is_refused(table, key):
         table.update_item(Key=key, Expected={"n": {"Value": 10}}, UpdateExpression="REMOVE n")
 
 
+@pytest.mark.slow
 def test_the_limits_of_expressions_do_not_apply_to_legacy_parameters(table, absent):
     """1,000 attributes exceed 4 KB, 300 operators and 100 operands of IN."""
     wide = {f"a{number}": number for number in range(1000)}
@@ -279,6 +280,7 @@ def test_a_batch_write_costs_a_unit_for_each_kilobyte_of_the_larger_item(table, 
     assert units({"DeleteRequest": {"Key": other}}) == 1
 
 
+@pytest.mark.slow
 def test_a_page_has_at_most_a_megabyte(table):
     """Three items of 300 KB fill a page, also across partitions, and paging loses none."""
     client = table.meta.client

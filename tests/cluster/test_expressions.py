@@ -436,6 +436,7 @@ _WORDS = st.sampled_from(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=400)
 @given(
     st.sampled_from(["ConditionExpression", "UpdateExpression", "ProjectionExpression"]), st.lists(_WORDS, max_size=40)

@@ -74,6 +74,7 @@ ITEMS = st.fixed_dictionaries({}, optional={"pk": VALUES, "sk": VALUES, "n": VAL
 KEY = {"pk": {"S": "a"}, "sk": {"S": "b"}}
 
 
+@pytest.mark.slow
 @given(
     item=ITEMS,
     table=st.sampled_from(["orders", "numbers", "absent", "x"]),
@@ -95,6 +96,7 @@ async def test_a_put_and_what_is_read_afterwards(item, table, more):
             assert b"Item" in slow[1]
 
 
+@pytest.mark.slow
 @given(key=ITEMS, more=st.fixed_dictionaries({}, optional={"ConsistentRead": st.sampled_from([True, None, 1])}))
 @example(key=KEY, more={"ConsistentRead": True})
 async def test_a_read_of_nothing(key, more):

@@ -42,6 +42,7 @@ def zone_of(node):
     return node.split("-")[0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["crash", "power_off", "pause"])
 async def test_leader_node_falls(make_region, kind):
     """A leader that crashes or freezes is replaced; it comes back with all that was acknowledged."""
@@ -74,6 +75,7 @@ async def test_restart_of_a_node(region):
     assert await region.get("a") == "1"
 
 
+@pytest.mark.slow
 async def test_partitioned_zone(make_region):
     """A zone cut off from the others serves no writes; the others do, and it joins them afterwards."""
     region = make_region(timing=QUICK)

@@ -3,6 +3,7 @@
 from collections import Counter
 from itertools import pairwise
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -69,6 +70,7 @@ def test_new_partitions_go_to_three_zones_and_leaders_go_round() -> None:
     assert all(p.zones[0] == p.replicas[0][:3] for p in partitions)
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(1, 12), min_size=1, max_size=8))
 def test_table_after_table_every_node_holds_and_leads_its_part(counts: list[int]) -> None:
     """However many partitions each table has: within a zone replicas differ by one at most, and the region's nodes lead about as many."""

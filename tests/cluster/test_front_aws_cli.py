@@ -51,6 +51,7 @@ def aws(world, environment, driver, capsys):
     return run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("endpoint", ENDPOINTS)
 def test_a_table_is_made_written_and_queried(aws, endpoint):
     """Create, put and query through one endpoint, as a user types it."""
@@ -68,6 +69,7 @@ def test_a_table_is_made_written_and_queried(aws, endpoint):
     assert got["Item"] == item
 
 
+@pytest.mark.slow
 def test_the_command_itself(world, environment):
     """The program on the disk does it too, over HTTPS, trusting our authority."""
     url = f"https://{world.router.https}"

@@ -1,6 +1,7 @@
 """A request whose head resembles the one before is read as the parser would have read it, or left to the parser."""
 
 import httptools
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -92,6 +93,7 @@ def test_what_means_something_to_http_is_left_to_the_parser():
         assert KnownHeads().learn(data, {n.lower(): v for n, v in (HEAD | {name: "x"}).items()}) is None
 
 
+@pytest.mark.slow
 @settings(max_examples=500)
 @example([(b"Signature=00ff", b"Signature=00\r\nx: y")])
 @example([(b"6cbe2ec1", b"6cbe\n2ec1")])

@@ -62,6 +62,7 @@ async def canary_groups(region: Region) -> list[str]:
     return [f"{table.id}/{partition.id}" for partition in table.partitions]
 
 
+@pytest.mark.slow
 async def test_a_dead_node_is_replaced_by_log_replicas_and_then_rebuilt_elsewhere(region: Region) -> None:
     """Its groups have three logs within seconds, three storage replicas soon after, and every write is where it should be."""
     for n in range(30):
@@ -82,6 +83,7 @@ async def test_a_dead_node_is_replaced_by_log_replicas_and_then_rebuilt_elsewher
             assert await region.get(f"k{n}", zone=zone, strong=False) == f"v{n}"
 
 
+@pytest.mark.slow
 async def test_replicas_are_spread_again_after_a_node_has_come_back(
     region: Region, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -110,6 +112,7 @@ async def test_replicas_are_spread_again_after_a_node_has_come_back(
         assert await region.get(f"k{n}") == f"v{n}"
 
 
+@pytest.mark.slow
 async def test_routes_follow_the_members(region: Region) -> None:
     """The catalogue names the nodes that hold the items now, and routers use them."""
     await region.insist("k", "v")

@@ -37,6 +37,7 @@ numbers = st.builds(
 binaries = st.lists(st.sampled_from([0, 1, 255]), max_size=3).map(bytes)
 
 
+@pytest.mark.slow
 @given(st.lists(st.tuples(numbers, binaries), max_size=12))
 @example(
     [(Decimal(text), b"\xff") for text in ("-100", "-105", "1e-130", "-1e-130", "9.9e125", "-9.9e125", "0", "1.0", "1")]

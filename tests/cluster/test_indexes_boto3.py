@@ -24,7 +24,7 @@ from tests.cluster.front_world import HOST, in_thread
 from tests.cluster.small_region import Region, small_config
 from tests.ports import free_port
 
-pytestmark = pytest.mark.proof
+pytestmark = pytest.mark.slow
 
 SCORES = [Decimal(text) for text in ("-105", "-100", "-1.01", "-1", "0", "2", "10")]
 ITEMS = [

@@ -9,6 +9,7 @@ from decimal import Decimal
 from pathlib import Path
 
 import msgspec
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -62,6 +63,7 @@ def queried(items, bounds, *, forward=True, limit=None):
     return found
 
 
+@pytest.mark.slow
 @settings(deadline=None)
 @given(st.sets(NUMBERS, min_size=8, max_size=25), st.integers(1, 9), st.data())
 def test_queries_and_scans_order_numbers_as_decimal_does(numbers, limit, data):
@@ -92,6 +94,7 @@ def test_binary_keys_that_look_like_numbers_keep_the_order_of_bytes():
         assert queried(items, Bounds()) == keys
 
 
+@pytest.mark.slow
 def test_a_crash_at_any_step_of_the_upgrade_loses_nothing():
     """The next start builds the index, and takes nothing for damage."""
     keys = [key(n) for n in range(-300, 0)]
@@ -134,6 +137,7 @@ async def write(store, scores, items):
     await asyncio.gather(*(store.write(scores, *request) for request in requests.items()))
 
 
+@pytest.mark.slow
 async def test_the_store_and_archive_of_bb358b5_come_in_order(tmp_path, make_region):
     """Old rows and unapplied entries are in order and can be overwritten, the scrub is clean, and a restore is in order."""
     with tarfile.open(FIXTURE) as packed:

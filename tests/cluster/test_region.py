@@ -29,6 +29,7 @@ async def test_thin_path(region):
     assert await region.get("a", zone="az2") == "1"
 
 
+@pytest.mark.slow
 async def test_zone_dies_and_returns(region):
     """When a zone dies, writes come back within 10 s, no acknowledged write is lost, and the zone catches up when it returns."""
     before = await written(region, 30)
@@ -70,6 +71,7 @@ async def test_error_names_the_dead_leader(make_region):
     assert waited() < region.config.timing.request_timeout_seconds
 
 
+@pytest.mark.slow
 async def test_whole_region_restarts_from_disk(region):
     """After the power went everywhere, all acknowledged writes are there, and the tables are the same ones."""
     expected = await written(region, 30)
@@ -112,6 +114,7 @@ def _key(pk):
     return key(pk)
 
 
+@pytest.mark.slow
 async def test_a_zone_that_was_away_too_long_gets_a_snapshot(make_region, monkeypatch):
     """When the log that a returning replica needs is compacted away, it fetches the items and is whole again."""
     monkeypatch.setattr("cluster.node.housekeeping.COMPACT_BYTES", 1)

@@ -93,7 +93,7 @@ def use(east, west, witness):
             call(**parameters)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_two_regions_and_a_witness_serve_global_tables(tmp_path, monkeypatch):
     """Both modes replicate and are described, what they lack is refused, and the admin API's scrub agrees."""
     monkeypatch.setenv("AWS_EC2_METADATA_DISABLED", "true")

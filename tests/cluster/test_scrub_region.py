@@ -136,6 +136,7 @@ def strike(node, group, kind, pk):
     return node.items._do(sql, (number, key_hash(pk) - HALF_RING, pk))
 
 
+@pytest.mark.slow
 async def test_whatever_is_wrong_with_a_row_is_found_and_mended_within_one_scrub(region):
     """A changed body, key, place or LSN, a row that is gone and one that nobody wrote, on the leader and on a follower."""
     for n in range(12):
@@ -244,6 +245,7 @@ async def test_a_damaged_archive_is_reported_and_so_is_one_that_is_not_what_the_
     assert (await scrub(region))[group]["clean"]
 
 
+@pytest.mark.slow
 async def test_without_damage_nothing_ever_differs_under_steady_writes(region, monkeypatch):
     """Digests taken at one LSN while keys are written, overwritten and deleted are the same on all replicas and in the archive."""
     findings, scrubs = [], 0
@@ -275,6 +277,7 @@ async def test_without_damage_nothing_ever_differs_under_steady_writes(region, m
     assert written > 50
 
 
+@pytest.mark.slow
 async def test_customers_see_no_wrong_value_and_no_failed_read_while_a_nodes_items_are_all_damaged(region):
     """The corrupt fault, on one node after another, under reads of both kinds, ranges, and writes; then everything is sound everywhere."""
     latest = {f"k{n}": 0 for n in range(24)}
@@ -363,7 +366,7 @@ async def test_a_damaged_page_that_nobody_reads_costs_its_node_the_table_which_i
     assert {await region.get(f"k{n}") for n in range(30)} == {"v" * 1500}
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_a_scrub_of_ten_thousand_items_lets_requests_pass(make_region):
     """While 10,000 rows are digested on three nodes, and again while 300 damaged ones are mended, others are served in between."""
     region = make_region(scrub=NEVER, archive=ArchiveConfig(store="off"))

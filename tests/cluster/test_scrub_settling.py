@@ -3,6 +3,7 @@
 import dataclasses
 
 import msgspec
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -70,6 +71,7 @@ def harm(draw, sound):
     return harmed
 
 
+@pytest.mark.slow
 @given(rows, st.data())
 def test_whatever_happens_to_the_rows_of_one_replica_is_found_and_settled_as_the_others_have_it(sound, data):
     """Every row that differs is in a bucket that differs and is suspicious, and the two sound replicas decide about it."""

@@ -364,6 +364,7 @@ class BusyWorker:
         self.write(100)
 
 
+@pytest.mark.slow
 async def test_the_databases_log_begins_anew_while_writes_go_on(tmp_path):
     """However much is written, SQLite's own log holds little more than what came since it was last folded."""
     disk = RealDisk(tmp_path, "n")

@@ -58,7 +58,7 @@ async def until(holds):
             await asyncio.sleep(0.05)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_concurrent_changes_reach_every_replica_and_stay(region):
     """None is lost, each replica stores them, and older routes do not take them back."""
     original = await region.table()
@@ -85,7 +85,7 @@ async def test_concurrent_changes_reach_every_replica_and_stay(region):
     assert await everywhere()
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_a_catalogue_of_more_than_a_page_keeps_all_tables(region):
     """A table that sorts after the first megabyte is still listed."""
     name = next(name for name in map(str, range(100, 999)) if key_hash(name.encode()) < key_hash(b"canary"))
@@ -93,7 +93,7 @@ async def test_a_catalogue_of_more_than_a_page_keeps_all_tables(region):
     assert await region.store().tables() == [name, "canary"]
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_only_expired_items_are_deleted(region, monkeypatch):
     """One that is renewed just before its deletion stays, as do text, milliseconds and times over five years ago."""
     store, canary, now, answer = region.store(), await region.table(), time.time(), HostedGroup.answer
@@ -122,7 +122,7 @@ async def test_only_expired_items_are_deleted(region, monkeypatch):
     assert time.time() > now + 3
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_counts_and_segments_cover_each_item_once(region, monkeypatch):
     """A count adds up slices and partitions; a segment reads nothing of its neighbours."""
     monkeypatch.setattr(counting, "SLICE_ITEMS", 4)

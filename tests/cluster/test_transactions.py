@@ -113,6 +113,7 @@ def test_a_hundred_actions_cost_double_units(client):
     assert [response["Item"] for response in read["Responses"][1:]] == small
 
 
+@pytest.mark.slow
 def test_four_megabytes_is_the_limit(client):
     """Ten items of 400,000 bytes fit in one partition's transaction, and eleven do not."""
     create(client, "large")

@@ -144,6 +144,7 @@ async def test_the_alarm_engines_windows_follow(ledger: Ledger, reader: LedgerRe
     assert await bad() == 9
 
 
+@pytest.mark.slow
 @given(st.data())
 @settings(max_examples=15, deadline=None)
 def test_the_feed_tells_what_the_ledger_excludes(data: st.DataObject) -> None:
@@ -200,6 +201,7 @@ tables = st.dictionaries(
 )
 
 
+@pytest.mark.slow
 @given(tables, st.lists(st.integers(1, 9)), st.lists(st.integers(1, 9)))
 def test_exclusion_loses_nothing_and_depends_on_nothing_before(
     rows: dict[columns.RowKey, tuple[int, ...]], ids: list[int], earlier: list[int]

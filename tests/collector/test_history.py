@@ -80,6 +80,7 @@ def test_readers_take_the_newest_version_or_what_was_known_then(tmp_path: Path) 
         assert set(written.history.totals(kind, DAY + 600, DAY + 900).version.tolist()) == {2}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", layout.ROLLUPS)
 def test_a_days_roll_up_says_what_its_hours_say(tmp_path: Path, kind: str) -> None:
     """With and without it, before and after a late version, whole and cut, all tables or one."""
@@ -113,6 +114,7 @@ def _example(language: str) -> str:
     return text.split(f"```{language}\n", 1)[1].split("```", 1)[0]
 
 
+@pytest.mark.slow
 def test_duckdb_and_pandas_read_it_as_documented(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The examples of docs/internals/ledger.md give the ledger's sums: the newest version of each interval, by zone and table."""
     dice = random.Random(4)

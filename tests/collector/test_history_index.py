@@ -63,6 +63,7 @@ def spans(dice: random.Random) -> list[tuple[int, int]]:
     return whole + [(DAY + first * 300, DAY + last * 300) for first, last in ends]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("version", [None, 1, 2])
 async def test_the_index_answers_as_the_files_do(world: World, version: int | None) -> None:
     """Of every subject and any span, at any version: what the shares add up to is what the sums say."""
@@ -74,6 +75,7 @@ async def test_the_index_answers_as_the_files_do(world: World, version: int | No
             assert found == compute_availability(sums, start, end), (where, start, end)
 
 
+@pytest.mark.slow
 async def test_whole_days_are_answered_without_opening_a_file(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     """Not even a footer is read."""
 
@@ -84,6 +86,7 @@ async def test_whole_days_are_answered_without_opening_a_file(world: World, monk
     assert (await world.reader.availability(DAY, DAY + 2 * 86400, where={"table": "orders"}))[0].good > 0
 
 
+@pytest.mark.slow
 async def test_a_start_knows_the_history_before_it_has_looked_at_it(
     world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -108,6 +111,7 @@ def indexed(world: World, folder: Path) -> History:
     return history
 
 
+@pytest.mark.slow
 async def test_an_index_that_is_gone_or_damaged_is_made_anew(world: World, tmp_path: Path) -> None:
     """It holds the same again, and an audit finds nothing; one that lies is found."""
     indexed(world, tmp_path).close()
@@ -128,6 +132,7 @@ async def test_an_index_that_is_gone_or_damaged_is_made_anew(world: World, tmp_p
     assert [one.kind for one in lying.findings] == ["sums_differ"]
 
 
+@pytest.mark.slow
 async def test_an_index_that_fails_is_done_without(
     world: World, tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -36,6 +36,7 @@ def bucket(s3_url: str, monkeypatch: pytest.MonkeyPatch) -> str:
     return name
 
 
+@pytest.mark.slow
 def test_a_history_lives_in_a_bucket(s3_url: str, bucket: str) -> None:
     """Written, read by another process's catalogue, audited; damage and loss are found there as well."""
     address = f"s3://{bucket}/ledger/history"
@@ -62,6 +63,7 @@ def test_a_history_lives_in_a_bucket(s3_url: str, bucket: str) -> None:
     assert {(one.kind, one.place) for one in audit.findings} == {("damaged_file", damaged), ("file_missing", missing)}
 
 
+@pytest.mark.slow
 def test_a_bucket_that_is_not_there_is_an_error_with_its_name(s3_url: str, bucket: str) -> None:
     """Not an empty history."""
     store = open_store("s3://no-such-bucket-here/x", endpoint_url=s3_url)

@@ -119,6 +119,7 @@ async def fill(world: World, hours: int) -> None:
     )
 
 
+@pytest.mark.slow
 async def test_what_moved_to_the_history_reads_as_before(worlds: Callable[..., World]) -> None:
     """Every answer is the same whether the rows are in SQLite, in both places, or in Parquet only."""
     world = worlds()
@@ -152,6 +153,7 @@ async def test_an_hour_waits_until_it_is_sealed(worlds: Callable[..., World]) ->
     assert len(world.history.catalog.manifests) == 1
 
 
+@pytest.mark.slow
 async def test_late_data_and_exclusions_reach_what_is_in_parquet_only(worlds: Callable[..., World]) -> None:
     """The version is brought back, the next one made from it and written beside it; each stays to be read."""
     world = worlds()
@@ -221,6 +223,7 @@ async def test_a_history_that_cannot_be_written_keeps_nobody_waiting(
     assert len(await world.rows()) > 0
 
 
+@pytest.mark.slow
 async def test_retention_takes_the_files_and_leaves_word_of_it(worlds: Callable[..., World]) -> None:
     """The manifest stays and says what was there; nothing of it is read any more."""
     world = worlds()
@@ -238,6 +241,7 @@ async def test_retention_takes_the_files_and_leaves_word_of_it(worlds: Callable[
         assert bookkeeping.next_chain_position(database).serial == 26
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 async def test_n_collectors_equal_one(tmp_path: Path, seed: int) -> None:
     """Readings split over collectors anyhow, early or late, sealed and kept by each on its own: one root holds what one would hold."""

@@ -221,6 +221,7 @@ def test_a_file_that_is_no_ledger_is_refused(tmp_path: Path) -> None:
     assert database_path(tmp_path).read_bytes().startswith(b"not a database")
 
 
+@pytest.mark.slow
 def test_a_five_minute_interval_of_ten_thousand_series_is_small(ledger: Ledger, tmp_path: Path) -> None:
     """One sealed row of well under 100 kB, so that a year fits on a small disk."""
     readings = tuple(

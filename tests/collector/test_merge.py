@@ -28,6 +28,7 @@ readings = st.builds(
 rows = st.dictionaries(st.tuples(st.integers(1, 50), st.integers(0, 1)), tallies, max_size=30)
 
 
+@pytest.mark.slow
 @given(tallies, tallies, tallies)
 def test_merge_is_associative_and_commutative_with_a_neutral_element(
     a: CountVector, b: CountVector, c: CountVector
@@ -38,6 +39,7 @@ def test_merge_is_associative_and_commutative_with_a_neutral_element(
     assert merge.merge(a, EMPTY) == a
 
 
+@pytest.mark.slow
 @given(st.lists(readings, max_size=20), st.randoms(use_true_random=False))
 def test_order_and_grouping_of_readings_do_not_matter(given_readings: list[Reading], dice: random.Random) -> None:
     """Readings shuffled and cut into batches anywhere give the ledger of one batch."""
@@ -60,6 +62,7 @@ def test_a_tally_gives_back_the_readings_counts(reading: Reading) -> None:
     assert merge.latency_of(tally) == (reading.latency if any(reading.latency) else ())
 
 
+@pytest.mark.slow
 @given(rows)
 def test_packed_columns_give_the_rows_back(given_rows: dict[columns.RowKey, CountVector]) -> None:
     """A sealed interval is what was sealed, and equal rows are equal bytes."""
@@ -68,6 +71,7 @@ def test_packed_columns_give_the_rows_back(given_rows: dict[columns.RowKey, Coun
     assert columns.pack(dict(reversed(given_rows.items()))) == body
 
 
+@pytest.mark.slow
 @given(rows, rows)
 def test_late_rows_are_added_to_the_sealed_ones(
     sealed: dict[columns.RowKey, CountVector], late: dict[columns.RowKey, CountVector]
@@ -78,6 +82,7 @@ def test_late_rows_are_added_to_the_sealed_ones(
         assert together[key] == merge.merge(sealed.get(key, EMPTY), late.get(key, EMPTY))
 
 
+@pytest.mark.slow
 @given(rows)
 def test_rolling_up_is_adding_up(given_rows: dict[columns.RowKey, CountVector]) -> None:
     """The arrays' sums are those of a plain loop, and a group that is learnt later changes nothing."""

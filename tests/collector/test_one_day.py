@@ -204,6 +204,7 @@ def berlin() -> AsyncIterator[None]:
     time.tzset()
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("berlin")
 async def test_a_day_of_wrong_clocks_and_restarts_is_counted_exactly(
     config_of: Callable[..., CollectorConfig], tmp_path: Path

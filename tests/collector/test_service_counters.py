@@ -110,7 +110,7 @@ async def test_a_server_without_the_counter_is_unknown(
 
 
 @pytest.mark.peer("prometheus")
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_a_real_prometheus_tells_what_it_has_scraped(
     config_of: Callable[..., CollectorConfig], tmp_path: Path
 ) -> None:

@@ -55,6 +55,7 @@ def change(folder: Path, *statements: str, values: tuple[object, ...] = ()) -> N
     database.close()
 
 
+@pytest.mark.slow
 def test_a_whole_ledger_has_no_findings(folder: Path) -> None:
     """And it was really looked at: files, manifests, versions, rows, senders."""
     audit = audit_of(folder)
@@ -87,6 +88,7 @@ FILES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", FILES.values(), ids=FILES)
 def test_a_damaged_or_missing_file_is_named(folder: Path, pattern: str) -> None:
     """One bit is enough, in every kind of file."""
@@ -98,6 +100,7 @@ def test_a_damaged_or_missing_file_is_named(folder: Path, pattern: str) -> None:
     assert ("file_missing", name) in {(one.kind, one.place) for one in audit_of(folder).findings}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pattern", ["manifests/*/00-*-1.json", "manifests/*/day-*.json", "manifests/*/00-*-2.json"])
 def test_a_damaged_changed_or_missing_manifest_is_named(folder: Path, pattern: str) -> None:
     """Also without the SQLite file, by the chain, unless it was the very last."""
@@ -115,6 +118,7 @@ def test_a_damaged_changed_or_missing_manifest_is_named(folder: Path, pattern: s
         assert any(one.kind == "manifest_missing" for one in alone.findings)
 
 
+@pytest.mark.slow
 def test_a_manifest_made_anew_is_not_the_ledgers(folder: Path) -> None:
     """A change that keeps its own digest right breaks the chain, and differs from what the ledger noted."""
     from collector.history import manifest
@@ -127,6 +131,7 @@ def test_a_manifest_made_anew_is_not_the_ledgers(folder: Path) -> None:
     assert kinds.count("manifest_changed") == 2
 
 
+@pytest.mark.slow
 def test_a_file_that_nobody_names_is_found(folder: Path) -> None:
     """Whoever reads the folder by a pattern would count it."""
     path = _one(folder, FILES["intervals"])
@@ -156,6 +161,7 @@ ROWS: dict[str, tuple[Callable[[Path], None], str]] = {
 }  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("damage", "kind"), ROWS.values(), ids=ROWS)
 def test_a_damaged_or_missing_row_is_named(folder: Path, damage: Callable[[Path], None], kind: str) -> None:
     """Each with its table and row."""
@@ -163,6 +169,7 @@ def test_a_damaged_or_missing_row_is_named(folder: Path, damage: Callable[[Path]
     assert kind in {one.kind for one in audit_of(folder).findings}
 
 
+@pytest.mark.slow
 def test_damaged_pages_of_the_file_are_found(folder: Path) -> None:
     """SQLite's own check is part of it."""
     path = database_path(folder)

@@ -14,7 +14,7 @@ from tests.compatibility.differences import PAGE, between, explanations, outdate
 from tests.dashboards.peers import missing
 
 # A file of end_to_end proofs runs in one process, so these share one cluster.
-pytestmark = [pytest.mark.proof, pytest.mark.end_to_end]
+pytestmark = [pytest.mark.slow, pytest.mark.end_to_end]
 
 PROGRAMS = Path(__file__).with_name("programs")
 STALE_SECONDS = 5

@@ -34,7 +34,7 @@ async def test_updates_keep_focus_and_typed_text() -> None:
         assert await page.get_by_label("Reason").input_value() == "half a thought"
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_every_page_is_accessible_and_fits_a_phone() -> None:
     """Axe finds nothing, light and dark, also in a dialog and on a page that has lost its alarm engine."""
     paths = ("/", "/services/shop", "/incidents", "/maintenance", "/reports", "/monitoring", "/scopes", "/status")

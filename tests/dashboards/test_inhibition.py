@@ -70,7 +70,7 @@ def alerts(address: str) -> tuple[int, dict[str, list[str]]]:
     return len(held), {region: sorted(found) for region, found in sent.items()}
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.peer("alertmanager")
 async def test_one_cause_is_one_alert(alertmanager: str, tmp_path: Path) -> None:
     """More than a hundred alerts fire; what remains names each cause once, with its fastest burn."""

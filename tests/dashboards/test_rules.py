@@ -62,7 +62,7 @@ def test_promtool_finds_the_rules_well_formed() -> None:
 
 @pytest.mark.peer("promtool")
 @pytest.mark.parametrize("name", [name for name in TESTS if ".slow." not in name])
-@pytest.mark.proof
+@pytest.mark.slow
 def test_the_rules_unit_tests_pass(name: str) -> None:
     """Healthy, a zone down, a single failure, nobody asking, what does not count."""
     done = promtool("test", "rules", str(GENERATED / name))

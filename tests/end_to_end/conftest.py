@@ -1,11 +1,13 @@
 """One embedded stack for all end-to-end tests, started and ended as a user does it."""
 
+import contextlib
 import json
 import os
 import signal
 import subprocess
 import sys
 import time
+import uuid
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -16,6 +18,11 @@ import pytest
 from botocore.config import Config as BotoConfig
 
 FIVENINES = [str(Path(sys.executable).parent / "fivenines")]
+
+
+def unique_table_name() -> str:
+    """A name that no other test, and no earlier run, has used."""
+    return f"test-{uuid.uuid4().hex[:12]}"
 
 
 @dataclass(frozen=True)
@@ -45,7 +52,7 @@ class RunningStack:
         if self.process.poll() is None:
             self.process.send_signal(number)
         try:
-            return self.process.wait(timeout=30)
+            return self.process.wait(timeout=120)
         except subprocess.TimeoutExpired:
             self.process.kill()
             raise
@@ -65,8 +72,36 @@ class RunningStack:
             region_name=listed["region"],
             aws_access_key_id=listed["access_key_id"],
             aws_secret_access_key=listed["secret_access_key"],
-            config=BotoConfig(connect_timeout=2, read_timeout=5, proxies={}),
+            config=BotoConfig(connect_timeout=30, read_timeout=60, proxies={}),
         )
+
+    def create_table(self, client: Any, sort_key_type: str = "S") -> str:
+        """Create a table with the keys ``pk`` and ``sk`` that no other test uses, and return its name."""
+        name = unique_table_name()
+        with contextlib.suppress(
+            client.exceptions.ResourceInUseException
+        ):  # the SDK retried a request that had succeeded
+            client.create_table(
+                TableName=name,
+                BillingMode="PAY_PER_REQUEST",
+                AttributeDefinitions=[
+                    {"AttributeName": "pk", "AttributeType": "S"},
+                    {"AttributeName": "sk", "AttributeType": sort_key_type},
+                ],
+                KeySchema=[{"AttributeName": "pk", "KeyType": "HASH"}, {"AttributeName": "sk", "KeyType": "RANGE"}],
+            )
+        self.wait_for_table(client, name)
+        return name
+
+    def wait_for_table(self, client: Any, name: str, waiter: str = "table_exists") -> None:
+        """Wait until the table is active, or for another of boto3's waiters."""
+        client.get_waiter(waiter).wait(TableName=name, WaiterConfig={"Delay": 1, "MaxAttempts": 180})
+
+    def delete_table(self, client: Any, name: str) -> None:
+        """Delete a table and wait until it is gone."""
+        with contextlib.suppress(client.exceptions.ResourceNotFoundException):  # likewise
+            client.delete_table(TableName=name)
+        self.wait_for_table(client, name, "table_not_exists")
 
     def drill(self, name: str, text: str) -> dict[str, Any]:
         """Run a scenario from a file; its verdict."""
@@ -103,6 +138,7 @@ def pytest_itemcollected(item: pytest.Function) -> None:
     """The stack keeps nearly a core busy while it is up, so `make` runs its tests apart from the others."""
     if "stack" in item.fixturenames:
         item.add_marker("whole_stack")
+        item.add_marker("slow")
 
 
 @pytest.fixture(scope="session")

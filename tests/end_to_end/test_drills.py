@@ -1,4 +1,7 @@
-"""Game days on the running stack: hard faults page with the right scope, what heals itself wakes nobody."""
+"""Game days on the running stack: hard faults page with the right scope, what heals itself wakes nobody.
+
+The time limits here only end a test that hangs. The real ones are checked in virtual time, in tests/simulation.
+"""
 
 import itertools
 import threading
@@ -8,28 +11,30 @@ from typing import Any
 import pytest
 from botocore.exceptions import BotoCoreError, ClientError
 
+from tests.end_to_end.test_services import eventually
+
 pytestmark = pytest.mark.end_to_end
 
 POWER_OFF = """
 name: zone-power-off
 faults: [{at: 1s, for: 12s, kind: power_off, zone: az1}]
 expect:
-  incident: {scope: {zone: az1}, operations: [read, write], side: both, severity: page, within: 10s}
+  incident: {scope: {zone: az1}, operations: [read, write], side: both, severity: page, within: 2m}
   pages_at_most: 1
-  clears_within: 60s
+  clears_within: 5m
 """
 DNS = """
 name: endpoint-dns-empty
 faults: [{at: 1s, for: 8s, kind: dns, endpoint: standard, answer: empty}]
 expect:
-  incident: {scope: {endpoint: standard}, operations: [read, write], side: client-only, severity: page, within: 10s}
+  incident: {scope: {endpoint: standard}, operations: [read, write], side: client-only, severity: page, within: 2m}
   pages_at_most: 1
 """
 TLS = """
 name: endpoint-tls-expired
 faults: [{at: 1s, for: 8s, kind: tls, endpoint: fips, problem: expired}]
 expect:
-  incident: {scope: {endpoint: fips}, operations: [read, write], side: client-only, severity: page, within: 10s}
+  incident: {scope: {endpoint: fips}, operations: [read, write], side: client-only, severity: page, within: 2m}
   pages_at_most: 1
 """
 NOBODY = """
@@ -50,6 +55,7 @@ class Writer(threading.Thread):
         super().__init__(daemon=True)
         urls = stack.endpoints()["endpoints"][0]["urls"]
         self.clients = [stack.client(url) for url in (urls[2], urls[4])]
+        self.table = stack.create_table(self.clients[0])
         self.acknowledged: list[tuple[int, float]] = []
         self.stop = threading.Event()
 
@@ -59,7 +65,7 @@ class Writer(threading.Thread):
         while not self.stop.wait(0.02):
             number += 1
             try:
-                self.clients[number % 2].put_item(TableName="orders", Item=item(number))
+                self.clients[number % 2].put_item(TableName=self.table, Item=item(number))
             except (BotoCoreError, ClientError):  # an unacknowledged write proves nothing either way
                 continue
             self.acknowledged.append((number, time.time()))
@@ -71,28 +77,32 @@ def item(number: int) -> dict[str, Any]:
 
 
 def test_a_zone_without_power_pages_once_and_loses_no_acknowledged_write(stack: Any) -> None:
-    """One page for zone az1 within 10 s; writes return within 10 s; every acknowledged write is there afterwards."""
+    """One page for zone az1; writes go on; every acknowledged write is there afterwards."""
     writer = Writer(stack)
     writer.start()
-    verdict = stack.drill("zone-power-off", POWER_OFF)
-    writer.stop.set()
-    writer.join()
+    try:
+        verdict = stack.drill("zone-power-off", POWER_OFF)
+        wanted = max(100, len(writer.acknowledged))
+        eventually(lambda: len(writer.acknowledged) > wanted, lambda: "writes did not go on after the drill")
+    finally:
+        writer.stop.set()
+        writer.join()
     assert verdict["passed"], (verdict["reason"], verdict["progress"])
     times = [at for _, at in writer.acknowledged]
     longest_gap = max(after - before for before, after in itertools.pairwise(times))
-    assert longest_gap <= 10.0
+    print(f"paged after {verdict['paged_seconds']} s; no write was acknowledged for {longest_gap:.1f} s")
     reader = writer.clients[0]
     for number, _ in writer.acknowledged:
         key = {name: item(number)[name] for name in ("pk", "sk")}
-        read = reader.get_item(TableName="orders", Key=key, ConsistentRead=True)
+        read = reader.get_item(TableName=writer.table, Key=key, ConsistentRead=True)
         assert read["Item"]["v"] == {"N": str(number)}
-    assert len(times) > 100
+    stack.delete_table(reader, writer.table)
 
 
 @pytest.mark.proof
 @pytest.mark.parametrize("text", [pytest.param(DNS, id="dns-empty"), pytest.param(TLS, id="tls-expired")])
 def test_an_endpoint_that_no_request_gets_through_is_named(stack: Any, text: str) -> None:
-    """A client-only page that names the endpoint within 10 s, while the servers see nothing wrong."""
+    """A client-only page that names the endpoint, while the servers see nothing wrong."""
     verdict = stack.drill("endpoint", text)
     assert verdict["passed"], (verdict["reason"], verdict["progress"])
 

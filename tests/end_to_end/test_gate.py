@@ -17,7 +17,7 @@ import yaml
 from tests.end_to_end.test_watch import FIVENINES, watching
 from tests.site import Server
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.slow]
 PAGE = Path(__file__).parents[2] / "docs" / "reference" / "gate.md"
 
 

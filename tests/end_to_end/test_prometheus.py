@@ -70,7 +70,7 @@ async def test_every_query_returns_data_during_a_bad_deployment(stack: Any, tmp_
             stack.command("fault", "clear")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_nothing_is_green_while_the_engine_hears_no_canary(tmp_path: Path) -> None:
     """Before the canary starts and after it dies, no board says "OK", "0 pages" or "100 % in the last five minutes"."""
     collector, cfa = free_port(), free_port()

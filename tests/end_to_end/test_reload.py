@@ -85,6 +85,7 @@ def told(hook: Site, notify: str) -> list[dict[str, Any]]:
     return [body["incident"] for _, body in hook.posts if body["notify"] == notify]
 
 
+@pytest.mark.slow
 def test_what_cannot_run_is_refused_by_name_and_the_old_settings_go_on(tmp_path: Path) -> None:
     with site() as shop, site() as blog:
         setup = Setup(tmp_path, services={"shop": shop.url()}, notify=[{"webhook": shop.url()}])
@@ -116,7 +117,7 @@ def test_what_cannot_run_is_refused_by_name_and_the_old_settings_go_on(tmp_path:
     assert CliRunner().invoke(app, ["config", "reload", "--config", str(setup.file)]).exit_code == 2
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_no_process_changes_if_another_refuses(tmp_path: Path) -> None:
     setup, port = Setup(tmp_path), free_port()
     with site() as taken, setup.running(FIVENINES, "collector", "run"), setup.running(FIVENINES, "console", "run"):
@@ -127,7 +128,7 @@ def test_no_process_changes_if_another_refuses(tmp_path: Path) -> None:
         assert setup.successful("collector")
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @pytest.mark.parametrize("nohup", [[], ["nohup"]])
 def test_a_closed_terminal_stops_it_except_under_nohup(tmp_path: Path, nohup: list[str]) -> None:
     setup, (window, terminal) = Setup(tmp_path), os.openpty()
@@ -146,7 +147,7 @@ def test_a_closed_terminal_stops_it_except_under_nohup(tmp_path: Path, nohup: li
             assert list(setup.state.glob("reload/*")) == []
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_an_open_page_stays_one_page_until_its_service_is_removed(tmp_path: Path) -> None:
     """Meanwhile every part restarts, and a new destination gets the page of a new service."""
     with site() as shop, site() as blog, site() as wiki, site() as hook, site() as new_hook:

@@ -59,7 +59,7 @@ def told(hook: Site, status: str) -> float:
     return float(found[0])
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_a_service_that_fails_is_paged_within_seconds_and_resolved(
     up: Any, shop: Site, hook: Site, folder: Path
 ) -> None:
@@ -86,6 +86,7 @@ def test_a_service_that_fails_is_paged_within_seconds_and_resolved(
     assert "nothing is left running" in (folder / "up.log").read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 def test_a_service_that_is_down_from_the_start_is_paged(up: Any, shop: Site, hook: Site, folder: Path) -> None:
     """The watching starts during an outage, too."""
     shop.status = 503
@@ -93,6 +94,7 @@ def test_a_service_that_is_down_from_the_start_is_paged(up: Any, shop: Site, hoo
     told(hook, "firing")
 
 
+@pytest.mark.slow
 def test_what_is_in_the_way_is_named_before_anything_starts(folder: Path) -> None:
     """A taken port, with the part that needs it."""
     port = json.loads((folder / "fivenines.yaml").read_text(encoding="utf-8"))["console"]["port"]
@@ -104,6 +106,7 @@ def test_what_is_in_the_way_is_named_before_anything_starts(folder: Path) -> Non
     assert "Traceback" not in refused.stderr
 
 
+@pytest.mark.slow
 def test_a_service_can_be_known_by_its_own_counters_alone(up: Any, folder: Path) -> None:
     """No check asks it: what its page counts is in the ledger, by route and with its failures."""
     registry = CollectorRegistry()

@@ -22,7 +22,7 @@ import pytest
 
 from tests.end_to_end.test_reload import until
 
-pytestmark = [pytest.mark.end_to_end, pytest.mark.proof]
+pytestmark = [pytest.mark.end_to_end, pytest.mark.proof(ci=True)]
 ROOT = Path(__file__).resolve().parents[2]
 ADDRESSES = {"north": "192.0.2.1", "south": "192.0.2.2", "world": "192.0.2.3"}
 

@@ -83,6 +83,7 @@ def ready(folder: Path) -> tuple[int, str]:
         return refusal.code, refusal.read().decode()
 
 
+@pytest.mark.slow
 def test_what_has_never_answered_is_paged_and_nothing_calls_it_well(tmp_path: Path) -> None:
     """Beside a service that is well, one that is down since before it was watched."""
     nobody = f"http://127.0.0.1:{free_port()}/"

@@ -64,6 +64,7 @@ def run(stack: Path, *more: str) -> tuple[int, str]:
     return done.exit_code, done.stdout
 
 
+@pytest.mark.slow
 def test_both_policies_stand_side_by_side(stack: Path) -> None:
     """Today's policy keeps the recorded page; a lax one misses it, which is a finding."""
     (stack / "new.yaml").write_text("false_pages_per_year: 1.0e-250\n")
@@ -75,6 +76,7 @@ def test_both_policies_stand_side_by_side(stack: Path) -> None:
     assert "new: 0 pages, 1 missed, 0 false" in out
 
 
+@pytest.mark.slow
 def test_json_and_the_ledger_beyond_the_feed(stack: Path, tmp_path: Path) -> None:
     """Without the feed the intervals answer, and it is said that nothing was kept whole; the page is still there: exit status 0."""
     with sqlite3.connect(database_path(stack / "collector")) as database:
@@ -91,6 +93,7 @@ def test_json_and_the_ledger_beyond_the_feed(stack: Path, tmp_path: Path) -> Non
     assert (len(current["pages"]), current["missed"], current["false_pages"]) == (1, [], [])
 
 
+@pytest.mark.slow
 def test_wrong_use_is_said(stack: Path, tmp_path: Path) -> None:
     """No data, a time that is none, a key that is unknown: exit status 2."""
     assert run(stack, "--from", "2h")[0] == 2

@@ -49,6 +49,7 @@ def client(port: int) -> Any:
     )
 
 
+@pytest.mark.slow
 def test_it_creates_the_table_once_and_prints_the_policy_for_it(tmp_path: Path, port: int, table: str) -> None:
     """With the keys that canaries need; the second time it is there already."""
     first, second = [json.loads(run(tmp_path, port, "--json", table=table).stdout)[0] for _ in range(2)]

@@ -63,6 +63,7 @@ def test_what_would_fail_later_is_named(text: str, words: str) -> None:
     assert words in said
 
 
+@pytest.mark.slow
 def test_each_mistake_with_a_certificate_has_its_remedy(tmp_path: Path) -> None:
     cluster = ClusterConfig(certificates_dir=tmp_path / "made")
     made = ensure(cluster, build(cluster, single=True))

@@ -184,6 +184,7 @@ def test_the_documented_commands_make_every_secret_of_the_example() -> None:
     assert {*names.split(), *re.findall(r"> deploy/secrets/(\w+)", section)} == read
 
 
+@pytest.mark.slow
 def test_compose_holds_against_its_schema() -> None:
     """The Compose Specification, as check-jsonschema ships it; a misspelt key would be noticed."""
     import jsonschema
@@ -195,7 +196,7 @@ def test_compose_holds_against_its_schema() -> None:
         jsonschema.validate({"services": {"cfa": COMPOSE["services"]["cfa"] | {"volumse": []}}}, schema)
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 def test_kubernetes_holds_against_its_schemas() -> None:
     """Strictly: a misspelt key would be noticed."""
     from kubernetes_validate import ValidationError, validate

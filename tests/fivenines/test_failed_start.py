@@ -24,6 +24,7 @@ def config_in(folder: Path) -> Config:
     return Config(cluster=store, collector=CollectorConfig(data_dir=folder / "collector", port=free_port()))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "in_the_way"), [("collector", "collector"), ("zone-az1", "cluster/az1-node-1")])
 async def test_a_part_that_cannot_start_ends_the_start_with_its_own_error(
     tmp_path: Path, name: str, in_the_way: str

@@ -40,6 +40,7 @@ def fivenines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[..., 
     return run
 
 
+@pytest.mark.slow
 def test_verify_says_whole_or_names_the_finding(fivenines: Callable[..., tuple[int, str]], tmp_path: Path) -> None:
     """For people and for scripts."""
     status, text = fivenines("verify")
@@ -56,6 +57,7 @@ def test_verify_says_whole_or_names_the_finding(fivenines: Callable[..., tuple[i
     assert fivenines("verify", "--history", "histroy")[0] == 2
 
 
+@pytest.mark.slow
 def test_exclusions_are_said_listed_and_undone(fivenines: Callable[..., tuple[int, str]]) -> None:
     """Without a running collector they are written down for its next start; nothing is excluded without a reason."""
     span = ("--start", "2025-11-25T00:00:00Z", "--end", "2025-11-25T01:00:00Z")
@@ -77,6 +79,7 @@ def test_exclusions_are_said_listed_and_undone(fivenines: Callable[..., tuple[in
     assert fivenines("verify")[0] == 0
 
 
+@pytest.mark.slow
 def test_an_exclusion_names_what_was_counted(fivenines: Callable[..., tuple[int, str]]) -> None:
     """A misspelt name is refused with the right one; the answer has the whole intervals that are excluded."""
     words = ("exclude", "--start", "2025-11-25 0:02", "--end", "2025-11-25 00:56 UTC", "--reason", "x")
@@ -148,6 +151,7 @@ def test_without_a_week_the_report_is_of_the_last_complete_one(
         assert result.stdout.split() == (["reports/fivenines-2025-W48.json"] if status == 0 else [])
 
 
+@pytest.mark.slow
 def test_a_report_that_cannot_be_made_says_what_to_do(
     fivenines: Callable[..., tuple[int, str]], tmp_path: Path
 ) -> None:

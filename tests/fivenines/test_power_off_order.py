@@ -4,6 +4,8 @@ import itertools
 import random
 import time
 
+import pytest
+
 from fivenines.drills.durability import SLOT
 from fivenines.simulation.checkers.history import (
     UNRETURNED,
@@ -111,6 +113,7 @@ def lived(chance: random.Random, count: int) -> list[Operation]:
     return sorted(history.operations, key=lambda o: o.called_at)
 
 
+@pytest.mark.slow
 def test_a_long_life_is_judged_quickly_whether_it_is_right_or_wrong() -> None:
     """1,000 operations with a hundred of unknown outcome take moments, also when a write is lost after them all."""
     started = time.thread_time()

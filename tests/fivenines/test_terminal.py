@@ -16,6 +16,7 @@ from tests.cfa.test_cfa_server import config_for, get
 from tests.cfa.test_services_api import engine
 
 
+@pytest.mark.slow
 async def test_the_status_of_many_services_fits_24_rows_by_80_columns_worst_first(tmp_path: Path) -> None:
     collector = FakeCollector(list(feed(15, lambda second, service, *_: service == "shop" and second > 4)))
     names = {f"{'a-long-name-' * 5}{n:02}": 2 for n in range(40)}

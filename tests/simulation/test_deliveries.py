@@ -5,6 +5,8 @@ import time
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from cfa.config import CfaConfig
 from cfa.delivery.destinations.port import DeliveryFailed
 from cfa.engine.state.database import StateStore
@@ -81,6 +83,7 @@ async def night(folder: Path) -> dict[str, int]:
     return told
 
 
+@pytest.mark.slow
 def test_a_page_finds_its_second_route_and_its_escalation_in_virtual_time(tmp_path: Path) -> None:
     """In each of two engines of one process: what is refused for a minute, and then not acknowledged, goes on to the next."""
 

@@ -19,6 +19,7 @@ SOAK_SECONDS = float(os.environ.get("SOAK_SECONDS", "inf"))
 """Drills that would last longer are run for so long, with the same expectations."""
 
 SAMPLE = "router-fails-writes"
+IN_CI = {"canary-host-sick", "endpoint-dns-empty", "leader-crash", "partition-no-quorum", "zone-power-off"}
 SHORT = """
 name: short
 faults: [{at: 1s, for: 4s, kind: error, router: az1-router-1, status: 500, probability: 0.5}]
@@ -31,6 +32,7 @@ def lived(scenario: Scenario, seed: int = 1) -> SimulatedDrillResult:
     return simulate_drill(scenario, Config(), seed=seed, progress=lambda _line: None)
 
 
+@pytest.mark.slow
 def test_a_scenario_is_judged_right_in_virtual_time() -> None:
     """What must page does, with its scope, in less than two simulated minutes."""
     found = lived(load_builtin(SAMPLE))
@@ -46,6 +48,7 @@ def test_services_of_the_users_are_not_asked_in_virtual_time(tmp_path: Path) -> 
     assert [endpoint.name for endpoint in canary.endpoints] == ["standard", "fips", "dualstack", "account"]
 
 
+@pytest.mark.slow
 def test_a_wrong_expectation_fails_and_names_the_command_that_replays_it(tmp_path: Path) -> None:
     """A drill in virtual time can fail, exits with 1, and says how to see the same again."""
     mine = tmp_path / "mine.yaml"
@@ -63,8 +66,10 @@ def test_one_seed_is_one_history_in_every_process() -> None:
     assert one == other
 
 
-@pytest.mark.proof
-@pytest.mark.parametrize("name", [name for name in builtin_names() if name != SAMPLE])
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=pytest.mark.proof(ci=name in IN_CI)) for name in builtin_names() if name != SAMPLE],
+)
 def test_every_scenario_is_judged_right_in_virtual_time(name: str) -> None:
     """All others that come with fivenines."""
     scenario = load_builtin(name)

@@ -96,6 +96,7 @@ def globe(mode, *, expects_errors=False, **size):
     return decorate
 
 
+@pytest.mark.slow
 @globe("eventual", count=2)
 async def test_one_region_of_two_loses_its_power(g):
     """The other serves every request and shows the lag, also after its own restart; then both converge, and the scrub agrees."""
@@ -154,6 +155,7 @@ async def test_the_scrub_repairs_what_all_replicas_of_a_region_have_wrong(g):
     assert scrubbing.result()[1:] == (0, 0)
 
 
+@pytest.mark.slow
 @globe("strong")
 async def test_a_strong_counter_counts_each_increment_once(g):
     """Three regions fight over one item: each acknowledged increment counts once, and no conflict counts."""
@@ -172,6 +174,7 @@ async def test_a_strong_counter_counts_each_increment_once(g):
     assert len(counts) > 40
 
 
+@pytest.mark.slow
 @globe("strong", witness=True)
 async def test_a_witness_keeps_a_strong_table_going(g):
     """A region that missed a write reads it from the witness while the writer is dark; alone, it serves only eventual reads."""

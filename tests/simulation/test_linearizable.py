@@ -85,7 +85,7 @@ def histories(draw):
     return found
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @settings(max_examples=400, deadline=None)
 @given(histories())
 def test_the_checker_says_what_trying_every_order_says(history):

@@ -91,7 +91,7 @@ async def test_the_whole_region_without_power(s):
         assert await s.read(pk) == value
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @scene
 async def test_torn_tails(s):
     """Power-offs in the middle of fsyncs, again and again, lose nothing that was acknowledged."""
@@ -150,6 +150,7 @@ async def test_a_minority_does_not_lead(s):
     await s.seconds(2)
 
 
+@pytest.mark.slow
 @scene
 async def test_a_log_replica_of_the_catalogue_does_not_say_that_there_are_no_tables(s):
     """While a zone's catalogue is only logged, or its disk is new, its nodes keep what they host and its routers serve."""

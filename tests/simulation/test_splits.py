@@ -52,6 +52,7 @@ async def settled(s, *partitions):
     await s.seconds(1.1)
 
 
+@pytest.mark.slow
 @scene(archived=True)
 async def test_no_request_fails_through_a_split(s):
     """Writes and reads on both sides of the cut all succeed, and none waits a fifth of a second."""
@@ -84,6 +85,7 @@ def decisions(s):
     return {(sample.labels["cause"], sample.labels["decision"]) for family in families for sample in family.samples}
 
 
+@pytest.mark.slow
 @scene
 async def test_routes_from_two_splits_ago_still_serve(s):
     """With routes to a partition that is long gone, cursors, segments, index reads and transactions find each item once."""
@@ -166,6 +168,7 @@ def configure(s, **settings):
         node.split_planner._config = SplitConfig(**settings)
 
 
+@pytest.mark.slow
 @scene
 async def test_a_large_partition_is_halved_by_bytes_up_to_the_cap(s):
     """Both halves get the same number of equal items; they are still too large, but the table may have only two partitions."""
@@ -199,7 +202,7 @@ async def test_a_refused_split_leaves_the_old_format(s):
     assert set(s.world.marks.values()) == {OLDEST}
 
 
-@pytest.mark.proof
+@pytest.mark.slow
 @scene(partitions=6)
 async def test_no_request_fails_while_replicas_and_leaders_move(s):
     """After two nodes were down, replicas move in both zones, and in the end every node has three, and the leaders are spread."""
@@ -221,6 +224,7 @@ async def test_no_request_fails_while_replicas_and_leaders_move(s):
     assert all(leaders.count(p.replicas[0]) - leaders.count(node) < 2 for p in partitions for node in p.replicas)
 
 
+@pytest.mark.slow
 @scene
 async def test_a_slow_move_needs_one_snapshot_while_the_log_is_compacted(s):
     """The copy takes several rounds of housekeeping, and the leader keeps what is written meanwhile."""
@@ -265,6 +269,7 @@ async def test_strong_index_reads_go_on_while_the_leaders_replica_moves(s):
     assert s.leader() == target
 
 
+@pytest.mark.slow
 @scene
 async def test_transactions_in_flight_commit_through_a_split(s):
     """Their intents move to the children, and each transaction takes effect exactly once."""

@@ -21,6 +21,7 @@ SEEDS = range(1, 1 + int(os.environ.get("SIMULATION_SEEDS", "6")))
 FOUND_WITHIN_SEEDS = 200
 
 
+@pytest.mark.proof
 def test_no_seed_breaks_a_promise():
     """Whatever the seed brings: nothing acknowledged is lost, strong operations are linearizable, everything comes back."""
     tally = RunTotals()
@@ -93,6 +94,7 @@ FOUND_BY = {
 }
 
 
+@pytest.mark.proof
 def test_a_seed_is_the_same_history_every_time():
     """Two runs of a seed in one process have the same trace."""
     tally = RunTotals()
@@ -102,6 +104,7 @@ def test_a_seed_is_the_same_history_every_time():
     assert (tally.worlds, tally.runs) == (3, 6)
 
 
+@pytest.mark.proof
 def test_a_seed_is_the_same_history_in_every_process():
     """One seed is one bug report: the trace is the same whatever salt the process hashes its texts with."""
     digests = set()
@@ -128,6 +131,7 @@ def test_the_command_finds_and_replays(capsys):
     assert found["failures"][0]["broken"][0]["promise"] == "two_copies"
 
 
+@pytest.mark.slow
 def test_the_command_says_what_it_did(capsys):
     """A sound seed exits with 0; its trace can be read; a wrong command exits with 2."""
     assert main(["--seed", "3", "--trace"]) == 0

@@ -101,6 +101,7 @@ async def test_an_undecided_transaction_locks_its_items_until_it_is_aborted(s):
     assert await t.balances() == [-5, 5]
 
 
+@pytest.mark.slow
 @scene
 async def test_new_leaders_finish_a_committed_transaction(s):
     """The coordinator and a leader die after the commit, and the other table is deleted: the remaining write still happens."""

@@ -43,6 +43,7 @@ async def post(client: Client, host: str, sequences: range) -> None:
         assert status == 200
 
 
+@pytest.mark.slow
 async def test_two_collectors_one_of_which_goes_and_comes_back(tmp_path: Path) -> None:
     """All entries of both come once, numbered without holes; while one is away the other's come within a second."""
     configs = [CollectorConfig(port=free_port(), data_dir=tmp_path / str(i)) for i in range(2)]
@@ -81,7 +82,7 @@ async def test_a_reader_that_is_ahead_of_what_the_loop_knows_is_not_told_of_anot
     wake = LedgerWriter._wake
 
     def late(writer: LedgerWriter, newest: int, received_at: float) -> None:
-        writer._loop.call_later(1.0, wake, writer, newest, received_at)
+        writer._thread.loop.call_later(1.0, wake, writer, newest, received_at)
 
     monkeypatch.setattr(LedgerWriter, "_wake", late)
     async with running(CollectorConfig(port=free_port(), data_dir=tmp_path)) as client:

@@ -130,6 +130,7 @@ def test_a_cause_explains_what_it_lets_expect(explains: bool, change: dict[str, 
     assert any(found) == explains
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("script", [IN_TIME, TOO_LATE])
 async def test_a_lane_that_reads_everything_again_knows_what_it_knew(tmp_path: Path, script: Any) -> None:
     """The outage is in the store from the beginning then; it explains from the same tick on, and nobody is told anything else."""
@@ -138,6 +139,7 @@ async def test_a_lane_that_reads_everything_again_knows_what_it_knew(tmp_path: P
     assert await lived(tmp_path) == before
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("script", [IN_TIME, TOO_LATE])
 async def test_death_between_any_two_steps_changes_nothing(tmp_path: Path, script: Any) -> None:
     """One death a life, before or after a commit, a checkpoint or a tick."""

@@ -23,6 +23,7 @@ TICKS = st.lists(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(TICKS, st.sampled_from([1e-5, 1e-4, 1e-3]), st.booleans())
 def test_the_seven_alternatives_are_those_of_the_evidence(
@@ -108,6 +109,7 @@ def test_rows_that_fail_together_lend_each_other_strength() -> None:
     assert not significant_mask(np.empty(0)).any()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("clustered", [False, True])
 def test_false_alarms_at_the_objective_are_no_more_than_allowed(clustered: bool) -> None:
     """Three hundred rows exactly at their objective, each failure followed by another with 0.3: with 20 alarms allowed in the time, e-d-BH included, fewer come."""

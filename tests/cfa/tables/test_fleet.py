@@ -2,6 +2,7 @@
 
 from collections import Counter
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -30,6 +31,7 @@ def fleet_of(feeding: Feeding, group: str | None = None) -> CounterSet:
     return fleet
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(ENTRIES)
 def test_windows_of_tables_groups_and_service_are_what_was_told(

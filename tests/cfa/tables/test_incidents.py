@@ -63,6 +63,7 @@ def kinds(events: list[IncidentEvent]) -> list[str]:
     return [event.event for event in events]
 
 
+@pytest.mark.slow
 def test_a_healthy_region_is_silent() -> None:
     """A thousand tables at a tenth of what their objective allows, for an hour: nothing."""
     region = Region(1000)
@@ -102,6 +103,7 @@ def test_what_servers_count_is_told_as_theirs() -> None:
     assert region.open[0].servers.verdict == "bad"
 
 
+@pytest.mark.slow
 def test_many_tables_are_one_incident_with_a_blast_radius() -> None:
     """Two thousand of ten thousand tables fail together: one page, the service, not two thousand."""
     region = Region(10_000, rate=20)
@@ -182,6 +184,7 @@ def test_the_same_feed_gives_the_same_events_from_a_kept_state() -> None:
     assert again.state() == state
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("known", "told"), [(True, []), (False, ["opened", "paged"])])
 def test_short_failures_add_up_unless_their_cause_was_told(known: bool, told: list[str]) -> None:
     """Ten seconds of failure every hundred are one failure that goes on; those that people know the cause of are not."""
@@ -201,6 +204,7 @@ FAIL_OVER_THEN_CHANCE = {30: {1: 25}, 32: {1: 2}}
 TWO_FAIL_OVERS = {0: {16: 1}, 2: {3: 1}, 10: {25: 1}, 23: {36: 1}, 29: {24: 1, 34: 1}, 30: {7: 17}, 32: {33: 19}}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("rate", "story"), [(50, FAIL_OVER_THEN_CHANCE), (40, TWO_FAIL_OVERS)])
 def test_a_fail_over_wakes_nobody_whatever_fails_by_chance_around_it(
     rate: int, story: dict[int, dict[int, int]]

@@ -161,6 +161,7 @@ async def test_a_clock_that_is_set_back_hides_no_failure(tmp_path: Path, ahead: 
         assert side["30d"]["good"] + side["30d"]["bad"] == 40 * ticked
 
 
+@pytest.mark.slow
 async def test_death_between_any_two_steps_changes_nothing(tmp_path: Path) -> None:
     """It dies before or after each commit, each checkpoint and each entry, one death a life: in the end all is as without any."""
     entries, feeding = story()
@@ -179,6 +180,7 @@ async def test_death_between_any_two_steps_changes_nothing(tmp_path: Path) -> No
     assert outcome(folder, lane) == undisturbed
 
 
+@pytest.mark.slow
 async def test_a_lane_that_raises_goes_on_in_the_same_process(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Begun again, it takes up its last checkpoint, and in the end all is as if nothing had happened."""
     entries, feeding = story()

@@ -138,6 +138,7 @@ async def test_resolved_by_hand_a_new_failure_opens_another(tmp_path: Path, monk
     assert sorted(event for _, event, _, place in found["told"] if place == "log") == 2 * ["resolve"] + 2 * ["trigger"]
 
 
+@pytest.mark.slow
 async def test_a_lane_that_reads_everything_again_does_everything_again(tmp_path: Path) -> None:
     """Without any checkpoint the journal's places give the same incidents, the same lines at the same times, no new notification."""
     script = (*SAID, (17, "resolve", {"text": "rolled back"}))
@@ -147,6 +148,7 @@ async def test_a_lane_that_reads_everything_again_does_everything_again(tmp_path
     assert after == before
 
 
+@pytest.mark.slow
 async def test_death_between_any_two_steps_loses_nothing_that_was_said(tmp_path: Path) -> None:
     """One death a life, before or after a commit, a checkpoint or a tick: told once each, the same lines in the record."""
     (tmp_path / "calm").mkdir()

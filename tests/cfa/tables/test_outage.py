@@ -27,6 +27,7 @@ def counted(judgement: Evaluator, at: float, outcome: Outcome, count: int) -> li
     return [event.event for event in judgement.counters.evaluate(at + 10)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("gap", [1200.0, 120.0, 10.0, 2.0, 0.5, 0.01])
 def test_an_outage_is_seen_when_it_is_said_to_be(gap: float) -> None:
     """From three requests an hour to a hundred a second, all of them failing: the incident opens then, to a tick or a request."""

@@ -4,6 +4,7 @@ import itertools
 from collections import Counter
 
 import numpy as np
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -44,6 +45,7 @@ def dense(events: list[tuple[int, int, int]]) -> tuple[np.ndarray | None, ...]:
     return tuple(one if one.any() else None for one in kinds)
 
 
+@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(MOVES)
 def test_windows_are_exact_to_their_edge(moves: list[tuple[int, int, list[tuple[int, int, int]]]]) -> None:

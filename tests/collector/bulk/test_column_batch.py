@@ -34,6 +34,7 @@ def test_texts_come_back_as_they_were_written(texts: list[str | None]) -> None:
     assert [None if code == 0 else column.texts[code - 1] for code in codes] == texts
 
 
+@pytest.mark.slow
 def test_a_damaged_frame_is_refused_and_never_more() -> None:
     """Twenty thousand mutations of good frames: taken, or refused for a named reason; never another error."""
     dice = random.Random(5)

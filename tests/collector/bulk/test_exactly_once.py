@@ -141,6 +141,7 @@ class World:
                 getattr(self, name)()
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(actions)
 def test_the_totals_are_those_of_a_plain_dictionary(story: list[tuple[Any, ...]]) -> None:
@@ -157,6 +158,7 @@ def test_the_totals_are_those_of_a_plain_dictionary(story: list[tuple[Any, ...]]
         world.store.close()
 
 
+@pytest.mark.slow
 @settings(max_examples=30, deadline=None)
 @given(st.lists(st.tuples(st.sampled_from(HOSTS), st.integers(0, 3), increments), max_size=8), st.randoms())
 def test_any_order_and_any_grouping_give_the_same_totals(batches: list[Any], dice: Any) -> None:

@@ -186,6 +186,7 @@ async def test_a_waiting_reader_is_woken_and_a_foreign_cursor_is_gone(client: Cl
     assert (status, told["oldest"]) == (410, 1)
 
 
+@pytest.mark.slow
 async def test_an_interval_that_is_over_is_sealed_beside_the_requests(
     config_of: Configure, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -21,6 +21,7 @@ from tests.ports import free_port
 SERVICES = frozenset({"DynamoDB"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("mode", "calls"), [("legacy", 150), ("standard", 24)])
 async def test_a_boto3_loop_is_counted_as_it_counts_itself(
     config_of: Callable[..., CollectorConfig], mode: str, calls: int

@@ -224,6 +224,7 @@ def test_the_directory_follows_the_configuration() -> None:
         CustomerDirectory(CustomersConfig(known=(orders,), others=False)).resolve("somebody")
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=400) | st.dictionaries(st.text(max_size=12), st.none() | st.integers() | st.text(max_size=20)).map(
     lambda told: json.dumps({"Version": 1, "Type": "ApiCall", "Service": "DynamoDB", "Timestamp": 1e12, **told}).encode()
 ))  # fmt: skip

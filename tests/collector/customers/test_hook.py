@@ -22,6 +22,7 @@ from tests.ports import free_port
 ORDERS = CountKey(OperationClass.WRITE, "orders", Level.ATTEMPT)
 
 
+@pytest.mark.slow
 async def test_the_hook_counts_what_the_program_and_the_endpoint_count(
     config_of: Callable[..., CollectorConfig],
 ) -> None:

@@ -72,7 +72,7 @@ class Program:
 
 
 @pytest.mark.peer("prometheus")
-@pytest.mark.proof
+@pytest.mark.slow
 async def test_a_real_prometheus_brings_what_the_program_counted(
     config_of: Callable[..., CollectorConfig], tmp_path: Path
 ) -> None:
