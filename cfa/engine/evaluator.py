@@ -288,7 +288,7 @@ class Evaluator(EvaluatorState):
             return []
         self.is_blind = blind
         self.at = max(self.at, at)
-        return self.canaries.set_blind(self._build_context(), set_blind=blind) if self.canaries.open else []
+        return self.canaries.set_blind(self._build_context(), is_blind=blind) if self.canaries.open else []
 
     def _needs_evaluation(self) -> bool:
         if self.is_blind or self.at - self.evaluated_at < EVALUATION_SECONDS:

@@ -69,11 +69,11 @@ class TriagedIncident:
         return entry if manual_close is None else replace(entry, by=manual_close.by, note=manual_close.note)
 
     def add_entry(
-        self, event: EventName, at: float, reason: str, by: str | None = None, add_entry: str | None = None
+        self, event: EventName, at: float, reason: str, by: str | None = None, note: str | None = None
     ) -> None:
         """Add a timeline entry."""
         severity = self.incident.severity
-        self.entries.append(TimelineEntry(at=at, event=event, severity=severity, reason=reason, by=by, note=add_entry))
+        self.entries.append(TimelineEntry(at=at, event=event, severity=severity, reason=reason, by=by, note=note))
 
 
 class Triage:
@@ -105,7 +105,7 @@ class Triage:
             triaged.muted_by = self._find_muting_ids(triaged, event.at)
             if triaged.muted_by:
                 triaged.add_entry(
-                    "muted", event.at, self._mute_reason(triaged.muted_by), add_entry=", ".join(triaged.muted_by)
+                    "muted", event.at, self._mute_reason(triaged.muted_by), note=", ".join(triaged.muted_by)
                 )
         triaged.incident = incident
         if event.event == "reopened":
@@ -164,10 +164,10 @@ class Triage:
         name: EventName = "muted" if muting else "unmuted"
         reason = self._mute_reason(muting) if muting else self._unmute_reason(before, at)
         if muting or not triaged.wants:
-            triaged.add_entry(name, at, reason, add_entry=", ".join(muting or before))
+            triaged.add_entry(name, at, reason, note=", ".join(muting or before))
             return [self._build_event(triaged, name, at, reason)]
         self._mark_paged(triaged, at)
-        triaged.add_entry("paged", at, reason, add_entry=f"was muted by {', '.join(before)}")
+        triaged.add_entry("paged", at, reason, note=f"was muted by {', '.join(before)}")
         return [self._build_event(triaged, "paged", at, reason, "trigger")]
 
     def _mute_reason(self, names: tuple[str, ...]) -> str:

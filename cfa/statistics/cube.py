@@ -147,9 +147,9 @@ class Cube:
         index = self._place_index.get(path)
         return self._register_path(path) if index is None else index
 
-    def node_index(self, node_index: Node) -> int:
+    def node_index(self, node: Node) -> int:
         """Return the index of a node, or :data:`NO_NODE` if it is unknown."""
-        return self._node_index.get(node_index, NO_NODE)
+        return self._node_index.get(node, NO_NODE)
 
     def _register_node(self, node: Node) -> int:
         index = self._node_index.get(node)

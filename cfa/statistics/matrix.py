@@ -62,12 +62,12 @@ class StatusMatrix:
             zone: (last - seconds, since - seconds) for zone, (last, since) in self._zone_activity.items()
         }
 
-    def cell_index(self, cell_index: Cell) -> int:
+    def cell_index(self, cell: Cell) -> int:
         """Return the index of a cell, registering it if it is new."""
-        index = self._index.get(cell_index)
+        index = self._index.get(cell)
         if index is None:
-            index = self._index[cell_index] = len(self.cells)
-            self.cells.append(cell_index)
+            index = self._index[cell] = len(self.cells)
+            self.cells.append(cell)
             self.last_at.append(None)
             if index >= self._slots.shape[1]:
                 self._slots = np.pad(self._slots, ((0, 0), (0, index), (0, 0)))

@@ -54,7 +54,7 @@ SUSTAINED_SECONDS = 3 * TICK_SECONDS
 TICKET_SECONDS = 60.0
 """The delay before a ticket opens, so that a failure that becomes a page within a minute is reported only once."""
 SERVICE_PAGE_RATIO = 0.1
-"""The service-wide failure ratio that pages regardless of the budget; narrower scopes use ``SHARE_PAGES``."""
+"""The service-wide failure ratio that pages regardless of the budget; narrower scopes use ``PAGE_FAILURE_RATIO``."""
 
 SERVICE_TABLE_FRACTION = 0.1
 """The fraction of the tables with traffic that must fail together for the incident to be service-wide."""

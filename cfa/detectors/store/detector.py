@@ -142,10 +142,10 @@ class CanaryDetector:
         self._prune_closed(context.at)
         return events
 
-    def set_blind(self, context: EvaluationContext, *, set_blind: bool) -> list[IncidentEvent]:
+    def set_blind(self, context: EvaluationContext, *, is_blind: bool) -> list[IncidentEvent]:
         """Move the open alerts into INSUFFICIENT_DATA when all canaries go silent, or out of it when they return."""
-        signal = AlarmSignal.BLIND if set_blind else AlarmSignal.SIGHTED
-        reason = "no_canary_data" if set_blind else "canary_data_again"
+        signal = AlarmSignal.BLIND if is_blind else AlarmSignal.SIGHTED
+        reason = "no_canary_data" if is_blind else "canary_data_again"
         return [event for alert in self.open for event in self._apply(alert, signal, reason, context)]
 
     def _rescope(

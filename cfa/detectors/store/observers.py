@@ -47,21 +47,21 @@ class ObserverTrust:
         """Record that a canary host has reported."""
         self.zones[host], self.last_seen_at[host] = zone, at
 
-    def apply_self_check(self, apply_self_check: Health, at: float) -> bool:
+    def apply_self_check(self, health: Health, at: float) -> bool:
         """Apply a host's self-check result; return True if the host has just become untrusted."""
-        known = self.untrusted.get(apply_self_check.host)
-        if apply_self_check.recused:
+        known = self.untrusted.get(health.host)
+        if health.recused:
             since = known.since if known is not None else at
-            self.untrusted[apply_self_check.host] = UntrustedHost(
-                host=apply_self_check.host,
-                zone=apply_self_check.zone,
+            self.untrusted[health.host] = UntrustedHost(
+                host=health.host,
+                zone=health.zone,
                 since=since,
-                reasons=apply_self_check.reasons,
+                reasons=health.reasons,
                 itself=True,
             )
             return known is None
         if known is not None and known.itself:
-            self._restore_trust(apply_self_check.host, at)
+            self._restore_trust(health.host, at)
         return False
 
     def is_contradicted(self, cube: Cube, rows: Rows, explanation: Explanation) -> bool:
