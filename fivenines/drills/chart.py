@@ -22,17 +22,17 @@ _GAP_SECONDS = 3.5
 def render_chart(scenario: Scenario, figures: Sequence[MeasuredFigure]) -> str:
     """Return a complete SVG document with the scenario's faults and the sampled figures."""
     ends = [points[-1][0] for figure in figures for points in figure.lines.values() if points]
-    drawing = _ChartLayout(scenario, max([1.0, *ends]))
-    parts = [_svg_text(_LEFT, 24, scenario.name, f'{_BOLD} font-size="15"'), *drawing.draw_faults()]
+    layout = _ChartLayout(scenario, max([1.0, *ends]))
+    elements = [_svg_text(_LEFT, 24, scenario.name, f'{_BOLD} font-size="15"'), *layout.draw_faults()]
     for figure in figures:
-        parts += drawing.draw_panel(figure)
-    height = drawing.y + 10
+        elements += layout.draw_panel(figure)
+    height = layout.y + 10
     head = (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{_WIDTH}" height="{height}" viewBox="0 0 {_WIDTH} {height}" '
         f'role="img" font-family="Helvetica, Arial, sans-serif" font-size="12" fill="#222">'
         f'<title>{escape(scenario.about or scenario.name)}</title><rect width="100%" height="100%" fill="#fff"/>'
     )
-    return "\n".join([head, *parts, "</svg>\n"])
+    return "\n".join([head, *elements, "</svg>\n"])
 
 
 class _ChartLayout:

@@ -37,8 +37,12 @@ class LostWrite:
 class Durability:
     """The findings of a power-off drill. Timestamps are UTC epoch seconds, durations are seconds.
 
-    A replication group is "whole" when it has all its replicas and one leader. ``whole_after_seconds`` counts from the
-    last power-off, and is None if some group did not recover in time.
+    A write is indeterminate if the client does not know whether it was applied. ``never_written`` describes reads that
+    returned a value which no write explains. ``scrub`` is the result of the store's own comparison of its replicas.
+    ``longest_gap_seconds`` is each partition's longest time without a successful write.
+
+    A replication group (the replicas of one partition) is "whole" when it has all its replicas and one leader.
+    ``whole_after_seconds`` counts from the last power-off, and is None if some group did not recover in time.
     """
 
     power_offs: int
@@ -103,10 +107,11 @@ def group_by_key(history: Iterable[Operation]) -> dict[str, list[Operation]]:
 
 
 def find_lost_writes(operations: Iterable[Operation], epoch: float) -> list[LostWrite]:
-    """Return the latest acknowledged write of one key that the key's last strong read proves lost, if there is one.
+    """Check one key's last strong read for a lost write; return a list of at most one, the latest lost write.
 
-    The write whose value was read can only be the final one if no acknowledged write started after it had returned.
-    Earlier reads are left to the linearizability check. ``epoch`` is the offset from the history's clock to UTC.
+    Suppose that the read returned the value of write A. An acknowledged write B is lost if B started after A had
+    returned and finished before the read began, because the read should then have returned B's value. Earlier reads are
+    left to the linearizability check. ``epoch`` is the offset from the history's clock to UTC.
     """
     history = list(operations)
     reads = [o for o in history if o.kind is OperationKind.READ and o.outcome is OperationOutcome.OK]

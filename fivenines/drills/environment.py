@@ -94,9 +94,9 @@ class StoreApi(Protocol):
 class DrillEnvironment:
     """The clients and the topology of the region in which a drill runs.
 
-    ``judgement`` is the alarm engine's API, polled every ``look_seconds``. ``customer`` opens a store client as a
-    context manager; its requests go to the plain HTTP port of ``first_endpoint``. ``others`` are the other regions,
-    excluding a witness region.
+    ``alarm_engine`` is polled every ``poll_seconds``. ``open_store_client`` returns a context manager for a store
+    client; its requests go to the plain HTTP port of ``first_endpoint``. ``others`` are the other regions, except a
+    witness region, which votes on writes but serves no global table.
     """
 
     control: FaultInjector

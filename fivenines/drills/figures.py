@@ -1,7 +1,8 @@
 """Build time series from the store's metrics during a drill, and check them against expected bounds (pure).
 
-A *figure* is a metric query that a scenario lists under ``figures``. It is sampled once a second, and has one *line*
-for each value of its ``by`` label.
+A *figure* is a metric query that a scenario lists under ``figures``, and becomes one panel of the drill's chart. It is
+sampled once a second, and has one *line* (time series) for each value of its ``by`` label. For example, a figure with
+``rate: store_requests_total`` and ``by: server`` has one line of requests per second for each server.
 """
 
 from collections import defaultdict
@@ -77,7 +78,11 @@ class ExpectedFigure(BaseModel):
 
 
 class WeightedSample(NamedTuple):
-    """One sample of a line. ``weight`` is the value's divisor, so that a ratio's mean is the ratio of the totals."""
+    """One point of a line.
+
+    For a rate or a ratio, ``weight`` is the denominator of ``value``. The weighted mean of the points then equals the
+    total numerator divided by the total denominator.
+    """
 
     at: float
     value: float

@@ -1,4 +1,8 @@
-"""A stand-in deployment pipeline that polls the deployment gate about a version during a drill (shell)."""
+"""A stand-in deployment pipeline for drills (shell).
+
+It polls the alarm engine's deployment gate, which decides from the probe results whether a new software version should
+be promoted, rolled back or held.
+"""
 
 import asyncio
 import contextlib

@@ -39,7 +39,7 @@ class RandomPowerOffs(BaseModel):
 
 @dataclass(frozen=True, slots=True)
 class PowerOff:
-    """A power-off of the zone or node ``place``, beginning ``after`` seconds into its storm and lasting ``lasts``."""
+    """One power-off of the zone or node ``name``. It begins ``after`` seconds into its storm, for ``lasts`` seconds."""
 
     what: PowerOffTarget
     place: str

@@ -1,4 +1,8 @@
-"""Run a power-off drill: cut power at random under read and write traffic, then verify the data (shell)."""
+"""Run a power-off drill: cut power at random under read and write traffic, then verify the data (shell).
+
+The ``power_off`` module plans which zones or storage nodes lose power. Afterwards, every replication group (the three
+replicas of one partition) must recover, and no acknowledged write may be lost.
+"""
 
 import asyncio
 import contextlib
@@ -35,17 +39,17 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
             customer, scenario.traffic, _router_urls(environment), run=f"{int(began)}", seed=seed
         )
         power = _PowerSwitch(_plan_for_scenario(scenario, environment.topology, seed), environment.control, progress)
-        watch = AlarmWatcher(environment.judgement, began)
+        watcher = AlarmWatcher(environment.judgement, began)
         findings = await _PowerOffDrill(
             scenario=scenario,
             zones=environment.zones,
             power=power,
             witness=workload,
-            watch=watch,
+            watch=watcher,
             progress=progress,
             look_seconds=max(POLL_SECONDS, environment.look_seconds),
         ).run()
-        verdict = evaluate_drill(scenario, _collect_observations(watch, power), seed=seed, durability=findings)
+        verdict = evaluate_drill(scenario, _collect_observations(watcher, power), seed=seed, durability=findings)
         if verdict.passed:
             await workload.delete_items()
         else:
@@ -79,7 +83,11 @@ def _collect_observations(watch: AlarmWatcher, power: "_PowerSwitch") -> DrillOb
 
 
 class _PowerSwitch:
-    """Executes the planned storms (groups of power-offs). Each begins after the previous one and its own pause."""
+    """Cuts and restores power according to the planned storms (groups of overlapping power-offs).
+
+    ``count`` is the number of power-offs so far. ``first_at`` and ``last_at`` are the times of the first and the latest
+    one. ``now_off`` names the zones and nodes that are without power.
+    """
 
     def __init__(self, storms: tuple[Storm, ...], control: FaultInjector, progress: Progress) -> None:
         self._storms, self._control, self._progress = storms, control, progress
@@ -93,8 +101,8 @@ class _PowerSwitch:
         """Run all storms in sequence."""
         for number, storm in enumerate(self._storms, start=1):
             await asyncio.sleep(storm.pause)
-            places = ", ".join(f"{power_off.place} for {power_off.lasts:.1f} s" for power_off in storm.power_offs)
-            self._progress(f"{number}/{len(self._storms)} after {storm.pause:.1f} s of calm without power: {places}")
+            targets = ", ".join(f"{power_off.place} for {power_off.lasts:.1f} s" for power_off in storm.power_offs)
+            self._progress(f"{number}/{len(self._storms)} after {storm.pause:.1f} s of calm without power: {targets}")
             async with asyncio.TaskGroup() as group:
                 for power_off in storm.power_offs:
                     group.create_task(self._power_cycle(power_off))
@@ -135,7 +143,7 @@ class _PowerSwitch:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class _PowerOffDrill:
-    """One run of the drill: traffic and power-offs at the same time, then the checks. ``witness`` is the workload."""
+    """One run of the drill: traffic and power-offs at the same time, then the checks."""
 
     scenario: Scenario
     zones: ZoneAdminApi
@@ -165,16 +173,16 @@ class _PowerOffDrill:
             await self.power.restore()
         ended = time.monotonic()
         self.progress(f"reading {len(self.witness.keys)} keys back")
-        unread, differ = await self.witness.read_back()
+        unreadable_keys, differences = await self.witness.read_back()
         findings = await asyncio.to_thread(self._check_history, began, ended)
         await self.watch.poll()
         return replace(
             findings,
             groups_not_whole=missing,
             whole_after_seconds=recovered_after,
-            keys_read_back=len(self.witness.keys) - len(unread),
-            keys_not_read_back=unread[: durability.MAX_LISTED_FINDINGS],
-            replicas_differ=differ[: durability.MAX_LISTED_FINDINGS],
+            keys_read_back=len(self.witness.keys) - len(unreadable_keys),
+            keys_not_read_back=unreadable_keys[: durability.MAX_LISTED_FINDINGS],
+            replicas_differ=differences[: durability.MAX_LISTED_FINDINGS],
             scrub=await self.zones.scrub(),
         )
 

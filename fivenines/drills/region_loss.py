@@ -1,4 +1,8 @@
-"""The expectations and measurements of a drill in which a whole region goes down and comes back (pure)."""
+"""The expectations and measurements of a drill in which a whole region goes down and comes back (pure).
+
+Another region must keep serving meanwhile. The drill writes to the global table, which is replicated to all regions,
+and checks that every region has every write in the end.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -24,10 +28,12 @@ class ExpectedRegionLoss(BaseModel):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RegionLoss:
-    """The measurements of a region-loss drill.
+    """The measurements of a region-loss drill. ``region`` is the region that went down.
 
     ``probes`` counts the surviving region's successful probes during the outage, and ``global_probes`` those of them
-    that went to the global table. A duration is None if its event never happened.
+    that went to the global table. ``noticed_seconds`` is the time until the failed region's status stopped showing OK.
+    ``converged_seconds`` is the time from its return until all regions had every write. Either is None if that never
+    happened. ``scrub`` is the result of comparing the regions' items: ``clean``, or the problems.
     """
 
     region: str

@@ -1,4 +1,9 @@
-"""Run a region-loss drill: take one region down, watch the first, and check that writes reach all regions (shell)."""
+"""Run a region-loss drill: take one region down, and check that another keeps serving and no write is lost (shell).
+
+The first configured region survives, and the drill watches its alarm engine. The drill writes to the global table,
+which is replicated to all regions, before and during the outage. After the failed region returns, every region must
+have every write.
+"""
 
 import asyncio
 import time
@@ -30,8 +35,8 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
     )
     for region in regions:
         await wait_until_steady(region.zones, region.judgement, progress)
-    watch = AlarmWatcher(environment.judgement, time.time())
-    await watch.poll()
+    watcher = AlarmWatcher(environment.judgement, time.time())
+    await watcher.poll()
     await asyncio.sleep(scheduled.at)
     await asyncio.gather(*(writes.put(target, number) for number in range(WRITES_BEFORE_OUTAGE)))
     added = await target.control.add(scheduled.fault.model_copy(update={"region": target.region}))
@@ -46,7 +51,7 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
     converged = await _wait_for_convergence(regions, writes, expected.converged_within)
     progress("scrubbing across regions")
     comparisons = [comparison for region in regions for comparison in await region.zones.scrub_regions()]
-    await watch.poll()
+    await watcher.poll()
     loss = RegionLoss(
         region=target.region,
         probes=after[0] - before[0],
@@ -60,10 +65,10 @@ async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, p
     observations = DrillObservations(
         in_force_at=added["in_force_at"],
         ended_at=time.time(),
-        incidents=watch.incidents,
-        pages=watch.pages,
-        recused=tuple(watch.recused),
-        failed_probes=watch.failed_probes,
+        incidents=watcher.incidents,
+        pages=watcher.pages,
+        recused=tuple(watcher.recused),
+        failed_probes=watcher.failed_probes,
         region_loss=loss,
     )
     return evaluate_drill(scenario, observations, seed=seed)

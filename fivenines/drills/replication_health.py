@@ -1,4 +1,8 @@
-"""Check from the zones' state that every replication group has three up-to-date replicas and one leader (pure)."""
+"""Check from the zones' state that every replication group has three up-to-date replicas and one leader (pure).
+
+A replication group is the set of replicas that store one partition of the bundled store. Drills use this check to wait
+for a healthy store before they start, and for its recovery afterwards.
+"""
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
@@ -37,6 +41,7 @@ def _views_by_group(states: Iterable[Mapping[str, Any]]) -> dict[str, dict[str, 
 
 
 def _find_group_problem(views: Mapping[str, Mapping[str, Any]]) -> str | None:
+    """Return the problem of one group, given each node's view of it, or None if the group is healthy."""
     storage = {
         node: view for node, view in views.items() if view.get("kept", "items") == "items" and view.get("votes", True)
     }

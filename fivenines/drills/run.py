@@ -74,33 +74,33 @@ async def _build_environment(config: Config) -> DrillEnvironment:
 async def run(scenario: Scenario, environment: DrillEnvironment, *, seed: int, progress: Progress) -> Verdict:
     """Wait for a healthy stack, inject the faults, watch the alarms and evaluate. Faults are always removed."""
     await wait_until_steady(environment.zones, environment.judgement, progress)
-    watch = AlarmWatcher(environment.judgement, time.time())
-    await watch.poll()
+    watcher = AlarmWatcher(environment.judgement, time.time())
+    await watcher.poll()
     pipeline = DeploymentPipeline(environment.judgement, progress)
     faults = _FaultScheduler(with_seed(scenario, seed), environment.control, pipeline, progress)
-    sampler = FigureSampler(scenario, environment.zones, watch)
+    sampler = FigureSampler(scenario, environment.zones, watcher)
     started = time.monotonic()
     try:
         async with asyncio.TaskGroup() as group:
             group.create_task(faults.run())
             sampling = group.create_task(sampler.run())
             await _watch_until_settled(
-                scenario, watch, faults, started, look_seconds=environment.look_seconds, progress=progress
+                scenario, watcher, faults, started, look_seconds=environment.look_seconds, progress=progress
             )
             sampling.cancel()
             faults.finish()
-        await watch.poll()
+        await watcher.poll()
     finally:
         await faults.clear()
     observations = DrillObservations(
         in_force_at=faults.in_force_at,
         ended_at=time.time(),
-        incidents=watch.incidents,
-        pages=watch.pages,
-        recused=tuple(watch.recused),
-        failed_probes=watch.failed_probes,
-        actions=watch.actions,
-        blind_at=watch.blind_at,
+        incidents=watcher.incidents,
+        pages=watcher.pages,
+        recused=tuple(watcher.recused),
+        failed_probes=watcher.failed_probes,
+        actions=watcher.actions,
+        blind_at=watcher.blind_at,
         figures=sampler.evaluate(),
         gate=pipeline.decisions,
     )
@@ -187,6 +187,7 @@ async def _watch_until_settled(
     look_seconds: float,
     progress: Progress,
 ) -> None:
+    """Poll the alarm engine and report changes to incidents, until the drill can stop or its time is up."""
     reported: dict[str, tuple[Any, ...]] = {}
     while True:
         await watch.poll()
@@ -218,12 +219,13 @@ def _has_open_ended_fault(scenario: Scenario) -> bool:
 
 def _all_expected_raised(scenario: Scenario, watch: AlarmWatcher) -> bool:
     """Return whether the scenario expects incidents, and all have opened and, if they should, paged."""
-    pairs = match_incidents(scenario.expect.expected, watch.incidents)
-    raised = (i is not None and (e.severity != "page" or i["paged_at"] is not None) for e, i in pairs)
-    return bool(pairs) and all(raised)
+    matches = match_incidents(scenario.expect.expected, watch.incidents)
+    raised = (i is not None and (e.severity != "page" or i["paged_at"] is not None) for e, i in matches)
+    return bool(matches) and all(raised)
 
 
 def _give_up_seconds(scenario: Scenario) -> float:
+    """Return the longest time for which the drill keeps watching after its first fault took effect."""
     within = max((expected.within for expected in scenario.expect.expected), default=0.0)
     clears = scenario.expect.clears_within or DEFAULT_CLEAR_SECONDS
     blind = scenario.expect.blind_within or 0.0

@@ -1,4 +1,8 @@
-"""Sample the metrics that a scenario lists under ``figures``, once a second while its drill runs (shell)."""
+"""Scrape the store's metrics once a second while a drill runs (shell).
+
+The scenario lists the metric queries under ``figures``. The samples are checked against the scenario's expected bounds,
+and drawn in the drill's chart.
+"""
 
 import asyncio
 import time

@@ -63,7 +63,11 @@ class Scoped(Frozen):
 
 
 class ExpectedIncident(Frozen):
-    """An incident that the drill must cause. Fields that are left out are not checked."""
+    """An incident that the drill must cause. Fields that are left out are not checked.
+
+    ``side`` is where the failures are seen: by clients, by the servers, or by both. ``within`` is the time limit for
+    the page, or for a ticket to open, counted from the first fault.
+    """
 
     scope: Scope
     scope_or: tuple[Scope, ...] = Field((), description="other acceptable scopes, such as one router of one zone")
@@ -93,7 +97,11 @@ class Mitigated(Frozen):
 
 
 class Expectation(Frozen):
-    """The expected outcome of a scenario. With ``incident: any``, pages are reported but not checked."""
+    """The expected outcome of a scenario. With ``incident: any``, pages are reported but not checked.
+
+    ``recused`` lists the canary hosts that the alarm engine must report as untrusted. ``figures`` sets bounds on the
+    metrics that the scenario samples.
+    """
 
     incident: ExpectedIncident | Literal["none", "any"] = "none"
     incidents: tuple[ExpectedIncident, ...] = Field(

@@ -1,4 +1,8 @@
-"""Compare the incidents and pages observed in a drill with the scenario's expectations, giving a verdict (pure)."""
+"""Decide whether a drill passed, by comparing the observed incidents and pages with the expected ones (pure).
+
+A drill injects the faults of a scenario and watches the alarm engine. An incident's *scope* is the set of labels that
+names the affected part of the system, such as ``{zone: az1}``.
+"""
 
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
@@ -20,7 +24,7 @@ class DrillObservations:
     """Everything observed during one drill. Times are UTC epoch seconds.
 
     ``in_force_at`` is the time at which the first fault took effect. ``recused`` lists the canary hosts that the alarm
-    engine reported as untrusted.
+    engine reported as untrusted. ``figures`` holds the metrics that were sampled during the drill.
     """
 
     in_force_at: float | None
@@ -52,7 +56,12 @@ class IncidentMatch:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Verdict:
-    """The result of a drill. Durations count from the moment at which the first fault took effect."""
+    """The result of a drill. Durations count from the moment at which the first fault took effect.
+
+    ``recused`` lists the canary hosts that the alarm engine reported as untrusted. ``blind_seconds`` is the time until
+    the engine reported that it had no data. ``found`` has one match per expected incident, if the scenario expects
+    several. ``figures`` holds the sampled metrics and their checks. ``reason`` lists the unmet expectations.
+    """
 
     scenario: str
     seed: int
@@ -96,8 +105,8 @@ def evaluate_drill(
 ) -> Verdict:
     """Check the observations against the scenario; the verdict's ``reason`` lists every unmet expectation."""
     expect = scenario.expect
-    pairs = match_incidents(expect.expected, observed.incidents)
-    incident = pairs[0][1] if pairs else _most_severe(observed.incidents)
+    matches = match_incidents(expect.expected, observed.incidents)
+    incident = matches[0][1] if matches else _most_severe(observed.incidents)
     problems = [
         *_count_problems(scenario, observed),
         *_unwanted_incident_problems(scenario, observed),
@@ -113,7 +122,7 @@ def evaluate_drill(
         problems += observed.region_loss.problems(expect.region_loss)
     if durability is not None:
         problems += durability.problems(durable=expect.durable, whole=expect.whole)
-    for expected, actual in pairs:
+    for expected, actual in matches:
         problems += incident_problems(scenario, expected, actual, observed)
     paged = expect.incident == "none" and any(i["severity"] == "page" for i in observed.incidents)
     return Verdict(
@@ -124,15 +133,15 @@ def evaluate_drill(
         paged_seconds=seconds_until(observed, incident, "paged_at"),
         cleared_seconds=seconds_until(observed, incident, "closed_at"),
         scope=incident["scope"] if incident else None,
-        expected_scope=pairs[0][0].scope if pairs else None,
-        scope_correct=all(t is not None and t["scope"] in e.scopes for e, t in pairs) if pairs else not paged,
+        expected_scope=matches[0][0].scope if matches else None,
+        scope_correct=all(t is not None and t["scope"] in e.scopes for e, t in matches) if matches else not paged,
         pages=page_count(observed.pages),
         recused=sorted(observed.recused),
         reason="; ".join(problems) or "as expected",
         failed_probes=None if expect.failed_probes_at_most is None else observed.failed_probes,
         blind_seconds=_seconds_after_fault(observed, observed.blind_at),
         mitigated_seconds=_seconds_to_mitigation(scenario, observed),
-        found=[_build_match(observed, *pair) for pair in pairs] if len(pairs) > 1 else None,
+        found=[_build_match(observed, *pair) for pair in matches] if len(matches) > 1 else None,
         durability=durability,
         region_loss=observed.region_loss,
         figures=observed.figures or None,
@@ -181,8 +190,8 @@ def _most_severe(incidents: Sequence[ApiObject]) -> ApiObject | None:
 
 def primary_incident(scenario: Scenario, incidents: Sequence[ApiObject]) -> ApiObject | None:
     """Return the incident that matches the first expectation, or the most severe one if none is expected."""
-    pairs = match_incidents(scenario.expect.expected, incidents)
-    return pairs[0][1] if pairs else _most_severe(incidents)
+    matches = match_incidents(scenario.expect.expected, incidents)
+    return matches[0][1] if matches else _most_severe(incidents)
 
 
 def page_count(pages: Sequence[ApiObject]) -> int:

@@ -25,7 +25,11 @@ class DrillFailed(Exception):
 
 
 class AlarmWatcher:
-    """Collects the incidents, pages, mitigations and untrusted canary hosts reported since the drill began."""
+    """Collects the incidents, pages and automatic mitigations that the alarm engine has reported since ``since``.
+
+    ``recused`` holds the canary hosts that the engine has reported as untrusted. ``actions`` holds the mitigations.
+    ``is_blind`` is true while the engine receives no canary results.
+    """
 
     def __init__(self, alarm_engine: AlarmEngineApi, since: float) -> None:
         self._alarm_engine = alarm_engine
@@ -78,9 +82,12 @@ def count_failed_probes(status: dict[str, Any]) -> int:
 async def wait_until_steady(zones: ZoneAdminApi, alarm_engine: AlarmEngineApi, progress: Progress) -> None:
     """Wait until the stack has been healthy for :data:`STEADY_SECONDS`, so that earlier problems do not affect a drill.
 
-    Healthy means that every cell of the probe matrix has a response, canary results arrive, no incident is open, every
-    server is up, no canary host is untrusted, no new probe has failed, and every replication group has its replicas and
-    one leader. Raise :class:`DrillFailed` on timeout.
+    Raise :class:`DrillFailed` on timeout. The stack is healthy when all of these hold:
+
+    * Every probe that the canaries are configured to send has had a response, and results keep arriving.
+    * No incident is open, and no new probe has failed.
+    * Every server is up, and no canary host is untrusted.
+    * Every partition of the store has all its replicas and one leader.
     """
     deadline, steady_since, failed = time.monotonic() + STEADY_TIMEOUT_SECONDS, None, -1
     reported, reported_at = "", 0.0

@@ -44,6 +44,7 @@ class RecordingWorkload:
     """Sends random reads and writes to the store, and records each with its outcome in ``history``.
 
     ``routers`` holds the base URLs by zone. ``run`` is an identifier unique to this run, used in keys and values.
+    ``successes`` lists the partition and the time of each acknowledged write.
     """
 
     def __init__(
@@ -157,11 +158,13 @@ class RecordingWorkload:
             answered = strong.outcome is OperationOutcome.OK and all(
                 o.outcome is OperationOutcome.OK for o, _ in copies
             )
-            differ = {a.replica: o.seen.get(SLOT) for o, a in copies if o.seen != strong.seen}
-            if answered and not differ:
+            differing_values = {a.replica: o.seen.get(SLOT) for o, a in copies if o.seen != strong.seen}
+            if answered and not differing_values:
                 return True, None
             if time.monotonic() > deadline:
-                shown = ", ".join(f"{replica} shows {value or 'nothing'}" for replica, value in differ.items())
+                shown = ", ".join(
+                    f"{replica} shows {value or 'nothing'}" for replica, value in differing_values.items()
+                )
                 difference = f"{key}: the leader shows {strong.seen.get(SLOT) or 'nothing'}, {shown}"
                 return (
                     strong.outcome is OperationOutcome.OK,

@@ -1,6 +1,7 @@
 """Check transactions with a model bank: balances sum to zero, and each transfer is applied once or never (pure).
 
-The workload that makes the transfers is in ``store.bank``.
+The workload in ``store.bank`` makes the transfers. Every write has a unique name, called an entry, which it appends to
+each account that it changes.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,4 +1,12 @@
-"""Check that an acknowledged write is on disk in two zones, and is still there after a node restarts (pure)."""
+"""Check that an acknowledged write is on disk in two zones, and is still there after a node restarts (pure).
+
+The checker observes every step of every replica in a simulated run, and keeps its own record of the log entries that
+each replica has fsynced. It compares that record with each write that a leader acknowledges, and with what a replica
+recovers after a restart.
+
+A log entry is identified by its LSN (log sequence number) and its ballot (the Paxos leadership term in which it was
+proposed). A group is the set of replicas of one partition.
+"""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -24,10 +32,11 @@ COPIES = 2
 
 @dataclass(slots=True)
 class _DurableState:
-    """The state that one replica has been told is on its disk.
+    """The data that one replica's disk has confirmed as durable.
 
-    ``table`` is the LSN up to which the log is durably applied to the item table. ``under_way`` holds the appends that
-    are not yet confirmed.
+    ``promised`` is the highest ballot that the replica has durably promised. ``entries`` maps each durable LSN to its
+    ballot. ``applied_lsn`` is the LSN up to which the log is durably applied to the item table. ``pending_appends``
+    holds the log appends that the disk has not confirmed yet.
     """
 
     promised: Ballot = NO_BALLOT
@@ -71,9 +80,9 @@ class DurabilityChecker:
         self.acknowledged = 0
 
     def exempt(self, node: str, *, forget: bool) -> None:
-        """Exempt a node whose disk is damaged on purpose from having to recover its data.
+        """Stop requiring a node to recover its data, because its disk is about to be damaged on purpose.
 
-        With ``forget``, the node is down, and its tracked state is discarded.
+        Set ``forget`` if the node is down: its tracked state is then discarded.
         """
         self._exempt.add(node)
         for group, stored in self._stored.items() if forget else ():
@@ -131,6 +140,7 @@ class DurabilityChecker:
         return self._stored.setdefault(group.name, {}).setdefault(group.node, _DurableState())
 
     def _check_copies(self, group: Watched, lsn: int, ballot: Ballot) -> None:
+        """Check that an acknowledged log entry is durable on enough nodes, in enough zones."""
         self.acknowledged += 1
         holders = {
             node: True

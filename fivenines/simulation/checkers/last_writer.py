@@ -1,8 +1,11 @@
 """Check that the final value of an item in an eventually consistent global table obeys last-writer-wins (pure).
 
-The check uses only what clients observed, never the store's version numbers. A write that began after another was
-acknowledged must win if both went to the same region, if it saw the other's value, or if they are further apart than
-the maximum clock skew.
+A global table is replicated to several regions, and each of them accepts writes. The check uses only what clients
+observed, never the store's version numbers. Write B must win over write A in any of these cases:
+
+* The response to B showed A's value as the previous value.
+* Both went to the same region, and B began after A was acknowledged.
+* B began more than the maximum clock skew after A was acknowledged.
 """
 
 from collections.abc import Mapping, Sequence
@@ -31,13 +34,15 @@ def check_final_value(
         margin = 0.0 if region_of[later.client] == region_of[earlier.client] else skew_seconds + TICKS_SECONDS
         return earlier.outcome is OperationOutcome.OK and earlier.returned_at + margin < later.called_at
 
-    authors = [write for write in writes if write.value == final]
-    if not authors and final is not None:
+    final_value_writes = [write for write in writes if write.value == final]
+    if not final_value_writes and final is not None:
         return "only_what_was_written", f"nobody wrote {final}"
-    winners = [[write for write in acknowledged if beats(write, author)] for author in authors] or [acknowledged]
-    if not all(winners):
+    superseding_writes = [
+        [write for write in acknowledged if beats(write, candidate)] for candidate in final_value_writes
+    ] or [acknowledged]
+    if not all(superseding_writes):
         return None
-    lost = winners[-1][-1]
+    lost = superseding_writes[-1][-1]
     return (
         "delete_stays" if lost.kind is OperationKind.DELETE else "last_writer_wins",
         f"the item is {final} in spite of {lost}",

@@ -1,11 +1,14 @@
 """Check that strong operations are linearizable: each took effect at one instant between call and return (pure).
 
-Each partition key is one object: a map from sort key (*slot*) to value that puts and deletes change and reads return
-(Herlihy & Wing, "Linearizability", 1990). The search is exact. It is Wing & Gong's, with Lowe's memoization ("Testing
-for linearizability", 2017). Three things make it fast:
+The checker searches for an order of the operations that explains every response and respects real time. For example, if
+a put of "b" has replaced "a" and returned, a read that starts afterwards and returns "a" fits into no order.
 
-* Every written value is unique. A write of unknown outcome can be left out if its value was never read; otherwise it
-  took effect before the first operation that saw the value returned.
+Each partition key is checked separately, as a map from sort key (called a *slot*) to value (Herlihy & Wing,
+"Linearizability", 1990). The search is exact. It is Wing & Gong's, with Lowe's memoization ("Testing for
+linearizability", 2017). Three things make it fast:
+
+* Every written value is unique. A write of unknown outcome can be left out if nobody read its value. If somebody did,
+  the write must have taken effect by the time that the first such read returned.
 * A read that matches the current state can always be applied at once, without branching.
 * A write's response contains the previous value, which leaves only one possible order for most writes.
 """

@@ -1,4 +1,9 @@
-"""Check that partitions cover the hash ring exactly once, and that a split neither loses nor duplicates rows (pure)."""
+"""Check that partitions cover the hash ring exactly once, and that a split neither loses nor duplicates rows (pure).
+
+The ring is the range of all key hashes, and each partition holds one part of it. In a split, the parent partition is
+first sealed, which means that it accepts no more writes. Its two children then open for requests. Both events are
+marker rows in the partitions' replicated logs.
+"""
 
 from collections.abc import Callable, Sequence
 
@@ -21,7 +26,8 @@ def tiles_ring(partitions: Sequence[Partition]) -> bool:
 class SplitChecker:
     """Checks that the two children of a split open with exactly the rows of their sealed parent.
 
-    It replays each group's chosen log entries into its own model of the rows, independent of any replica's storage.
+    It replays the committed log entries of each partition (``group``) into its own model of the rows, independent of
+    any replica's storage.
     """
 
     def __init__(self, verdict: RunVerdict, now: Callable[[], float]) -> None:
@@ -51,6 +57,7 @@ class SplitChecker:
             self._check_child(group)
 
     def _check_child(self, child: str) -> None:
+        """Check that a child's parent is sealed and, once both children are open, that they hold all its rows."""
         parent = lineage.parent_id(child)
         if parent is None or parent not in self._sealed:
             self._record_violation(f"{child} serves, but its parent is not sealed")

@@ -1,7 +1,11 @@
-"""Check the safety invariants of replication on every step of every replica (pure).
+"""Check the safety invariants of Paxos replication on every step of every replica (pure).
 
-Each log position has one value, entries are applied in order, each ballot has one leader, and at most one lease is
-valid at any instant.
+Within a group (the replicas of one partition), four things must hold:
+
+* All replicas apply the same value at each log position (LSN).
+* Each replica applies the entries in order.
+* Each ballot (leadership term) has only one leader.
+* At most one leader holds a valid lease at any instant.
 """
 
 from collections.abc import Callable
@@ -77,7 +81,11 @@ class AgreementChecker:
             self._record_violation("one_leader", f"{group.name}: {known} and {group.node} lead under {effect.ballot}")
 
     def _check_lease(self, group: Watched) -> None:
-        """Check for overlapping leases. Only a step of its holder starts or extends one, so no overlap is missed."""
+        """Check that no two leaders of the group hold a lease now.
+
+        A lease starts or is extended only in a step of its holder. Checking after every step of a leader therefore
+        finds every overlap.
+        """
         leaders = self._leaders[group.name]
         if len(leaders) < 2:
             return

@@ -1,4 +1,9 @@
-"""Run the production collector in a simulated drill, on the virtual loop and called directly, not by HTTP (shell)."""
+"""Run the production collector in a simulated drill, with direct calls in place of HTTP (shell).
+
+Canaries send the collector batches of probe results. The collector stores them, and the alarm engine reads them in
+order from the collector's feed. The collector also passes on confirmation requests, which ask canaries to repeat a
+probe that has failed elsewhere.
+"""
 
 import asyncio
 import random
@@ -60,6 +65,7 @@ class SimulatedCollector:
 
     @asynccontextmanager
     async def _listening(self, collector: process.Collector) -> AsyncIterator[None]:
+        """Make the collector reachable for the duration of the block. This replaces its HTTP server."""
         collector.board.add_listener(self._notify_listeners)
         self._collector, self._ended = collector, asyncio.get_running_loop().create_future()
         flushing = asyncio.create_task(self._flush_periodically(collector))

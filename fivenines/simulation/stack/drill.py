@@ -46,7 +46,7 @@ def simulate_drill(
 ) -> SimulatedDrillResult:
     """Run the scenario on a stack of its own, in virtual time. The same seed gives the same history."""
     began = time.process_time()
-    stage = RunRecorder(Trace(keeps=keeps_trace), Promises())
+    recorder = RunRecorder(Trace(keeps=keeps_trace), Promises())
     with tempfile.TemporaryDirectory(
         prefix="fivenines-drill-", dir=RAM_FOLDER if RAM_FOLDER.is_dir() else None
     ) as folder:
@@ -56,17 +56,17 @@ def simulate_drill(
         async def main() -> SimulatedDrillResult:
             loop = asyncio.get_running_loop()
             with patched_clocks(loop.time, lambda: WALL_CLOCK_EPOCH + loop.time()):
-                async with running_regions(regions, seed, stage) as environment:
-                    return await _run(scenario, environment, stage, seed=seed, progress=progress)
+                async with running_regions(regions, seed, recorder) as environment:
+                    return await _run(scenario, environment, recorder, seed=seed, progress=progress)
 
         random.seed(seed)
-        result: SimulatedDrillResult = run_recorded(stage, main, NetworkedLoop, TRACED_LOGGERS)
+        result: SimulatedDrillResult = run_recorded(recorder, main, NetworkedLoop, TRACED_LOGGERS)
     gc.collect()
     return replace(result, cpu_seconds=time.process_time() - began)
 
 
 async def _run(
-    scenario: Scenario, environment: DrillEnvironment, stage: RunRecorder, *, seed: int, progress: Progress
+    scenario: Scenario, environment: DrillEnvironment, recorder: RunRecorder, *, seed: int, progress: Progress
 ) -> SimulatedDrillResult:
     loop = asyncio.get_running_loop()
     began = loop.time()
@@ -76,15 +76,15 @@ async def _run(
         verdict = could_not_run(scenario, seed, str(error))
     # Take the digest now: the shutdown that follows cancels tasks in a nondeterministic order.
     return SimulatedDrillResult(
-        _fail_on_violation(verdict, stage), stage.trace.digest, list(stage.trace.lines), loop.time() - began
+        _fail_on_violation(verdict, recorder), recorder.trace.digest, list(recorder.trace.lines), loop.time() - began
     )
 
 
-def _fail_on_violation(verdict: Verdict, stage: RunRecorder) -> Verdict:
+def _fail_on_violation(verdict: Verdict, recorder: RunRecorder) -> Verdict:
     """Fail the drill if the store violated an invariant during it, whatever the alarm engine reported."""
-    if not stage.verdict.broken:
+    if not recorder.verdict.broken:
         return verdict
-    problem = f"the store has broken a promise: {stage.verdict.broken[0]}"
+    problem = f"the store has broken a promise: {recorder.verdict.broken[0]}"
     return replace(verdict, passed=False, reason=problem if verdict.passed else f"{verdict.reason}; {problem}")
 
 

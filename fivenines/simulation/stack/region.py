@@ -1,4 +1,9 @@
-"""The simulated store as a drill needs it: with listening routers, DNS, certificates and metrics endpoints (shell)."""
+"""A simulated region of the store that canaries can probe over simulated sockets (shell).
+
+The plain store simulation (:class:`World`) calls its routers directly. A drill also runs canaries and the collector,
+which use the network. This module therefore adds the routers' HTTP and TLS listeners, a DNS server and the metrics
+endpoints.
+"""
 
 import asyncio
 import dataclasses
@@ -72,9 +77,9 @@ class NetworkedRegion(World):
     """A simulated store region whose routers, DNS server and metrics endpoints listen on simulated sockets."""
 
     def __init__(
-        self, seed: int, stage: RunRecorder, config: ClusterConfig, between: SimulatedNetwork | None = None
+        self, seed: int, recorder: RunRecorder, config: ClusterConfig, between: SimulatedNetwork | None = None
     ) -> None:
-        super().__init__(seed, RegionOptions(archived=True), stage, config, between)
+        super().__init__(seed, RegionOptions(archived=True), recorder, config, between)
         loop = asyncio.get_running_loop()
         assert isinstance(loop, NetworkedLoop)
         self._registries: dict[str, CollectorRegistry] = {}
@@ -116,14 +121,14 @@ class NetworkedRegion(World):
         registry = node.metrics.registry.restricted_registry(SCRAPED_METRICS)
         started = f"{START_TIME_METRIC} {self.wall_clock()}\n".encode()
 
-        async def page(_path: str) -> tuple[int, bytes]:
+        async def serve_metrics(_path: str) -> tuple[int, bytes]:
             while node.paused:
                 await asyncio.sleep(PAUSED_POLL_SECONDS)
             if faults.metrics_muted(node.name):
                 return 503, b"metrics are muted\n"
             return 200, generate_latest(registry) + started
 
-        return serve_http(page, address)
+        return serve_http(serve_metrics, address)
 
     # --- whole zones ----------------------------------------------------------------------------------------------------
 
@@ -225,7 +230,7 @@ class NetworkedRegion(World):
         return running is not None and running.process.admin.unready() is None
 
     async def scrub(self) -> dict[str, Any]:
-        """Scrub every replication group now, and return the results by group."""
+        """Compare the replicas of every partition now, and return the results by replication group."""
         results: dict[str, Any] = {}
         for running in list(self.zones.values()):
             results |= await running.process.admin.scrub()

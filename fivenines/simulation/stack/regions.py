@@ -1,4 +1,8 @@
-"""Configure and start one simulated stack per region, connected by a simulated network (shell)."""
+"""Configure and start one simulated stack per region, connected by a simulated network (shell).
+
+A stack is the store together with its canaries, collector and alarm engine. A witness region, which only votes on the
+writes of other regions, runs the store alone.
+"""
 
 import random
 from collections.abc import AsyncIterator
@@ -38,20 +42,20 @@ def prepare_regions(config: Config, folder: Path) -> list[tuple[Config, Topology
 
 @asynccontextmanager
 async def running_regions(
-    configs: list[tuple[Config, Topology]], seed: int, stage: RunRecorder
+    configs: list[tuple[Config, Topology]], seed: int, recorder: RunRecorder
 ) -> AsyncIterator[DrillEnvironment]:
     """Run all regions for the duration of the block, and yield the drill environment of the first."""
-    between = network_between(configs[0][0].cluster, random.Random(f"{seed} between"), stage.trace)
-    between.conditions = NetworkConditions(usual=INTER_REGION_DELAY)
+    inter_region_network = network_between(configs[0][0].cluster, random.Random(f"{seed} between"), recorder.trace)
+    inter_region_network.conditions = NetworkConditions(usual=INTER_REGION_DELAY)
     environments = []
     async with AsyncExitStack() as running:
         for region_seed, (config, topology) in enumerate(configs, seed * len(configs)):
             if is_witness(config):
-                witness = NetworkedRegion(region_seed, stage, config.cluster, between)
+                witness = NetworkedRegion(region_seed, recorder, config.cluster, inter_region_network)
                 await witness.start()
                 running.callback(witness.close)
             else:
-                stack = SimulatedStack(config, topology, region_seed, stage, between)
+                stack = SimulatedStack(config, topology, region_seed, recorder, inter_region_network)
                 await stack.start()
                 running.push_async_callback(stack.stop)
                 environments.append(stack.drill_environment())

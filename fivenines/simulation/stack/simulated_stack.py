@@ -69,10 +69,15 @@ class SimulatedStack:
     """
 
     def __init__(
-        self, config: Config, topology: Topology, seed: int, stage: RunRecorder, between: SimulatedNetwork | None = None
+        self,
+        config: Config,
+        topology: Topology,
+        seed: int,
+        recorder: RunRecorder,
+        between: SimulatedNetwork | None = None,
     ) -> None:
         self.config, self.topology = config, topology
-        self.region = NetworkedRegion(seed, stage, config.cluster, between)
+        self.region = NetworkedRegion(seed, recorder, config.cluster, between)
         self.collector = SimulatedCollector(config.collector, self.region.rng_for("collector"), self.region.note)
         self.customers = SimulatedCustomers(config.traffic, self.collector.receive_sdk_event)
         self._faults: dict[str, dict[str, CanaryFault]] = {zone: {} for zone in config.canary.zones}
@@ -148,11 +153,12 @@ class SimulatedStack:
         self._running[f"canary-{zone}"] = asyncio.create_task(canary.run(self.config.canary, zone, ports=ports))
 
     def _build_transport(self, config: CanaryConfig, host: Host, boot: str, _token: object) -> ResultTransport:
+        """Build a canary's transport to the collector. ``boot`` is the id of this run of the canary's process."""
         stream = SimulatedTransport(self.collector, config.collectors[0])
         return ResultTransport(Spool(host.name, host.zone, boot, [stream.name]), [stream], None)
 
     async def _call_hook(self, hook: Hook, verb: Verb, body: dict[str, Any]) -> bool:
-        """Carry out a mitigation as the embedded stack's hooks do."""
+        """Carry out an automatic mitigation that the alarm engine requests, such as taking routers out of the DNS."""
         try:
             return await self._mitigations.carry_out(Order.model_validate_json(json.dumps({"verb": verb, **body})))
         except MitigationRefused as refused:
@@ -181,7 +187,10 @@ class SimulatedStack:
 
 
 async def _serve_echo(_admin: AdminServer, host: str, port: int, listening: Callable[[], None]) -> None:
-    """Serve only a canary's echo endpoint, which other canaries probe. aiohttp would leak every server it starts."""
+    """Serve only a canary's echo endpoint, which other canaries probe.
+
+    This replaces the canary's aiohttp server, because aiohttp would leak every server that a simulation starts.
+    """
 
     async def respond(_path: str) -> tuple[int, bytes]:
         return 200, json.dumps({"at": time.time()}).encode()

@@ -1,4 +1,8 @@
-"""A transaction workload: transfers between accounts in two tables, plus plain writes and strong reads (shell)."""
+"""A simulation workload that tests transactions by transferring money between accounts in two tables (shell).
+
+Plain writes and strongly consistent reads race with the transfers. Every write has a unique name, called an entry,
+which it appends to the accounts that it changes. A read therefore shows exactly which writes were applied.
+"""
 
 import asyncio
 import contextlib
@@ -37,7 +41,7 @@ class BankWorkload:
         await asyncio.gather(*(self._run_customer(until) for _ in range(CUSTOMERS)))
 
     async def check(self) -> None:
-        """Check that no transaction intent is left behind, and that a final read of all accounts is consistent."""
+        """Check that no item is still locked by a transaction (an intent), and that a final read is consistent."""
         for node in self._world.nodes().values():
             for name, group in node.groups.items():
                 if group.leads() and (leftover := node.items.system_places(name, intents.KIND)):
@@ -79,12 +83,16 @@ class BankWorkload:
         return result
 
     def _new_entry(self, *accounts: int) -> str:
+        """Return a unique name for a write to these accounts, and register it with the model."""
         name = f"e{len(self._model.accounts_of)}"
         self._model.accounts_of[name] = accounts
         return name
 
     async def _transfer(self, until: float) -> None:
-        """Make one transfer. Retry with its token after a failure, and sometimes as if a response had been lost."""
+        """Make one transfer, retrying with the same idempotency token after a failure.
+
+        Sometimes a successful transfer is also sent again, as if its response had been lost.
+        """
         (source, target), amount = self._rng.sample(ACCOUNTS, 2), self._rng.randint(1, OVERDRAFT)
         entry = self._new_entry(source, target)
 
@@ -123,6 +131,7 @@ class BankWorkload:
         self._model.happened.add(entry)
 
     async def _audit(self, router: RouterBack) -> None:
+        """Read all accounts in one transaction, and check the result."""
         before = set(self._model.happened)
         responses = await router.transact_read([await locate_account(router, number) for number in ACCOUNTS])
         self._check_read({number: response.item for number, response in enumerate(responses)}, before)
@@ -135,6 +144,7 @@ class BankWorkload:
             )
 
     def _check_read(self, items: dict[int, Item | None], before: set[str]) -> None:
+        """Check a read against the model. ``before`` holds the entries known to be applied when the read began."""
         accounts = {number: parse_account(item) for number, item in items.items()}
         for promise, text in self._model.problems(accounts, before, complete=len(accounts) == len(ACCOUNTS)):
             self._world.verdict.record_violation(promise, self._now(), text)

@@ -1,4 +1,7 @@
-"""Simulated clients that send one operation at a time to a router, and record each in the history (shell)."""
+"""Simulated clients of the store, which send one random read or write at a time to a request router (shell).
+
+Each operation and its outcome is recorded in a history, which the consistency checkers examine after the run.
+"""
 
 import asyncio
 import random
@@ -22,7 +25,7 @@ from fivenines.simulation.checkers.history import WRITES, History, Operation, Op
 from fivenines.simulation.store.trace import Trace
 
 SLOTS = ("a", "b")
-"""The sort keys of every partition key."""
+"""The two sort keys that clients use under every partition key."""
 DEFINITE_FAILURES = frozenset({ErrorKind.NO_LEADER, ErrorKind.THROTTLED, ErrorKind.DISK_FULL, ErrorKind.NO_SUCH_TABLE})
 """Errors which guarantee that a write was not applied. After any other error, its outcome is unknown."""
 
@@ -96,8 +99,8 @@ class SimulatedClient:
             operation.expected = self._last_known_values.get((pk, sk))
         await self._attempt(operation, zone)
         operation.returned_at = loop.time()
-        for slot, value in operation.seen.items():
-            self._last_known_values[pk, slot] = value
+        for sort_key, value in operation.seen.items():
+            self._last_known_values[pk, sort_key] = value
         if operation.outcome is OperationOutcome.OK and kind in WRITES:
             self._last_known_values[pk, sk] = operation.value
         self._trace.note(loop.time(), "client", str(operation))
@@ -137,7 +140,7 @@ ResultCallback = Callable[[Any], None]
 
 
 async def _try_fast_path(begin: Callable[[ResultCallback], None]) -> Any:
-    """Call a router's callback-based fast path, as its HTTP front does. None means that the slow path is needed."""
+    """Call a router's callback-based fast path, as its HTTP server does; return None if the slow path is needed."""
     future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
     begin(lambda value: None if future.done() else future.set_result(value))
     result = await future

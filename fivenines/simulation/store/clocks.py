@@ -6,9 +6,10 @@ from dataclasses import dataclass
 RATE_BOUND = 0.03
 """The maximum drift: clocks run at a rate of 1 ± this.
 
-A leader trusts its lease for ``lease - bound`` seconds of its own clock, and a follower honours it for ``lease +
-bound`` of its own. Both timing configurations of the simulation keep ``(1 + RATE_BOUND) / (1 - RATE_BOUND)`` below the
-ratio of the two. Faster drift exceeds what the store promises to survive (``drift_bound_seconds``).
+The store's leader leases tolerate a limited drift, set by ``drift_bound_seconds`` (``bound`` below). A leader relies on
+its lease for ``lease - bound`` seconds of its own clock, and a follower waits ``lease + bound`` seconds of its own.
+This is safe while ``(1 + RATE_BOUND) / (1 - RATE_BOUND)`` is less than ``(lease + bound) / (lease - bound)``, which
+holds for both timing configurations of the simulation.
 """
 
 

@@ -1,4 +1,8 @@
-"""A workload that keeps flushing the routers' caches, and checks that the metadata store's load is constant (shell)."""
+"""A simulation workload that checks that empty router caches put no extra load on the metadata store (shell).
+
+A router looks a table up in the metadata store (MemDS) for every request, even if its cache has the table. The load on
+MemDS is thus the same with warm and cold caches, and losing the caches cannot overload it.
+"""
 
 import asyncio
 

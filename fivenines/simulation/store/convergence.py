@@ -1,4 +1,8 @@
-"""Check that after the last fault the store elects leaders, serves requests and has identical replicas (shell)."""
+"""Check that the simulated store recovers after the last fault has ended (shell).
+
+Every replication group (the three replicas of one partition) must elect a leader, all requests must be served, and the
+replicas must hold identical items. If the run has an archive, a restore from it must give the same items too.
+"""
 
 import asyncio
 
@@ -19,7 +23,10 @@ TIMEOUT_SECONDS = 30.0
 
 
 async def check_recovery(world: World, history: History, client: SimulatedClient, *, keys: int, calm_at: float) -> None:
-    """Check the fault-free period that began at ``calm_at``, and have ``client`` read every key once more."""
+    """Check that the store has recovered since ``calm_at``, the time at which the faults ended.
+
+    Finally, ``client`` reads each of the ``keys`` partition keys once more. Violations go into the world's verdict.
+    """
     loop = asyncio.get_running_loop()
     for operation in history.operations:
         if operation.called_at >= calm_at + GRACE_SECONDS and operation.outcome not in _SERVED:

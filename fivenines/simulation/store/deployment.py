@@ -1,7 +1,7 @@
-"""Simulate a rolling deployment after the faults: drain and restart each zone while no request may fail (shell).
+"""Simulate a rolling deployment at the end of a run, and check that no request fails during it (shell).
 
-If the files on disk allow it, the zones first go back to a version that reads only the oldest format, and then forward
-again.
+Each zone in turn is drained of traffic, restarted and given traffic again. If no zone has written the newest data
+format yet, there are two rounds: a downgrade to a version that reads only the older format, and then an upgrade.
 """
 
 import asyncio
@@ -29,11 +29,11 @@ async def maybe_deploy(world: World, client: SimulatedClient) -> None:
     serving = list(world.config.zones)
     async with asyncio.TaskGroup() as tasks:
         traffic = tasks.create_task(_send_traffic(world, client, serving, tasks))
-        for reads, zone in itertools.product(sorted({max(world.marks.values()), NEWEST}), world.config.zones):
+        for readable_format, zone in itertools.product(sorted({max(world.marks.values()), NEWEST}), world.config.zones):
             serving.remove(zone)
             await asyncio.sleep(DRAIN_SECONDS)
-            world.note("deployment", f"{zone} gets a version that reads format {reads}")
-            world.reads[zone] = reads
+            world.note("deployment", f"{zone} gets a version that reads format {readable_format}")
+            world.reads[zone] = readable_format
             await world.restart(zone)
             if (reason := await _wait_until_ready(world, zone)) is not None:
                 world.verdict.record_violation(

@@ -1,4 +1,8 @@
-"""Apply the faults that ``nemesis`` planned to a simulated region, and undo each when its time is up (shell)."""
+"""Apply planned faults to a simulated region, and undo each when its time is up (shell).
+
+The ``nemesis`` module draws the plan from the run's seed. Each kind of fault has a handler here, which applies the
+fault and returns a function that undoes it.
+"""
 
 import asyncio
 import itertools
@@ -67,6 +71,7 @@ class FaultExecutor:
     # --- faults that ``cluster.faults.fault`` implements ------------------------------------------------------------
 
     async def _install(self, fault: PlannedFault) -> UndoFault:
+        """Add a fault that the store's own fault injection implements, such as a network delay or a full disk."""
         fault_id = f"fault-{next(self._numbers)}"
         self._world.faults.add(fault_id, to_cluster_fault(fault))
 
@@ -93,6 +98,7 @@ class FaultExecutor:
         return undo
 
     async def _damage_disk(self, fault: PlannedFault) -> UndoFault:
+        """Crash a node, and then wipe its disk or flip random bits on it."""
         (node,) = fault.places
         undo = await self._stop_node(fault, crash=True)
         self._world.expect_disk_damage(node)
@@ -103,6 +109,7 @@ class FaultExecutor:
         return undo
 
     async def _corrupt_rows(self, fault: PlannedFault) -> UndoFault:
+        """Corrupt the items of a running node. The store must repair them itself, so there is nothing to undo."""
         (name,) = fault.places
         node = self._world.node(name)
         if node is not None and node.items.damaged is None:

@@ -1,6 +1,8 @@
 """Test the deployment gate in simulation: run a new version in one zone, and check the gate's decision (shell).
 
-The seed chooses whether the version is good, failing or slow, or whether all versions suffer an outage.
+The gate compares the probe results of a new software version with those of the old one, and decides to promote it, roll
+it back or hold. The seed chooses one of four trials: the new version is good, loses requests or is slow, or all
+versions suffer an outage. A bad version is imitated by a network fault on that zone's routers.
 """
 
 import asyncio
@@ -57,13 +59,14 @@ async def _poll_gate(world: World, client: SimulatedClient) -> GateResponse:
                 probes.create_task(_probe(world, client, zones[number % len(zones)], history))
                 await asyncio.sleep(GAP_SECONDS)
             at = world.wall_clock()
-            situation = GateInputs(at=at, sources=history.counts(None, at), allowed=ALLOWED_FAILURE_RATIO)
-            if (result := decide(GateQuery(version="new", bake=15), situation)).decision != "hold":
+            inputs = GateInputs(at=at, sources=history.counts(None, at), allowed=ALLOWED_FAILURE_RATIO)
+            if (result := decide(GateQuery(version="new", bake=15), inputs)).decision != "hold":
                 break
     return result
 
 
 async def _probe(world: World, client: SimulatedClient, zone: str, history: VersionHistory) -> None:
+    """Send one read through a zone, and add its outcome and latency to the gate's history as a canary would."""
     began, vantage = world.wall_clock(), observation.Vantage.CANARY
     good = (
         await client.perform(OperationKind.READ, f"probe {int(began)}", SLOTS[0], zone)

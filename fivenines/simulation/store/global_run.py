@@ -1,6 +1,7 @@
-"""Run a multi-region simulation with a global table (shell).
+"""Run a multi-region simulation with a global table, a table that is replicated to every region (shell).
 
-First one region loses power, then faults hit all regions, then the faults stop and the regions must converge.
+The run has three phases. First one region loses power, and the others must keep serving. Then random faults hit all
+regions. Finally the faults stop, and all regions must end up with the same items.
 """
 
 import asyncio
@@ -34,11 +35,11 @@ def mode_of(seed: int) -> Mode | None:
 class GlobalRun:
     """One multi-region run with its regions, clients and planned faults. Create it inside a virtual loop."""
 
-    def __init__(self, seed: int, mode: Mode, stage: RunRecorder) -> None:
-        self._stage, self._strong, self._history = stage, mode == "strong", History()
+    def __init__(self, seed: int, mode: Mode, recorder: RunRecorder) -> None:
+        self._stage, self._strong, self._history = recorder, mode == "strong", History()
         rng = self._rng = random.Random(f"{seed} regions")
         count = 3 if self._strong else rng.choice([2, 2, 3])
-        self.regions = SimulatedRegions(seed, stage, mode, count=count, witness=self._strong and rng.random() < 0.5)
+        self.regions = SimulatedRegions(seed, recorder, mode, count=count, witness=self._strong and rng.random() < 0.5)
         # Strong tables need contention. Eventual ones need many items, because only an item's last writes are checked.
         weights = (
             (OperationKind.PUT, 2.0),
@@ -51,14 +52,18 @@ class GlobalRun:
         self._clients = [
             SimulatedClient(
                 name, region=self.regions.worlds[region], zones=self.regions.zones, table=TABLE, profile=self._profile,
-                history=self._history, rng=random.Random(f"{seed} {name}"), trace=stage.trace,
+                history=self._history, rng=random.Random(f"{seed} {name}"), trace=recorder.trace,
             )
             for name, region in self._region_of.items()
         ]  # fmt: skip
         self._planned_faults = {name: self._plan_faults() for name in self.regions.worlds}
 
     def _plan_faults(self) -> tuple[PlannedFault, ...]:
-        """Plan one region's faults, without disk damage, which would excuse the scrub's errors in the log."""
+        """Plan one region's faults, with one wall-clock offset for all of its nodes.
+
+        Disk damage is left out. After deliberate damage the run tolerates logged errors, which would hide the errors
+        that the scrub (the background comparison of replicas) logs.
+        """
         nodes: dict[str, tuple[str, ...]] = {zone: (f"{zone}-node-1",) for zone in self.regions.zones}
         faults = plan_faults(self._rng, FaultTargets(nodes), begins_at=0.0, ends_at=FAULTY_SECONDS)
         skew = self._rng.choice([0.2, 2.0, 3600.0]) * self._rng.uniform(-1.0, 1.0)
@@ -95,6 +100,7 @@ class GlobalRun:
         await asyncio.gather(asyncio.sleep(seconds), *(client.run(until) for client in self._clients))
 
     async def _run_region_outage(self) -> None:
+        """Power one region off under traffic, and check that the other regions serve every request."""
         name = self._rng.choice(list(self.regions.worlds))
         traffic = asyncio.create_task(self._run_traffic(OUTAGE_SECONDS))
         await asyncio.sleep(OUTAGE_SECONDS / 4)
@@ -108,6 +114,7 @@ class GlobalRun:
                 self._record_violation("other_regions_serve", f"only {name} is dark, and yet: {op}")
 
     async def _run_fault_phase(self) -> None:
+        """Run traffic while the planned faults hit every region and links between regions are cut."""
         regions, rng = self.regions, self._rng
         regions.network.conditions = NetworkConditions(
             usual=(INTER_REGION_DELAY[0], rng.choice([0.02, 0.1])), hiccup=(0.03, rng.choice([0.3, 3.0]))
@@ -126,6 +133,7 @@ class GlobalRun:
         regions.network.conditions = NetworkConditions(usual=INTER_REGION_DELAY)
 
     async def _check_convergence(self) -> None:
+        """Check that every region has recovered, has replicated all its writes, and agrees with the others."""
         for name, world in self.regions.worlds.items():
             await convergence.check_recovery(world, History(), self._clients[0], keys=0, calm_at=0.0)
             if any(backlog := self.regions.metric(name, "store_replication_backlog_items")):
@@ -139,6 +147,7 @@ class GlobalRun:
                 self._record_violation("regions_equal", f"the scrub finds {comparison}")
 
     async def _check_item(self, pk: str, sk: str) -> None:
+        """Check that all regions return the same value for an item, and in eventual mode that the last write won."""
         zone, reads = self.regions.zones[0], []
         readers = self._clients[:: self._profile.clients]
         if self._strong:  # These reads may complete a write whose proposer crashed.

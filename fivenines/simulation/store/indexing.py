@@ -1,4 +1,8 @@
-"""A secondary-index workload: one index is created, deleted and recreated under traffic and faults (shell)."""
+"""A simulation workload that checks that secondary indexes always match their table (shell).
+
+The table starts with one global and one local index. A third index, named "late", is created, deleted and created again
+with other keys while writes and faults continue.
+"""
 
 import asyncio
 import contextlib
@@ -51,7 +55,7 @@ _VALUES = {
     "score": [{"N": number} for number in ("-105", "-100", "-1.01", "-1", "0", "2", "10")],
     "tag": [{"S": "a"}, {"S": "a\x00"}, {"S": "ab"}, {"S": ""}, {"N": "1"}],
 }
-"""The last two tags are invalid keys. They get into the table while no index has the tag."""
+"""The values to write. The last two tags are invalid index keys, accepted only while no index uses ``tag``."""
 _FULL_RANGE = IndexRange(lower=b"", upper=b"\xff")
 
 
@@ -94,6 +98,7 @@ class IndexWorkload:
             await asyncio.sleep(0.5)
 
     async def _attempt(self, work: Callable[[RouterBack], Coroutine[Any, Any, bool]]) -> bool:
+        """Run ``work`` on a random zone's router and return its result; return False if the request fails."""
         zone = self._rng.choice(self._world.config.zones)
         if (router := self._world.router(zone)) is not None:
             with contextlib.suppress(StoreError, InvalidWrite, ConnectionError, TimeoutError):
@@ -113,7 +118,7 @@ class IndexWorkload:
         return True
 
     async def _create(self, router: RouterBack) -> bool:
-        """Create the table, partitioned like the world's own so that some runs merge results from two partitions."""
+        """Create the table with as many partitions as the main test table, so that some runs merge two partitions."""
         model = catalogue.missing(self._world.config, (), at=self._world.wall_clock(), nonce=NAME)[0]
         await router.create_table(replace(model, name=NAME, hash_key=_PK, range_key=_SK, indexes=_INITIAL_INDEXES))
         return True
@@ -135,6 +140,7 @@ class IndexWorkload:
         return all(served)
 
     def _check_replica(self, node: StorageNode, group: str, table: Table) -> bool:
+        """Compare one replica's indexes with its items; return False if it cannot serve all of them."""
         if node.metrics.registry.get_sample_value("store_scrub_index_repaired_total"):
             self._record_difference(node.name, "the scrub had to repair an index, and no fault damages one")
         try:
@@ -151,6 +157,7 @@ class IndexWorkload:
         return True
 
     async def _check_pages(self, router: RouterBack) -> bool:
+        """Read every index page by page and compare it with a table scan; return False if one is not active yet."""
         table = await router.definition(NAME, at=self._world.wall_clock())
         if table is None or any(index.status != "ACTIVE" for index in table.indexes):
             return False

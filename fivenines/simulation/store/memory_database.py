@@ -1,6 +1,9 @@
-"""Run SQLite on in-memory files, under the same checksum layers as on a real disk (shell).
+"""Run SQLite on in-memory files, so that a simulated disk can lose or corrupt its data (shell).
 
-SQLite's locks and its WAL index need a real file, so each database has an empty one that is never written to.
+A database has three files: the main file, SQLite's write-ahead log (``-wal``), and the store's own ``-mark`` file,
+which records how much of that log is durable. Reads and writes pass through the same checksum code as on a real disk.
+
+SQLite's locks and its WAL index need a real file, so each database also has an empty one that is never written to.
 """
 
 import atexit
@@ -43,8 +46,8 @@ def _lock_folder() -> Path:
 class MemoryDatabase:
     """The in-memory files of one open database.
 
-    ``grow`` is called before each write, and ``step`` before any other change to a file. Both may raise OSError to
-    simulate a disk fault.
+    ``blank`` is the content of an empty database, which supplies the file header. ``grow`` is called before each write,
+    and ``step`` before any other change to a file. Both may raise OSError to simulate a disk fault.
     """
 
     def __init__(

@@ -1,4 +1,12 @@
-"""A workload that moves replicas by snapshot: during the faults, then once more when no request may fail (shell)."""
+"""A simulation workload that moves partition replicas between storage nodes while a client uses the table (shell).
+
+Each partition is stored by a replication group of three replicas, one per zone. A move copies one replica to another
+storage node of the same zone by sending it a snapshot. The store's control plane (``cluster.node.autoadmin``) normally
+chooses the moves; this workload patches it to carry out random ones.
+
+While faults are injected, requests may fail. After the faults, the workload orders one more move, which must finish
+without a single failed request.
+"""
 
 import asyncio
 from collections.abc import Iterator
@@ -38,7 +46,11 @@ class ReplicaMoveWorkload:
 
     @contextmanager
     def _control_moves(self) -> Iterator[None]:
-        """Make autoadmin run these moves, with short logs and many-slice snapshots as in a large partition."""
+        """Make the control plane carry out this workload's moves instead of its own.
+
+        Also keep the logs short and the snapshot chunks tiny. A move of this small table then needs a snapshot of many
+        chunks, as the move of a large partition would.
+        """
         with (
             patch.object(autoadmin, "next_moves", lambda *_args: self._moves),
             patch.object(housekeeping.Housekeeping, "_worth_compacting", lambda *_args: True),
@@ -59,7 +71,11 @@ class ReplicaMoveWorkload:
                     await asyncio.sleep(3 * GAP_SECONDS)
 
     async def check(self) -> None:
-        """Check that one more move ends and fails no request. Most keys are left alone, so a bad copy stays visible."""
+        """Order one more move, and check that it finishes, no request fails, and the history is consistent.
+
+        Only two keys are used meanwhile. Writing to the others could overwrite rows that a move had copied wrongly, and
+        so hide the bug.
+        """
         verdict, until = self._world.verdict, self._now() + TIMEOUT_SECONDS
         with self._control_moves():
             self._order_move()
@@ -83,12 +99,15 @@ class ReplicaMoveWorkload:
         return (await self._client.perform(self._rng.choice(kinds), key, SLOTS[0], zone)).outcome
 
     def _complete_groups(self) -> list[HostedGroup]:
-        """Return the leaders of the table's groups that have three storage replicas and no other member."""
+        """Return the leader replica of each of the table's groups that has exactly its three storage replicas."""
         hosted = (group for node in self._world.nodes().values() for group in node.groups.values())
-        led = (group for group in hosted if group.table.name == TABLE and group.serves())
-        return [group for group in led if len(storage(group.replica.members)) == len(group.replica.members) == COPIES]
+        leaders = (group for group in hosted if group.table.name == TABLE and group.serves())
+        return [
+            group for group in leaders if len(storage(group.replica.members)) == len(group.replica.members) == COPIES
+        ]
 
     def _order_move(self) -> None:
+        """Choose a random replica to move to another node of its zone, if any group is complete."""
         self._moves = []
         if groups := self._complete_groups():
             group = self._rng.choice(groups)
@@ -98,6 +117,7 @@ class ReplicaMoveWorkload:
             self._world.note("move", str(self._moves[0]))
 
     def _is_done(self, move: Move) -> bool:
+        """Return whether the move's group is complete again and no longer has a replica on the source node."""
         return any(
             group.name == move.group and move.source not in group.partition.replicas
             for group in self._complete_groups()

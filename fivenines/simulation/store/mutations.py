@@ -1,6 +1,7 @@
 """Deliberate bugs for mutation testing, which prove that the simulation's checkers can find real ones (shell).
 
-Each mutation temporarily patches one decision in the store's code. ``tests/simulation`` checks that each is detected.
+Each function below returns the patches for one bug in the store's code, and its docstring describes the wrong
+behaviour. ``apply_mutation`` installs the patches temporarily. ``tests/simulation`` checks that each bug is detected.
 """
 
 import contextlib
@@ -39,7 +40,7 @@ def _lease_ignored() -> list[Patch]:
 
 
 def _torn_tail() -> list[Patch]:
-    """Leave a torn tail in the WAL, so that nothing written after it can be read back."""
+    """Leave a half-written record at the end of the write-ahead log, so that later records cannot be read back."""
     return [(Wal, "_make_sound", lambda *_args, **_kwargs: True)]
 
 
@@ -60,17 +61,17 @@ def _early_index() -> list[Patch]:
 
 
 def _intent_dropped() -> list[Patch]:
-    """Drop an overdue intent without checking whether its transaction has committed."""
+    """Release an overdue transaction's item lock (its intent) without checking whether the transaction committed."""
     return [(Coordinator, "recover", lambda self, attempt, held: self.finish(attempt, held, ()))]
 
 
 def _split_skips_log() -> list[Patch]:
-    """Copy the parent's rows in a split, but not the writes made in the meantime."""
+    """Copy the rows of a splitting partition, but not the writes made during the copy."""
     return [(copying, "tail", lambda parent, _lsn: ({}, parent.replica.applied_lsn))]
 
 
 def _silent_hits() -> list[Patch]:
-    """Skip the MemDS lookup on a hit in a router's cache."""
+    """Skip the metadata store lookup that a router must make even when its cache has the entry."""
     return [(TableCache, "hit", lambda *_args: None)]
 
 
@@ -80,7 +81,7 @@ def _use_not_charged() -> list[Patch]:
 
 
 def _fails_closed() -> list[Patch]:
-    """Make a router without a valid grant reject every request."""
+    """Make a router reject every request once the capacity granted by admission control has expired."""
     return [(Allowance, "_expire", lambda self, _at: setattr(self, "_tokens", -math.inf))]
 
 
@@ -95,7 +96,7 @@ def _one_region_decides() -> list[Patch]:
 
 
 def _move_loses_rows() -> list[Patch]:
-    """Keep only the last slice of a new replica's snapshot."""
+    """Keep only the last chunk of the snapshot from which a new replica is built."""
     return [(ItemTable, "preload", lambda *_args: None)]
 
 

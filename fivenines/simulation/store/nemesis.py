@@ -1,12 +1,12 @@
 """Plan the faults of a simulated run from its seed: their kinds, targets, times and durations (shell: uses random).
 
-Each run uses only a few kinds of faults, so that rare combinations are not drowned out by common ones (Groce et al.,
-"Swarm testing", 2012).
+"Nemesis" is Jepsen's name for the part of a test that causes faults. Each run uses only a few kinds of faults, so that
+rare combinations are not drowned out by common ones (Groce et al., "Swarm testing", 2012).
 
-Faults that lose no durable data (power-off, crash, pause, partition, slow or full disk, clocks) may hit any node at any
-time, all at once. Faults that damage durable data (``wipe``, ``rot``) hit only one node per run, the *unlucky* node. No
-group has two members on one node, so one of the two copies of an acknowledged write is always intact on a voting
-member. A violated invariant is therefore a bug, never bad luck (TigerBeetle's fault atlas does the same for blocks).
+Faults that lose no durable data (power-off, crash, pause, partition, slow or full disk, clocks) may hit any storage
+node at any time, all at once. Faults that damage durable data (``wipe``, ``rot``) hit only one node per run, the
+*unlucky* node. An acknowledged write is stored on two different nodes, so one copy always stays intact on a voting
+replica. A violated invariant is therefore a bug, never bad luck (TigerBeetle's fault atlas does the same for blocks).
 When the faults end, everything is powered on, and the store must recover by itself.
 """
 
@@ -67,9 +67,9 @@ _DEFAULT_LONGEST_SECONDS = 9.0
 
 @dataclass(frozen=True, slots=True, order=True)
 class PlannedFault:
-    """A fault of kind ``trouble`` that begins ``at`` virtual seconds into the run and lasts ``seconds``.
+    """A fault that begins ``at`` virtual seconds into the run and lasts ``seconds``.
 
-    ``places`` are the zones or nodes that it hits. ``amount`` is its intensity, whose unit depends on the kind.
+    ``targets`` names the zones or nodes that it hits. ``amount`` is its intensity, whose unit depends on the kind.
     """
 
     at: float
@@ -101,17 +101,17 @@ def plan_faults(
 ) -> tuple[PlannedFault, ...]:
     """Draw the faults of a run in time order; all of them end by ``ends_at``."""
     kinds = list(PlannedFaultKind)
-    chosen = rng.sample(kinds, rng.randint(1, 6))
+    enabled_kinds = rng.sample(kinds, rng.randint(1, 6))
     unlucky = _draw_node(rng, targets, rng.choice(targets.zones))
     gap = rng.choice([1.0, 2.5, 5.0])
     faults: list[PlannedFault] = []
     at = begins_at
     while (at := at + rng.expovariate(1.0 / gap)) < ends_at - 1.0:
-        kind = rng.choice(chosen)
+        kind = rng.choice(enabled_kinds)
         longest = min(LONGEST_SECONDS.get(kind, _DEFAULT_LONGEST_SECONDS), (ends_at - at) / 2)
         seconds = rng.choice([0.05, 0.3, 1.0]) * longest * rng.random()
-        places = (unlucky,) if kind in DAMAGE else _draw_targets(rng, kind, targets)
-        faults.append(PlannedFault(at, kind, places, seconds, _draw_amount(rng, kind)))
+        target_names = (unlucky,) if kind in DAMAGE else _draw_targets(rng, kind, targets)
+        faults.append(PlannedFault(at, kind, target_names, seconds, _draw_amount(rng, kind)))
     return tuple(faults)
 
 

@@ -1,9 +1,12 @@
-"""The simulated network between zones, which carries the frames of each zone's hub (shell).
+"""The simulated network that carries messages between the zones of the store (shell).
 
-Frames are passed as objects, but every ``SERIALIZE_EVERY``-th is encoded and decoded, to detect any that cannot be serialized. A
-broken connection swallows frames until both ends notice the silence, as with TCP; a machine that loses power is noticed
-at once. The network itself reorders frames, sometimes delays them, and duplicates one-way messages. Loss, partitions
-and delays of single messages come from the installed faults (``cluster.faults.fault``).
+Each zone has a hub, which sends its components' messages as frames through a carrier. In production the carrier uses
+TCP; this module provides a simulated one. Frames are passed as objects, but one in ``SERIALIZE_EVERY`` is encoded and
+decoded, to detect frames that cannot be serialized.
+
+A broken connection swallows frames until both ends notice the silence, as with TCP; a machine that loses power is
+noticed at once. The network itself reorders frames, sometimes delays them, and duplicates one-way messages. Loss,
+partitions and delays of single messages come from the installed faults (``cluster.faults.fault``).
 """
 
 import asyncio
@@ -72,6 +75,7 @@ class SimulatedNetwork:
         self._loop.call_later(self._rng.uniform(*REDIAL_SECONDS), self._connect, link)
 
     def _connect(self, link: frozenset[str]) -> None:
+        """Connect two running zones, or retry later if their link is broken. Incompatible formats disconnect them."""
         if link in self._links or not all(self._carriers[zone].running for zone in link):
             return
         if self._broken.get(link):

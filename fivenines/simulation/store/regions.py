@@ -1,4 +1,4 @@
-"""Several simulated store regions that share one global table, and the network between them (shell)."""
+"""Several simulated regions of the store, the network between them, and one table replicated to all (shell)."""
 
 import asyncio
 import itertools
@@ -19,22 +19,23 @@ Mode = Literal["eventual", "strong"]
 
 
 class SimulatedRegions:
-    """The regions of a multi-region run. Create it inside a virtual loop.
+    """The regions of a multi-region run. Create it while a virtual-time event loop is running.
 
+    With ``witness``, the last region votes on writes but serves no global table; ``serving`` names the other regions.
     The table has two partitions in the first region and one in the others, so no region can rely on another's layout.
     """
 
-    def __init__(self, seed: int, stage: RunRecorder, mode: Mode, *, count: int = 3, witness: bool = False) -> None:
-        size, names = RegionOptions(nodes_per_zone=1), NAMES[:count]
+    def __init__(self, seed: int, recorder: RunRecorder, mode: Mode, *, count: int = 3, witness: bool = False) -> None:
+        options, names = RegionOptions(nodes_per_zone=1), NAMES[:count]
         update = {"regions": names, "region": names[0], "witness": names[-1] if witness else None}
-        config = build_config(size).model_copy(update=update)
-        self.network = network_between(config, random.Random(f"{seed} between"), stage.trace)
+        config = build_config(options).model_copy(update=update)
+        self.network = network_between(config, random.Random(f"{seed} between"), recorder.trace)
         self.network.conditions = NetworkConditions(usual=INTER_REGION_DELAY)
         self.worlds: dict[str, World] = {}
         for number, name in enumerate(names):
             table = TableConfig.model_validate({"name": TABLE, "partitions": 1 if number else 2, "global": mode})
             region_config = config.model_copy(update={"tables": (table,)}).in_region(name)
-            self.worlds[name] = World(len(NAMES) * seed + number, size, stage, region_config, self.network)
+            self.worlds[name] = World(len(NAMES) * seed + number, options, recorder, region_config, self.network)
         self.zones = config.zones
         self.serving = [name for name in names if name != config.witness]
 
@@ -78,6 +79,6 @@ class SimulatedRegions:
         return [sample.value for registry in registries for family in registry.collect() for sample in family.samples]
 
     async def scrub(self) -> list[dict[str, Any]]:
-        """Run the cross-region scrub in every zone now, and return its comparisons."""
+        """Compare each zone's items with those of the other regions now, and return the results."""
         zones = [zone for world in self.worlds.values() for zone in world.zones.values()]
         return [comparison for zone in zones for comparison in await zone.process.admin.region_scrubs(now=True)]

@@ -12,8 +12,9 @@ from fivenines.simulation.checkers.verdict import Violation
 class RunReport:
     """The result of one run.
 
-    ``digest`` is the hash of its trace, and ``lines`` the trace itself if it was kept. ``broken`` lists the violated
-    invariants, ``strikes`` counts the faults by kind, and ``seconds`` is virtual time.
+    ``digest`` is the hash of its event trace, and ``lines`` the trace itself if it was kept. ``broken`` lists the
+    violated invariants. ``operations`` counts client operations by outcome; ``faults`` and ``events`` count by kind.
+    ``seconds`` is virtual time.
     """
 
     seed: int
@@ -30,7 +31,7 @@ class RunReport:
 
 @dataclass(slots=True)
 class RunTotals:
-    """Totals over many runs. ``worlds`` counts distinct seeds, ``runs`` includes repeats, ``strikes`` are faults."""
+    """Totals over many runs. ``worlds`` counts distinct seeds, and ``runs`` also counts their repeats."""
 
     worlds: int = 0
     runs: int = 0
@@ -44,7 +45,10 @@ class RunTotals:
     _seen: set[int] = field(default_factory=set)
 
     def add(self, report: RunReport) -> bool:
-        """Add a run; return whether its seed has just failed for the first time. A repeat must match the first run."""
+        """Add a run; return whether its seed has just failed for the first time.
+
+        A second run of a seed must have the same trace hash as the first. A different hash counts as a failure.
+        """
         self.runs += 1
         self.cpu_seconds += report.cpu_seconds
         broken = list(report.broken)

@@ -72,20 +72,24 @@ def run(seed: int, *, keeps_trace: bool = False) -> RunReport:
     _freeze_long_lived_objects()
     began = time.process_time()
     report = RunReport(seed)
-    stage = RunRecorder(Trace(keeps=keeps_trace), RunVerdict())
+    recorder = RunRecorder(Trace(keeps=keeps_trace), RunVerdict())
     try:
         mode = mode_of(seed)
         run_recorded(
-            stage,
+            recorder,
             lambda: (
-                _run_multi_region(seed, mode, stage, report)
+                _run_multi_region(seed, mode, recorder, report)
                 if mode
-                else _run_single_region(seed, draw_options(seed), stage, report)
+                else _run_single_region(seed, draw_options(seed), recorder, report)
             ),
         )
     except Exception:  # noqa: BLE001 -- one seed that crashes must not stop the others
-        stage.verdict.record_violation("runs_to_its_end", stage.now(), traceback.format_exc())
-        report.broken, report.digest, report.lines = stage.verdict.broken, stage.trace.digest, stage.trace.lines
+        recorder.verdict.record_violation("runs_to_its_end", recorder.now(), traceback.format_exc())
+        report.broken, report.digest, report.lines = (
+            recorder.verdict.broken,
+            recorder.trace.digest,
+            recorder.trace.lines,
+        )
     gc.collect()
     report.cpu_seconds = time.process_time() - began
     return report
@@ -98,11 +102,11 @@ def _freeze_long_lived_objects() -> None:
     gc.freeze()
 
 
-async def _run_single_region(seed: int, chosen: RunOptions, stage: RunRecorder, report: RunReport) -> None:
+async def _run_single_region(seed: int, chosen: RunOptions, recorder: RunRecorder, report: RunReport) -> None:
     loop = asyncio.get_running_loop()
     began = loop.time()
-    calm_at, ends_at = began + WARM_UP_SECONDS + FAULTY_SECONDS, began + RUN_SECONDS
-    world = World(seed, chosen.size, stage)
+    faults_end_at, ends_at = began + WARM_UP_SECONDS + FAULTY_SECONDS, began + RUN_SECONDS
+    world = World(seed, chosen.size, recorder)
     world.network.conditions = chosen.weather
     await world.start()
     workloads = choose_workloads(world)
@@ -113,9 +117,9 @@ async def _run_single_region(seed: int, chosen: RunOptions, stage: RunRecorder, 
     tasks += [asyncio.create_task(client.run(ends_at)) for client in clients]
     executor = FaultExecutor(world)
     executor.schedule(chosen.strikes, began)
-    while loop.time() < calm_at and not stage.verdict.broken:
-        await asyncio.sleep(min(1.0, calm_at - loop.time()))
-    if not stage.verdict.broken:
+    while loop.time() < faults_end_at and not recorder.verdict.broken:
+        await asyncio.sleep(min(1.0, faults_end_at - loop.time()))
+    if not recorder.verdict.broken:
         async with asyncio.timeout(UNDO_TIMEOUT_SECONDS):
             await executor.wait_until_done()
         world.network.conditions = NetworkConditions()
@@ -123,28 +127,28 @@ async def _run_single_region(seed: int, chosen: RunOptions, stage: RunRecorder, 
         await asyncio.gather(*tasks)
         for workload in workloads:
             await workload.check()
-        await convergence.check_recovery(world, history, clients[0], keys=chosen.habits.keys, calm_at=calm_at)
+        await convergence.check_recovery(world, history, clients[0], keys=chosen.habits.keys, calm_at=faults_end_at)
         await deployment.maybe_deploy(world, clients[0])
-    check_history(history, SLOTS, stage.verdict, loop.time())
+    check_history(history, SLOTS, recorder.verdict, loop.time())
     report.elections = world.watch.agreement.elections
-    report.strikes.update(strike.trouble.value for strike in chosen.strikes)
-    _fill_report(report, stage, history, began)
+    report.strikes.update(fault.trouble.value for fault in chosen.strikes)
+    _fill_report(report, recorder, history, began)
     world.close()
 
 
-async def _run_multi_region(seed: int, mode: Mode, stage: RunRecorder, report: RunReport) -> None:
-    began, global_run = stage.now(), GlobalRun(seed, mode, stage)
-    _fill_report(report, stage, await global_run.run(report), began)
+async def _run_multi_region(seed: int, mode: Mode, recorder: RunRecorder, report: RunReport) -> None:
+    began, global_run = recorder.now(), GlobalRun(seed, mode, recorder)
+    _fill_report(report, recorder, await global_run.run(report), began)
     global_run.regions.close()
 
 
-def _fill_report(report: RunReport, stage: RunRecorder, history: History, began: float) -> None:
-    report.broken = stage.verdict.broken
-    report.seconds = stage.now() - began
+def _fill_report(report: RunReport, recorder: RunRecorder, history: History, began: float) -> None:
+    report.broken = recorder.verdict.broken
+    report.seconds = recorder.now() - began
     report.operations.update(_outcome(operation) for operation in history.operations)
-    report.events = stage.trace.counts
+    report.events = recorder.trace.counts
     # Take the digest now: the loop's shutdown cancels tasks in a nondeterministic order.
-    report.digest, report.lines = stage.trace.digest, list(stage.trace.lines)
+    report.digest, report.lines = recorder.trace.digest, list(recorder.trace.lines)
 
 
 def _create_clients(world: World, profile: TrafficProfile, history: History) -> list[SimulatedClient]:
@@ -164,4 +168,5 @@ def _create_clients(world: World, profile: TrafficProfile, history: History) -> 
 
 
 def _outcome(operation: Operation) -> str:
+    """Return the outcome's name for the report, which counts a failed condition as a success."""
     return (OperationOutcome.OK if operation.outcome is OperationOutcome.CONDITION_FALSE else operation.outcome).value

@@ -13,7 +13,10 @@ from fivenines.simulation.store.trace import Trace
 
 
 class RunRecorder(logging.Handler):
-    """Holds a run's trace and verdict. As a log handler, it traces every record and treats errors as violations."""
+    """Collects a run's events (``trace``) and invariant violations (``verdict``).
+
+    It is also a log handler: it adds every log record to the trace, and treats a logged error as a violation.
+    """
 
     def __init__(self, trace: Trace, verdict: RunVerdict) -> None:
         super().__init__()
@@ -37,7 +40,7 @@ class RunRecorder(logging.Handler):
 
 
 def run_recorded(
-    stage: RunRecorder,
+    recorder: RunRecorder,
     main: Callable[[], Coroutine[Any, Any, Any]],
     loop_factory: Callable[[], VirtualLoop] = VirtualLoop,
     loggers: tuple[str, ...] = ("cluster",),
@@ -46,11 +49,11 @@ def run_recorded(
     with ExitStack() as stack:
         stack.enter_context(_gc_disabled())
         for logger_name in loggers:
-            stack.enter_context(_logging_to(stage, logger_name))
+            stack.enter_context(_logging_to(recorder, logger_name))
         runner = stack.enter_context(asyncio.Runner(loop_factory=loop_factory))
         loop = runner.get_loop()
-        stage.now = loop.time
-        loop.set_exception_handler(stage.handle_exception)
+        recorder.now = loop.time
+        loop.set_exception_handler(recorder.handle_exception)
         return runner.run(main())
 
 
@@ -65,15 +68,15 @@ def _gc_disabled() -> Iterator[None]:
 
 
 @contextmanager
-def _logging_to(stage: RunRecorder, logger_name: str) -> Iterator[None]:
+def _logging_to(recorder: RunRecorder, logger_name: str) -> Iterator[None]:
     logger = logging.getLogger(logger_name)
     before = logger.level, logger.propagate
-    logger.addHandler(stage)
+    logger.addHandler(recorder)
     logger.setLevel(logging.INFO)
     logger.propagate = False
     try:
         yield
     finally:
-        logger.removeHandler(stage)
+        logger.removeHandler(recorder)
         logger.setLevel(before[0])
         logger.propagate = before[1]

@@ -1,4 +1,9 @@
-"""A workload that splits partitions of every table, and rebalances their replicas and leaders, under faults (shell)."""
+"""A simulation workload that splits random partitions while faults are injected (shell).
+
+A partition holds one range of the key hash space, called the ring. A split replaces a parent partition with two
+children, after which the store rebalances replicas and leaders. The workload checks that the partitions of every table
+always cover the ring without gaps or overlaps, and that every split finishes.
+"""
 
 import asyncio
 import contextlib
@@ -23,7 +28,7 @@ class SplitWorkload:
         self._world, self._rng, self._now = world, world.rng_for("splits"), asyncio.get_running_loop().time
 
     async def run(self, until: float) -> None:
-        """Plan a split every few seconds."""
+        """Start four splits at random times, and check the routing tables after each."""
         # Slow the copy of a few rows down to seconds, so that it overlaps with writes and faults, and rebalance at the
         # smallest imbalance.
         with (
@@ -38,9 +43,10 @@ class SplitWorkload:
                 self._check_tables()
 
     async def _split(self) -> None:
+        """Request a split of a random partition from its leader. The request is allowed to fail."""
         hosted = [(node, group) for node in self._world.nodes().values() for group in node.groups.values()]
-        if led := [(node, group) for node, group in hosted if group.name != catalogue.GROUP and group.serves()]:
-            node, group = self._rng.choice(led)
+        if leaders := [(node, group) for node, group in hosted if group.name != catalogue.GROUP and group.serves()]:
+            node, group = self._rng.choice(leaders)
             start, end = group.partition.start, group.partition.end
             point = start + int((end - start) * self._rng.uniform(0.2, 0.8))
             self._world.note("split", f"{node.name} wants to split {group.name} at {point:#x}")
@@ -58,7 +64,7 @@ class SplitWorkload:
         return tables
 
     async def check(self) -> None:
-        """Check that every split that began completes, and that its parent is dropped."""
+        """Check that every split finishes: no unrouted partition (unfinished child or replaced parent) may remain."""
         until = self._now() + TIMEOUT_SECONDS
         while unrouted := [
             catalogue.group_of(table, partition) for table in self._check_tables() for partition in table.unrouted

@@ -1,4 +1,9 @@
-"""A workload on a rate-limited table: reads exceed the limit, writes do not, and admission control goes down (shell)."""
+"""A simulation workload that checks the store's rate limiting (shell).
+
+One client reads a table faster than the table's limit, and must be throttled. Another client writes more slowly than
+the limit, and must never be throttled. At a random time, the admission control service, which divides the limit among
+the routers, goes down for a while.
+"""
 
 import asyncio
 import contextlib

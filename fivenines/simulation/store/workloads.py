@@ -13,7 +13,7 @@ from fivenines.simulation.store.world import World
 
 
 class Workload(Protocol):
-    """A feature's own tables, traffic and final check. It records violations in its world's verdict."""
+    """A test of one store feature, with its own traffic and final check. It reports violations to its ``World``."""
 
     async def run(self, until: float) -> None:
         """Create tables and use them from the start of the run, through all faults, until the loop time ``until``."""
@@ -25,7 +25,7 @@ class Workload(Protocol):
 
 
 WORKLOADS: dict[str, tuple[float, Callable[[World], Workload]]] = {
-    "splits": (0.25, SplitWorkload),  # first: its final check waits until the parents are dropped
+    "splits": (0.25, SplitWorkload),  # first, because its check waits until all splits have finished
     "moves": (0.15, ReplicaMoveWorkload),
     "bank": (0.15, BankWorkload),
     "indexes": (0.25, IndexWorkload),

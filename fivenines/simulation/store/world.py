@@ -1,6 +1,11 @@
-"""One simulated region of three zones: the store's production code on a simulated network, disks and clocks (shell).
+"""Simulate one region of the bundled store: its production code on a fake network, disks and clocks (shell).
 
-Workloads and fault injectors use :class:`World` to reach routers and nodes, and to power zones and nodes off and on.
+A region has three availability zones. Each zone is one process, which runs request routers and storage nodes.
+:class:`World` holds all of them. Workloads use it to send requests, and fault injectors use it to power zones and
+storage nodes off and on.
+
+Faults can overlap, so power-offs are counted: a zone or node that two faults took down starts again only when both have
+ended.
 """
 
 import asyncio
@@ -40,8 +45,9 @@ DEFAULT_TIMING = TimingConfig()
 class RegionOptions:
     """The size and settings of a simulated region.
 
-    ``quick`` selects short heartbeats and leases, ``archived`` adds an archive, and ``scrub_seconds`` is the interval
-    between scrubs of each group.
+    ``partitions`` is the number of partitions of the test table. ``quick`` selects short heartbeats and leases.
+    ``archived`` adds an in-memory object store to which the logs are archived. ``scrub_seconds`` is the interval
+    between scrubs, the background checks that compare the replicas of each partition.
     """
 
     partitions: int = 1
@@ -69,7 +75,7 @@ def build_config(size: RegionOptions) -> ClusterConfig:
 
 
 def network_between(config: ClusterConfig, rng: random.Random, trace: Trace) -> SimulatedNetwork:
-    """Create the network that connects the gateways of all regions."""
+    """Create the simulated network that connects the regions to each other, with one endpoint per zone gateway."""
     return SimulatedNetwork(tuple(zone.name for zone in gateways(config, single=False).zones), rng, trace)
 
 
@@ -85,23 +91,24 @@ class InlineWorker:
 
 
 class World:
-    """A simulated region: its zones, network, disks, clocks, faults and checkers. Create it inside a virtual loop.
+    """A simulated region: its zones, network, disks, clocks, active faults and invariant checkers.
 
-    ``config`` overrides the configuration derived from ``size``. ``between`` is the network between regions; without
-    it, other regions are unreachable.
+    Create it while a virtual-time event loop is running. ``recorder`` collects the run's event trace and invariant
+    violations. ``config``, if given, replaces the cluster configuration that is otherwise built from ``size``.
+    ``inter_region_network`` connects this region to others; without it, they are unreachable.
     """
 
     def __init__(
         self,
         seed: int,
         size: RegionOptions,
-        stage: RunRecorder,
+        recorder: RunRecorder,
         config: ClusterConfig | None = None,
         between: SimulatedNetwork | None = None,
     ) -> None:
         self.size = size
         self.archive = MemoryStore() if size.archived else None
-        self._seed, self._stage, self.trace, self.verdict = seed, stage, stage.trace, stage.verdict
+        self._seed, self._stage, self.trace, self.verdict = seed, recorder, recorder.trace, recorder.verdict
         self._loop = asyncio.get_running_loop()
         self.config = config or build_config(size)
         self.topology = build(self.config, single=False)
@@ -111,20 +118,20 @@ class World:
         self.faults = FaultSet(zone_of_component, clock=self.wall_clock, chance=self.rng_for("chance").random)
         self.network = SimulatedNetwork(self.config.zones, self.rng_for("network"), self.trace)
         self.between = between or network_between(self.config, self.rng_for("regions"), self.trace)
-        clocks = self.rng_for("clocks")
-        self.clocks = {name: self._new_clock(clocks) for name in self.zone_of}
+        clock_rng = self.rng_for("clocks")
+        self.clocks = {name: self._new_clock(clock_rng) for name in self.zone_of}
         self.disks = {name: SimulatedDisk(name, self.faults, self.rng_for(f"disk {name}")) for name in self.zone_of}
         self.zones: dict[str, SimulatedZone] = {}
         self.reads = dict.fromkeys(self.config.zones, NEWEST)
-        """The newest format that each zone's installed version reads."""
+        """For each zone, the newest data format number that its installed software version can read."""
         self.marks = dict.fromkeys(self.config.zones, OLDEST)
-        """The format that each zone's files are marked with."""
+        """For each zone, the data format number in which it writes. A real zone records this number on disk."""
         self._nonces = self.rng_for("nonces")
         self._down: dict[str, int] = {}
-        """The number of faults that hold each zone or node down."""
+        """For each zone or storage node, the number of active faults that keep it down."""
         self._stopping: dict[str, asyncio.Task[None]] = {}
         self._changing = {name: asyncio.Lock() for name in self.config.zones}
-        """Locks held while anything in a zone starts or stops, because a disk may have only one user at a time."""
+        """One lock per zone, held while anything in it starts or stops, so that two nodes never open the same disk."""
 
     def rng_for(self, purpose: str) -> random.Random:
         """Return a separate random generator for each purpose, so that extra draws for one do not affect the others."""
@@ -135,6 +142,7 @@ class World:
         return WALL_CLOCK_EPOCH + self._loop.time()
 
     def _new_clock(self, rng: random.Random) -> DriftingClock:
+        """Create a node's monotonic clock, with a random origin and a slightly wrong rate."""
         offset = rng.uniform(1.0, 1e6)
         return DriftingClock(self._loop.time, offset, self._loop.time(), 1.0 + RATE_BOUND * rng.uniform(-1.0, 1.0))
 
@@ -143,7 +151,7 @@ class World:
         self.trace.note(self._loop.time(), kind, text)
 
     def close(self) -> None:
-        """Close the databases, which would otherwise leak: the garbage collector cannot see SQLite's objects."""
+        """Close the nodes' SQLite databases, which the garbage collector cannot free by itself."""
         for node in self.nodes().values():
             node.keeping.close(crash=True)
 
@@ -178,13 +186,13 @@ class World:
         await self._start_zone(name)
 
     async def zone_on(self, name: str) -> None:
-        """Release one hold on a zone, and start it if no other fault holds it down."""
+        """Undo one :meth:`zones_off` for this zone, and start the zone if no other fault keeps it down."""
         self._down[name] -= 1
         if not self._down[name]:
             await self._start_zone(name)
 
     async def _start_zone(self, name: str) -> None:
-        """Start a zone, and recover those of its nodes that are not held down from their disks."""
+        """Start a zone, unless it is running or a fault keeps it down. Its storage nodes recover from their disks."""
         async with self._changing[name]:
             if self._down.get(name) or name in self.zones:
                 return
@@ -194,7 +202,10 @@ class World:
                 await self._start_node(zone, node.name)
 
     def ports(self) -> process.Ports:
-        """Return the simulated I/O for a zone's process. All zones share one fault set, and none has listeners."""
+        """Return the simulated I/O dependencies (network, disks, clocks) from which a zone's process is built.
+
+        All zones share one set of active faults. No zone serves HTTP: clients call the routers directly.
+        """
         return process.Ports(
             topology=lambda _config: self.topology,
             carrier=lambda _config, _topology, zone: self.network.carrier(zone),
@@ -213,6 +224,7 @@ class World:
         )
 
     def _formats(self, config: ClusterConfig, zone: str) -> Formats:
+        """Build the object with which a zone agrees on a data format with the other zones."""
         return Formats(
             (other for other in config.zones if other != zone),
             reads=self.reads[zone],
@@ -244,7 +256,7 @@ class World:
         return {name: node for name in self.zone_of if (node := self.node(name)) is not None}
 
     async def take_down(self, name: str, *, crash: bool) -> None:
-        """Stop a node, or switch its power off, and hold it down until :meth:`bring_up`."""
+        """Stop a storage node, or cut its power if ``crash`` is set. It stays down until :meth:`bring_up`."""
         self._down[name] = self._down.get(name, 0) + 1
         zone = self.zones.get(self.zone_of[name])
         if zone is not None and not zone.components.up(name):
@@ -273,7 +285,7 @@ class World:
             stopping.result()
 
     async def bring_up(self, name: str) -> None:
-        """Release one hold on a node, and start it if no other fault holds it down and its zone is on."""
+        """Undo one :meth:`take_down`, and start the node if no other fault keeps it down and its zone is running."""
         self._down[name] -= 1
         async with self._changing[self.zone_of[name]]:
             if (zone := self.zones.get(self.zone_of[name])) is not None:
@@ -284,6 +296,7 @@ class World:
             await zone.components.start(name)
 
     def _lose_power(self, name: str) -> None:
+        """Cut the power of a node's disk, notify the checkers, and abort any graceful stop of the node."""
         self.watch.closed(name)
         disk = self.disks[name]
         in_use = disk.in_use
