@@ -44,14 +44,18 @@ class AlarmEngineClient:
         cls, settings: CfaConfig, url: str | None = None, token: str | None = None, timeout_seconds: float = 3.0
     ) -> Self:
         """Create a client for the configured engine; ``token`` defaults to the least privileged readable token."""
-        for file in (settings.read_token_file, settings.operator_token_file):
-            if token is None and file is not None:
+        for token_file in (settings.read_token_file, settings.operator_token_file):
+            if token is None and token_file is not None:
                 with contextlib.suppress(OSError, ValueError):
-                    token = read_token(file)
+                    token = read_token(token_file)
         return cls(url or f"http://{settings.host}:{settings.port}", timeout_seconds, token)
 
     def status(self) -> dict[str, Any]:
-        """Return ``GET /v1/status``; raise :class:`EngineUnreachable` if this engine is the standby of a pair."""
+        """Return ``GET /v1/status``.
+
+        Two alarm engines can run as an active/standby pair. Raise :class:`EngineUnreachable` if this one is the
+        standby.
+        """
         status = self._get("/v1/status")
         if "at" not in status and (pair := status.get("delivery", {}).get("pair")):
             raise EngineUnreachable(
@@ -83,7 +87,7 @@ class AlarmEngineClient:
         return self._get(f"/v1/gate?{urllib.parse.urlencode(query)}")
 
     def status_and_incidents(self) -> tuple[dict[str, Any], list[dict[str, Any]]]:
-        """Return the status, and the incidents that are open or closed in the minute before it."""
+        """Return the status, and the incidents that are open or that closed within the last minute."""
         status = self.status()
         return status, self.incidents("all", status["at"] - JUST_CLOSED_SECONDS)
 

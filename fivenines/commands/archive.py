@@ -1,7 +1,8 @@
 """The commands ``fivenines cluster archive list|verify`` and ``fivenines cluster restore`` (shell).
 
-The bundled store copies the committed log of each replication group to an object store, the archive. These commands
-inspect that archive and restore tables from it.
+The bundled demo store keeps each partition of a table on a set of replicas, called a replication group. Each group
+copies its committed log to an object store, the archive. There the log is kept as segments and snapshots, which an
+index file (the manifest) lists. These commands inspect the archive and restore tables from it.
 """
 
 import asyncio
@@ -70,8 +71,8 @@ def list_(
 
     Example: fivenines cluster archive list --json
     """
-    store = _open_archive(load_effective_config(config), address)
-    _print_audits(_run(_audit_groups(store, group, thorough=False)), as_json)
+    object_store = _open_archive(load_effective_config(config), address)
+    _print_audits(_run(_audit_groups(object_store, group, thorough=False)), as_json)
 
 
 @archive.command("verify")
@@ -88,8 +89,8 @@ def verify_(
 
     Example: fivenines cluster archive verify --archive s3://backups/fivenines
     """
-    store = _open_archive(load_effective_config(config), address)
-    _print_audits(_run(_audit_groups(store, group, thorough=True)), as_json)
+    object_store = _open_archive(load_effective_config(config), address)
+    _print_audits(_run(_audit_groups(object_store, group, thorough=True)), as_json)
 
 
 def restore(
@@ -112,14 +113,14 @@ def restore(
     """
     settings = load_effective_config(config)
     try:
-        moment = parse_restore_time(at)
+        restore_time = parse_restore_time(at)
     except ValueError as error:
         fail(f"fivenines cluster restore: {error}")
-    _check_restore_time(settings, moment)
+    _check_restore_time(settings, restore_time)
     url = endpoint or next(iter(settings.traffic.routers), None)
     if url is None:
         fail("fivenines cluster restore: no running stack found here; give the store's URL with --endpoint")
-    restored = _run(_read_table(_open_archive(settings, address), table, moment))
+    restored = _run(_read_table(_open_archive(settings, address), table, restore_time))
     _print_progress(f"writing {restored.count} items to {as_}")
     count = _run(
         write_table(restored, as_, endpoint=url, signer=_signer(settings), progress=_progress_printer(restored.count))
@@ -130,11 +131,11 @@ def restore(
         typer.echo(f"{as_}: {count} items of {table} as of {at}")
 
 
-def _check_restore_time(settings: Config, moment: float | None) -> None:
+def _check_restore_time(settings: Config, restore_time: float | None) -> None:
     """Reject a time in the future, and warn if it is so recent that writes may not be archived yet."""
-    if moment is None:
+    if restore_time is None:
         return
-    age = time.time() - moment
+    age = time.time() - restore_time
     if age < 0:
         fail("fivenines cluster restore: --at lies in the future; use --at latest")
     if age < 2 * TAKE_OVER * settings.cluster.archive.seal_seconds:
@@ -150,30 +151,30 @@ def _summary(restored: Restored, name: str, at: str, count: int) -> dict[str, An
         "partitions": [
             {
                 "partition": partition.id,
-                "items": len(reference.items()),
-                "lsn": reference.lsn,
-                "last_change_at": reference.at or None,
-                "later_changes_archived": reference.complete,
+                "items": len(contents.items()),
+                "lsn": contents.lsn,
+                "last_change_at": contents.at or None,
+                "later_changes_archived": contents.complete,
             }
-            for partition, reference in zip(restored.table.partitions, restored.references, strict=True)
+            for partition, contents in zip(restored.table.partitions, restored.references, strict=True)
         ],
     }
 
 
-async def _read_table(store: ObjectStore, table: str, moment: float | None) -> Restored:
+async def _read_table(store: ObjectStore, table: str, restore_time: float | None) -> Restored:
     worker = ThreadWorker("restore")
     try:
-        restored = await read_table(store, table, worker, at=moment, progress=_print_progress)
+        restored = await read_table(store, table, worker, at=restore_time, progress=_print_progress)
     finally:
         await worker.close()
-    for partition, reference in zip(restored.table.partitions, restored.references, strict=True):
-        if not reference.complete:
-            _print_progress(_early_end_message(partition.id, reference.at, asked=moment is not None))
+    for partition, contents in zip(restored.table.partitions, restored.references, strict=True):
+        if not contents.complete:
+            _print_progress(_early_end_message(partition.id, contents.at, asked=restore_time is not None))
     return restored
 
 
 def _early_end_message(partition: str, at: float, *, asked: bool) -> str:
-    """Return the message for a partition whose archive may be incomplete; a warning if a time was requested.
+    """Return the message for a partition whose archive may be incomplete; it is a warning if ``--at`` gave a time.
 
     Each partition has its own archive, so later entries of other partitions prove nothing about this one.
     """
@@ -182,6 +183,7 @@ def _early_end_message(partition: str, at: float, *, asked: bool) -> str:
 
 
 async def _audit_groups(store: ObjectStore, prefix: str | None, *, thorough: bool) -> list[GroupAudit]:
+    """Summarize the archive of each group whose name starts with ``prefix``; if ``thorough``, verify every object."""
     worker = ThreadWorker("audit")
     try:
         known = await archived_groups(store)
@@ -238,12 +240,12 @@ def _format_time(at: float | None) -> str:
 
 def _open_archive(settings: Config, address: str | None) -> ObjectStore:
     try:
-        store = open_address(address, settings.cluster.archive) if address else open_configured(settings.cluster)
+        object_store = open_address(address, settings.cluster.archive) if address else open_configured(settings.cluster)
     except ArchiveUnavailable as error:
         _fail_with(error)
-    if store is None:
+    if object_store is None:
         fail("fivenines cluster archive: the archive is off (cluster.archive.store); give one with --archive")
-    return store
+    return object_store
 
 
 def _signer(settings: Config) -> Signer:

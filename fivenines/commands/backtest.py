@@ -1,7 +1,8 @@
-"""The command ``fivenines backtest``: replay recorded results through the alarm engine (shell).
+"""The command ``fivenines backtest``: replay recorded probe results through the alarm engine (shell).
 
-It evaluates the current alarm settings and, optionally, changed ones (a "policy"), and compares the pages that each
-would have sent with the incidents that were recorded.
+The replay uses the current alarm settings and, optionally, changed ones (a "policy"). The command then compares the
+pages that each would have sent with the incidents that were really recorded. Recent results are replayed exactly as
+they arrived. Older ones survive only as five-minute counts, from which approximate results are rebuilt.
 """
 
 import asyncio
@@ -75,19 +76,19 @@ def backtest(
     since, until = _parse_time_or_age(from_, now), _parse_time_or_age(to, now)
     if since >= until:
         fail("fivenines backtest: --from must be before --to")
-    trials = [Backtest("current", settings.cfa, since=since, until=until)]
+    backtests = [Backtest("current", settings.cfa, since=since, until=until)]
     if policy is not None:
-        trials.append(Backtest("new", _load_policy(settings.cfa, policy), since=since, until=until))
+        backtests.append(Backtest("new", _load_policy(settings.cfa, policy), since=since, until=until))
     try:
         recorded = _recorded_incidents(settings, since, until, offline=offline)
-        original_ratio = asyncio.run(_replay(settings, trials, since, until, offline=offline))
+        original_ratio = asyncio.run(_replay(settings, backtests, since, until, offline=offline))
     except (OSError, ValueError, aiohttp.ClientError, EngineUnreachable, FeedUnavailable) as error:
         fail(f"fivenines backtest: {error}")
-    findings = [trial.result(recorded) for trial in trials]
-    if not findings[0].entries:
+    results = [run.result(recorded) for run in backtests]
+    if not results[0].entries:
         fail("fivenines backtest: the ledger has no data for that time")
-    _print_findings(findings, since, until, original_ratio, as_json=as_json)
-    if findings[-1].missed or findings[-1].false_pages:
+    _print_findings(results, since, until, original_ratio, as_json=as_json)
+    if results[-1].missed or results[-1].false_pages:
         raise typer.Exit(FINDING)
 
 
@@ -116,19 +117,21 @@ def _recorded_incidents(settings: Config, since: float, until: float, *, offline
     return [Incident.from_json(incident) for incident in client.incidents(since=since)]
 
 
-async def _replay(settings: Config, trials: Sequence[Backtest], since: float, until: float, *, offline: bool) -> float:
-    """Feed every entry to all trials; return the fraction of entries that were originals and not rebuilt."""
+async def _replay(
+    settings: Config, backtests: Sequence[Backtest], since: float, until: float, *, offline: bool
+) -> float:
+    """Pass every recorded entry to each backtest; return the fraction of entries that did not have to be rebuilt."""
     from fivenines.commands.backtest_sources import merge_entries  # noqa: PLC0415
 
     originals = total = 0
     last_progress_at = time.monotonic()
-    numbered = EntrySequencer()
+    sequencer = EntrySequencer()
     async with _open_sources(settings, offline=offline) as sources:
         async for source_entry, is_original in merge_entries(sources, since - WARM_SECONDS, until):
-            entry = numbered.next(source_entry)
+            entry = sequencer.next(source_entry)
             total, originals = total + 1, originals + is_original
-            for trial in trials:
-                trial.ingest(entry)
+            for run in backtests:
+                run.ingest(entry)
             if time.monotonic() - last_progress_at > PROGRESS_SECONDS:
                 last_progress_at = time.monotonic()
                 done = (entry.received_at - since + WARM_SECONDS) / (until - since + WARM_SECONDS)
@@ -138,6 +141,7 @@ async def _replay(settings: Config, trials: Sequence[Backtest], since: float, un
 
 @contextlib.asynccontextmanager
 async def _open_sources(settings: Config, *, offline: bool) -> AsyncIterator[list[Any]]:
+    """Yield the sources of recorded results: the data directory if ``offline``, otherwise each running collector."""
     from cfa.feeds.collector_client import CollectorClient  # noqa: PLC0415
     from collector.history.retention import open_history  # noqa: PLC0415
     from collector.ledger.file import database_path  # noqa: PLC0415
@@ -146,11 +150,11 @@ async def _open_sources(settings: Config, *, offline: bool) -> AsyncIterator[lis
     if offline:
         if not database_path(settings.collector.data_dir).exists():
             raise OSError(f"{database_path(settings.collector.data_dir)} does not exist: set collector.data_dir")
-        folder = FolderSource(settings.collector.data_dir, open_history(settings.collector))
+        folder_source = FolderSource(settings.collector.data_dir, open_history(settings.collector))
         try:
-            yield [folder]
+            yield [folder_source]
         finally:
-            folder.close()
+            folder_source.close()
         return
     cfa = settings.cfa
     async with contextlib.AsyncExitStack() as stack:
@@ -169,7 +173,7 @@ def _print_findings(
 ) -> None:
     if as_json:
         policies = [
-            {**msgspec.to_builtins(finding), "missed": [m.incident for m in finding.missed]} for finding in findings
+            {**msgspec.to_builtins(result), "missed": [m.incident for m in result.missed]} for result in findings
         ]
         print_json({"from": since, "to": until, "share_of_entries_kept_whole": original_ratio, "policies": policies})
         return
@@ -180,20 +184,20 @@ def _print_findings(
     out("" if original_ratio == 1.0 else ", the others rebuilt from five-minute intervals (docs/reference/backtest.md)")
     out("\n\n")
     head = f"{'recorded incident':<46} {'recorded':>9}"
-    out(head + "".join(f" {finding.policy:>14}" for finding in findings) + "\n")
-    for rows in zip(*(finding.incidents for finding in findings), strict=True):
+    out(head + "".join(f" {result.policy:>14}" for result in findings) + "\n")
+    for rows in zip(*(result.incidents for result in findings), strict=True):
         first = rows[0]
         out(f"{first.incident[:46]:<46} {_format_delay(first.recorded_delay_seconds):>9}")
         out("".join(f" {_format_verdict(row):>14}" for row in rows) + "\n")
     if not findings[0].incidents:
         out("(none)\n")
     out("\n")
-    for finding in findings:
+    for result in findings:
         out(
-            f"{finding.policy}: {len(finding.pages)} pages, {len(finding.missed)} missed, {len(finding.false_pages)} false\n"
+            f"{result.policy}: {len(result.pages)} pages, {len(result.missed)} missed, {len(result.false_pages)} false\n"
         )
-        for page in finding.pages:
-            out(f"  {_format_page(page, is_false=page in finding.false_pages)}\n")
+        for page in result.pages:
+            out(f"  {_format_page(page, is_false=page in result.false_pages)}\n")
 
 
 def _format_verdict(row: Any) -> str:

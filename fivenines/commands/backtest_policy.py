@@ -1,4 +1,7 @@
-"""Apply the policy file of ``fivenines backtest`` to the alarm engine's configuration (pure)."""
+"""Apply a policy file to the alarm engine's configuration, the ``cfa`` section (pure).
+
+A policy file holds changed alarm settings, which ``fivenines backtest`` tries out on recorded results.
+"""
 
 from collections.abc import Mapping
 from typing import Any

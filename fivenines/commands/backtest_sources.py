@@ -1,7 +1,9 @@
 """Read recorded results for a backtest, from a running collector or from its data directory (shell).
 
-Recent results come from the collector's feed, its ordered log of entries for the alarm engine. Older entries have left
-the feed, and are rebuilt from the five-minute counts in the ledger.
+A backtest replays past results through the alarm engine. Recent results come from the collector's feed, its ordered log
+of entries for the alarm engine. The feed keeps entries only for a limited time. Older entries are rebuilt from the
+ledger, the collector's database of request counts per five-minute interval and series (a combination of labels such as
+host, endpoint and operation).
 """
 
 import sqlite3

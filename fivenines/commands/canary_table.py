@@ -1,4 +1,4 @@
-"""The command ``fivenines canary table``: create the canaries' table at a DynamoDB-compatible service (shell)."""
+"""The command ``fivenines canary table``: create the DynamoDB table that the canaries' probes use (shell)."""
 
 import asyncio
 import json

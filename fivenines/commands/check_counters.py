@@ -24,7 +24,8 @@ from fivenines_core.wire.observation import Outcome
 class CounterCheckResult(msgspec.Struct, frozen=True):
     """The result of scraping one server.
 
-    ``said`` describes it for the user. ``problem`` is a short code for why nothing can be counted, or "" on success.
+    ``counter`` is the configured metric that counts all requests. ``message`` describes the result to
+    the user. ``problem`` is a short error code, or "" on success.
     """
 
     server: str
@@ -49,8 +50,8 @@ async def check_counters(config: CollectorConfig) -> list[CounterCheckResult]:
 async def _check_server(
     counters: ServiceCounters, target: ScrapeTarget, session: aiohttp.ClientSession
 ) -> CounterCheckResult:
-    name, parts = target.name, ServiceComponents(counters)
-    server = ServiceServer(counters, target, parts)
+    name, components = target.name, ServiceComponents(counters)
+    server = ServiceServer(counters, target, components)
     try:
         text, _ = await fetch(server, session)
         parsed = server.read(text, time())
@@ -78,14 +79,14 @@ async def _check_server(
         )
     outcome_counts = [item for counts in server.total(text).values() for item in counts.items()]
     return CounterCheckResult(
-        name, counters.total, ", ".join(filter(None, (parts.description, *_format_totals(outcome_counts))))
+        name, counters.total, ", ".join(filter(None, (components.description, *_format_totals(outcome_counts))))
     )
 
 
 def _suggest_counters(counters: ServiceCounters, text: str) -> str:
     """Return a "did you mean" hint with similar counter names in the scraped ``text``, or ""."""
-    close = get_close_matches(parse_selector(counters.total)[0], list_counters(text), n=3, cutoff=0.5)
-    return f"; did you mean {' or '.join(close)}?" if close else ""
+    similar_names = get_close_matches(parse_selector(counters.total)[0], list_counters(text), n=3, cutoff=0.5)
+    return f"; did you mean {' or '.join(similar_names)}?" if similar_names else ""
 
 
 def _format_totals(outcome_counts: list[tuple[Outcome, int]]) -> tuple[str, str]:

@@ -16,7 +16,11 @@ OK, FAILS = "ok", "FAILS"
 
 
 class CheckResult(msgspec.Struct, frozen=True):
-    """The result of one attempt at a check. ``certificate_days``: days until its certificate expires, if it has one."""
+    """The result of one attempt at a check.
+
+    ``trace`` holds the timings and the response. ``verdict`` holds the reason for a failure, if there was one.
+    ``certificate_days`` is the number of days until the server's certificate expires, if it has one.
+    """
 
     check: AnyCheck
     trace: Trace

@@ -1,4 +1,4 @@
-"""Check that the canaries' table is usable through each DynamoDB endpoint (shell).
+"""Check that the table which the canaries probe is usable through each DynamoDB endpoint (shell).
 
 ``fivenines config check --ask`` runs this once, with the canaries' own access key.
 """

@@ -56,13 +56,13 @@ def run_cluster(zone: ZoneOption, config: ConfigOption = None, region: RegionOpt
 
     Example: fivenines cluster run --zone az1 --config fivenines.yaml
     """
-    loaded = _make_reloader(config)
-    if region is not None and region not in (regions := loaded.config.cluster.region_names):
+    reloader = _make_reloader(config)
+    if region is not None and region not in (regions := reloader.config.cluster.region_names):
         fail(f"No region '{region}'. Configured: {', '.join(regions)}.")
     if zone == "dns":
-        return _serve("dns", loaded, None, region)
-    _check_zone(zone, loaded.config.cluster.zones)
-    return _serve("zone", loaded, zone, region)
+        return _serve("dns", reloader, None, region)
+    _check_zone(zone, reloader.config.cluster.zones)
+    return _serve("zone", reloader, zone, region)
 
 
 @canary.command("run")
@@ -71,11 +71,11 @@ def run_canary(zone: ZoneOption, config: ConfigOption = None) -> None:
 
     Example: fivenines canary run --zone az1 --config fivenines.yaml
     """
-    loaded = _make_reloader(config)
-    _check_zone(zone, loaded.config.canary.zones)
-    if not loaded.config.canary.endpoints and not loaded.config.canary.checks:
+    reloader = _make_reloader(config)
+    _check_zone(zone, reloader.config.canary.zones)
+    if not reloader.config.canary.endpoints and not reloader.config.canary.checks:
         fail("fivenines canary run: canary.endpoints and canary.checks are empty; name what to ask in fivenines.yaml")
-    _serve("canary", loaded, zone)
+    _serve("canary", reloader, zone)
 
 
 @collector.command("run")
@@ -106,7 +106,11 @@ def run_console(config: ConfigOption = None) -> None:
 
 
 def _make_reloader(path: Path | None) -> Reloader:
-    """Load ``path`` as written, ignoring values left by ``fivenines up``; those apply only if no path is given."""
+    """Load the configuration and return a reloader for it.
+
+    A file given with ``--config`` is used as written. Without that option, the addresses and secrets that an earlier
+    ``fivenines up`` filled in are used too.
+    """
     return (
         Reloader(load_effective_config(None), None, read_resolved)
         if path is None

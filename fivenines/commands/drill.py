@@ -1,6 +1,7 @@
 """The commands ``fivenines drill list|run`` (shell).
 
-A drill injects faults into the bundled store and checks that the monitoring reacts as the drill's scenario expects.
+A drill is a rehearsed outage. It injects faults into the bundled demo store and checks that the monitoring reacts as
+expected. A scenario is the YAML file that describes a drill's faults and expectations.
 """
 
 import asyncio
@@ -104,21 +105,23 @@ def run_(
     if loaded.services:
         fail(f"fivenines drill: {SERVICES_CONFIGURED_MESSAGE}")
     try:
-        chosen = _filter_scenarios(_load_scenarios(name, file, lasts), only or [], skip or [])
+        scenarios = _filter_scenarios(_load_scenarios(name, file, lasts), only or [], skip or [])
         if chart is not None:
-            _check_chart(chart, chosen * repeat)
+            _check_chart(chart, scenarios * repeat)
         if simulated:
             replay_options = {"--file": file, "--lasts": lasts, "--config": config}
-            rows, real_seconds = _run_simulated(chosen, loaded, replay_options, seed=seed, repeat=repeat, trace=trace)
+            rows, real_seconds = _run_simulated(
+                scenarios, loaded, replay_options, seed=seed, repeat=repeat, trace=trace
+            )
         else:
-            rows, real_seconds = asyncio.run(_run_all(loaded, chosen * repeat, seed)), None
+            rows, real_seconds = asyncio.run(_run_all(loaded, scenarios * repeat, seed)), None
     except (ScenarioError, ValueError, StartupConflict, StackFailed, NotRunning, ControlError, DrillFailed) as error:
         fail(f"fivenines drill: {error}")
     except ExceptionGroup as group:
         fail(f"fivenines drill: {first_cause(group)}")
     _print_results(rows, as_json, real_seconds)
     if chart is not None:
-        _write_chart(chart, chosen[0], rows[0])
+        _write_chart(chart, scenarios[0], rows[0])
     raise typer.Exit(0 if all(row.verdict is None or row.verdict.passed for row in rows) else FINDING)
 
 
@@ -143,7 +146,7 @@ def _write_chart(path: Path, scenario: Scenario, row: DrillRow) -> None:
 
 
 def _run_simulated(
-    chosen: list[Scenario],
+    scenarios: list[Scenario],
     config: Config,
     replay_options: Mapping[str, object],
     *,
@@ -160,7 +163,7 @@ def _run_simulated(
     replay_args = [
         text for option, value in replay_options.items() if value is not None for text in (option, str(value))
     ]
-    return run_all(chosen, config, seed=seed, repeat=repeat, trace=trace, replay_args=replay_args)
+    return run_all(scenarios, config, seed=seed, repeat=repeat, trace=trace, replay_args=replay_args)
 
 
 def _load_scenarios(name: str | None, file: Path | None, lasts: str | None) -> list[Scenario]:
@@ -192,6 +195,8 @@ def _filter_scenarios(scenarios: list[Scenario], only: list[str], skip: list[str
 
 
 async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list[DrillRow]:
+    """Run the drills in real time, one after another, skipping those that the running demo cannot support."""
+
     def progress(line: str) -> None:
         typer.echo(f"  {line}", err=True)
 
@@ -200,9 +205,9 @@ async def _run_all(config: Config, scenarios: list[Scenario], seed: int) -> list
         for scenario in scenarios:
             typer.echo(f"{scenario.name}: {scenario.about}", err=True)
             started = time.monotonic()
-            missing = unsupported_faults(scenario)
-            if missing:
-                rows.append(DrillRow(scenario.name, None, f"{', '.join(missing)} is not built yet", 0.0))
+            unsupported = unsupported_faults(scenario)
+            if unsupported:
+                rows.append(DrillRow(scenario.name, None, f"{', '.join(unsupported)} is not built yet", 0.0))
                 continue
             if scenario.expect.mitigated and (mode := environment.judgement.mitigation()["mode"]) != "act":
                 rows.append(DrillRow(scenario.name, None, f"cfa.mitigation.mode is {mode}, not act", 0.0))

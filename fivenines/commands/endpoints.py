@@ -37,12 +37,12 @@ def list_endpoints(config: Config) -> dict[str, Any]:
     }
 
 
-def export_lines(listed: dict[str, Any]) -> list[str]:
+def export_lines(listing: dict[str, Any]) -> list[str]:
     """Return shell ``export`` lines that point AWS SDKs and the AWS CLI at the bundled store."""
     return [
-        f"export AWS_ACCESS_KEY_ID={listed['access_key_id']}",
-        f"export AWS_SECRET_ACCESS_KEY={listed['secret_access_key']}",
-        f"export AWS_DEFAULT_REGION={listed['region']}",
-        f"export AWS_REGION={listed['region']}",  # the SDK for JavaScript reads only this one
-        f"export AWS_ENDPOINT_URL_DYNAMODB={listed['endpoints'][0]['url']}",
+        f"export AWS_ACCESS_KEY_ID={listing['access_key_id']}",
+        f"export AWS_SECRET_ACCESS_KEY={listing['secret_access_key']}",
+        f"export AWS_DEFAULT_REGION={listing['region']}",
+        f"export AWS_REGION={listing['region']}",  # the SDK for JavaScript reads only this one
+        f"export AWS_ENDPOINT_URL_DYNAMODB={listing['endpoints'][0]['url']}",
     ]

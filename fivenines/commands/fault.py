@@ -39,8 +39,8 @@ def list_(
             return print_json(table)
         for row in table:
             built = "" if row["built"] else "  (not built yet)"
-            places = "|".join(row["places"]).replace("from", "from,to") or "-"
-            typer.echo(f"{row['kind']:<15} {places:<28} {' '.join(row['fields'])}{built}")
+            targets = "|".join(row["places"]).replace("from", "from,to") or "-"
+            typer.echo(f"{row['kind']:<15} {targets:<28} {' '.join(row['fields'])}{built}")
         return None
     active = _run(RegionFaults(load_config_or_exit(config)).faults())
     if as_json:
@@ -135,6 +135,7 @@ def _parse_value(name: str, value: str) -> str | float:
 
 
 def _describe(kind: FaultKind) -> dict[str, Any]:
+    """Describe a kind of fault: its possible targets (``places``), its settings, and whether it is implemented."""
     return {
         "kind": kind.value,
         "places": list(places_of(kind)),

@@ -12,7 +12,7 @@ from fivenines.commands.options_operators import ByOption, CfaOption, operator_c
 
 POLL_SECONDS = 0.5
 GRACE_SECONDS = 5.0
-"""Extra wait beyond the delivery objective, so that the alarm engine can record which destinations were late."""
+"""Extra time to wait after the page's delivery deadline, so that the alarm engine can record late destinations."""
 
 
 def page(

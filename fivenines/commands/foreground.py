@@ -46,7 +46,11 @@ def make_reloader(path: Path | None, state_dir: Path | None) -> Reloader:
 async def run_in_foreground(
     running: AbstractAsyncContextManager[Running], greet: Callable[[Running], None], reloader: Reloader, *, quiet: bool
 ) -> None:
-    """Enter ``running``, call ``greet`` when it is ready, and show the monitoring status until SIGINT or SIGTERM."""
+    """Start the components, and show the monitoring status until SIGINT or SIGTERM.
+
+    ``running`` is a context manager that starts and stops the components. Once they are ready, ``greet`` is called with
+    the value that it yields, to print a welcome message.
+    """
     stop = asyncio.Event()
     task = asyncio.current_task()
     loop = asyncio.get_running_loop()
@@ -92,13 +96,13 @@ async def _print_incident_changes(reloader: Reloader, since: float, stop: asynci
     """Print a line whenever an incident opens, changes severity or closes."""
     last_states: dict[str, tuple[str, str]] = {}
     while not stop.is_set():
-        watched = {
+        monitored_regions = {
             name: region_config
             for name, region_config in region_configs(reloader.config).items()
             if not is_witness(region_config)
         }
-        for name, config in watched.items():
-            prefix = f"{name}: " if len(watched) > 1 else ""
+        for name, config in monitored_regions.items():
+            prefix = f"{name}: " if len(monitored_regions) > 1 else ""
             with contextlib.suppress(EngineUnreachable):
                 for incident in await asyncio.to_thread(
                     AlarmEngineClient.from_config(config.cfa).incidents, "all", since

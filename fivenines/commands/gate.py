@@ -73,8 +73,8 @@ def gate(
     if as_json:
         print_json(response)
     else:
-        subject = " ".join(filter(None, (response["service"], response["version"])))
-        typer.echo(f"{response['decision'].replace('_', ' ').upper()} {subject}: {response['reason']}")
+        deployment = " ".join(filter(None, (response["service"], response["version"])))
+        typer.echo(f"{response['decision'].replace('_', ' ').upper()} {deployment}: {response['reason']}")
         for finding in response["evidence"]:
             typer.echo(_format_evidence(finding))
     raise typer.Exit(EXIT_STATUS[response["decision"]])
@@ -85,12 +85,12 @@ def _wait_for_decision(client: AlarmEngineClient, query: dict[str, Any], seconds
 
     After the first response, errors are tolerated until the time is up, because the alarm engine may be restarting.
     """
-    response, began, next_line = client.gate(query), time.monotonic(), 0.0
+    response, began, next_progress_at = client.gate(query), time.monotonic(), 0.0
     reason = response["reason"]
     while response["decision"] == "hold" and (waited := time.monotonic() - began) < seconds:
-        if waited >= next_line:
+        if waited >= next_progress_at:
             typer.echo(f"{waited:4.0f} s  hold: {reason}", err=True)
-            next_line = waited + PROGRESS_SECONDS
+            next_progress_at = waited + PROGRESS_SECONDS
         time.sleep(min(POLL_SECONDS, seconds - waited))
         try:
             response = client.gate(query)

@@ -1,6 +1,7 @@
-"""Build an availability report directly from the ledger's Parquet history, with no running component (shell).
+"""Build an availability report directly from the long-term history, with no running component (shell).
 
-This implements ``fivenines report --history``.
+This implements ``fivenines report --history``. Each collector keeps its request counts in a database, its ledger. The
+history is a copy of those ledgers as Parquet files, in a folder or in S3.
 """
 
 import asyncio
@@ -24,7 +25,7 @@ class HistorySource:
         self._history = history
 
     async def totals(self, kind: str, start: float, end: float) -> Totals:
-        """Return the totals of the period, using the latest version of each interval."""
+        """Return the period's request totals. If a five-minute interval was revised, its latest revision is used."""
         return await asyncio.to_thread(self._history.totals, kind, start, end)
 
     async def unobserved(self, start: float, end: float) -> list[UnobservedRow]:  # noqa: ARG002

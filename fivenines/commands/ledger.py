@@ -2,6 +2,10 @@
 
 The ledger is the collector's database of request counts per five-minute interval. These commands check its integrity,
 exclude time spans from availability, and query the availability of tables.
+
+When an interval's counts change, for example through an exclusion, the ledger adds a new "version" of the interval and
+keeps the old one. A count's "vantage" is its source: a canary, a customer or a server. "Recused" counts come from a
+canary host that failed its own health checks, and are not used.
 """
 
 import asyncio
@@ -76,13 +80,13 @@ def verify_(
     settings = load_effective_config(config)
     collector = settings.collector
     try:
-        stores = [_open_history_store(settings, address) for address in history or ()]
-        if empty := [store.address for store in stores if not store.list()]:
+        history_stores = [_open_history_store(settings, address) for address in history or ()]
+        if empty := [store.address for store in history_stores if not store.list()]:
             fail(f"fivenines ledger verify: nothing to verify: {', '.join(empty)} is empty or does not exist")
         folders = data_dir or ([] if history else [collector.data_dir])
         ledgers = [(folder, None if history else _collector_history_store(settings, folder)) for folder in folders]
         with spinner("verifying the ledger"):
-            audit = verify(ledgers, stores)
+            audit = verify(ledgers, history_stores)
     except (OSError, ValueError) as error:
         fail(f"fivenines ledger verify: {error}")
     if as_json:
@@ -133,12 +137,12 @@ def exclude(
     if undo is not None and not (start or end or filters):
         request["undoes"], description = undo, f"undoes {undo}"
     elif start and end and undo is None:
-        first, last = parse_time_option("--start", start), parse_time_option("--end", end)
-        request |= {"start": first, "end": last, "where": filters}
-        description = format_time_range(interval_of(first), interval_of(last - 1e-6) + INTERVAL_SECONDS)
+        start_at, end_at = parse_time_option("--start", start), parse_time_option("--end", end)
+        request |= {"start": start_at, "end": end_at, "where": filters}
+        description = format_time_range(interval_of(start_at), interval_of(end_at - 1e-6) + INTERVAL_SECONDS)
         try:
             check_exclusion_filters(
-                {} if anyway else filters, first, last, _client(settings), settings.collector.data_dir
+                {} if anyway else filters, start_at, end_at, _client(settings), settings.collector.data_dir
             )
         except OSError as error:
             fail(f"fivenines ledger exclude: {error}")

@@ -1,6 +1,7 @@
-"""Access a ledger directly in its data directory, without the collector's API (shell).
+"""Access the ledger, a collector's database of request counts, directly in its data directory (shell).
 
-Reading is safe while a collector is running; writing needs the collector to be stopped.
+This bypasses the collector's API. Reading is safe while a collector is running; writing needs the collector to be
+stopped. An exclusion is a time span that an operator has taken out of the availability numbers.
 """
 
 import sqlite3
@@ -20,7 +21,7 @@ from collector.ledger.sealing import read_exclusions
 def exclude_offline(folder: Path, body: bytes, *, at: float) -> int:
     """Record an exclusion in the ledger of a stopped collector and return its id; raise ValueError or OSError.
 
-    The collector creates the new versions of the affected intervals when it next starts.
+    The collector recalculates the affected five-minute intervals when it next starts.
     """
     try:
         request = msgspec.json.decode(body, type=ExclusionRequest)

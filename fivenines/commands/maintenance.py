@@ -1,6 +1,8 @@
 """The commands ``fivenines maintenance add|list|expire``: manage planned maintenance windows (shell).
 
-With ``--exclude``, a window also gets an exclusion in the ledger, so that it does not count against availability.
+A window mutes the pages for its scope, such as ``zone=az1``, but failures during it still count against availability.
+With ``--exclude`` they do not: the command then also records an exclusion in the ledger, the collector's database of
+request counts.
 """
 
 import asyncio
@@ -186,7 +188,7 @@ def _undo_exclusion(config: Path | None, exclusion_id: int, by: str) -> None:
 
 
 def _shorten_exclusion(config: Path | None, ended: dict[str, Any], by: str) -> None:
-    """Replace the exclusion of a window that ended early with one that ends at the same time."""
+    """Replace the exclusion of a window that was ended early with one that stops when the window really ended."""
     _post_exclusion(config, by, f"maintenance {ended['id']} ended early", undoes=ended["exclusion"])
     if ended["expired_at"] > ended["starts_at"]:
         reason = ended["comment"] or "maintenance"

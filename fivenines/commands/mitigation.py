@@ -18,18 +18,18 @@ def mitigation(config: ConfigOption = None, _region: RegionOption = None, as_jso
     """
     cfa = load_effective_config(config).cfa
     try:
-        view = AlarmEngineClient.from_config(cfa).mitigation()
+        response = AlarmEngineClient.from_config(cfa).mitigation()
     except EngineUnreachable as error:
         fail(f"fivenines mitigation: {error}")
     if as_json:
-        return print_json(view)
-    hooks = ", ".join(f"{hook['name']} (for a {hook['on']})" for hook in view["hooks"]) or "none"
-    typer.echo(f"mode {view['mode']}; hooks: {hooks}")
-    for decision in view["decisions"]:
+        return print_json(response)
+    hooks = ", ".join(f"{hook['name']} (for a {hook['on']})" for hook in response["hooks"]) or "none"
+    typer.echo(f"mode {response['mode']}; hooks: {hooks}")
+    for decision in response["decisions"]:
         typer.echo(f"{decision['incident']}: {decision['reason'].replace('_', ' ')}")
-    for action in view["actions"]:
+    for action in response["actions"]:
         typer.echo(_format_action(action))
-    if not view["actions"]:
+    if not response["actions"]:
         typer.echo("No actions yet.")
     return None
 

@@ -1,6 +1,8 @@
 """Check that the zones, services, tables and other names given in options exist (shell).
 
 Without this check, a silence, maintenance window or exclusion with a misspelt name would be accepted and do nothing.
+The names in a scope (``--scope key=pattern``) are looked up in the alarm engine. Those in an exclusion are looked up in
+the ledger, the collector's database of request counts.
 """
 
 import asyncio
@@ -29,14 +31,17 @@ AnywayOption = Annotated[bool, typer.Option("--anyway", help="Accept a name that
 MAX_NAMES_SHOWN = 20
 MAX_TABLES = 1000
 ALWAYS_LISTED = ("service", "endpoint", "table")
-"""Scope keys for which an alarm engine with results lists every name, so an empty list means that none exists."""
+"""Scope keys for which the alarm engine lists every name once it has probe results.
+
+For these keys, an empty list means that no such name exists.
+"""
 
 
 def suggest_names(value: str, names: Collection[str]) -> str:
     """Return a hint with the name closest to ``value`` and the first few of ``names``."""
-    folded = {name.casefold(): name for name in names}
+    by_lowercase = {name.casefold(): name for name in names}
     suggestion = "".join(
-        f"Did you mean {folded[match]}? " for match in get_close_matches(value.casefold(), folded, n=1)
+        f"Did you mean {by_lowercase[match]}? " for match in get_close_matches(value.casefold(), by_lowercase, n=1)
     )
     more = f" and {len(names) - MAX_NAMES_SHOWN:,} more" if len(names) > MAX_NAMES_SHOWN else ""
     return f"{suggestion}There are: {', '.join(sorted(names)[:MAX_NAMES_SHOWN]) or 'none'}{more}."
@@ -51,22 +56,23 @@ def check_scope(scope: Mapping[str, str], client: AlarmEngineClient, settings: C
 
 
 def _check_patterns(scope: Mapping[str, str], known: Mapping[str, set[str]], client: AlarmEngineClient) -> None:
+    """Report each pattern that matches no ``known`` name, no table with request counts and no past incident."""
     for key, pattern in scope.items():
         names = known.get(key, set())
         if key not in SCOPE_KEYS or _matches_any(pattern, names):  # the alarm engine itself rejects unknown keys
             continue
         tables = table_names(client, pattern) if key in ("table", "service") else set()
-        counted = {service for table in tables if (service := service_of(table, ""))}
-        counted |= tables if key == "table" else set()
+        names_with_counts = {service for table in tables if (service := service_of(table, ""))}
+        names_with_counts |= tables if key == "table" else set()
         in_incidents = {incident["scope"][key] for incident in client.incidents() if key in incident["scope"]}
-        if not _matches_any(pattern, counted | in_incidents):
+        if not _matches_any(pattern, names_with_counts | in_incidents):
             is_address = key == "router" and any(sign in pattern for sign in ".:")
-            is_listed = key in known and not is_address and len(tables) < MAX_TABLES
-            _report_unknown(key, pattern, names | counted if is_listed else None)
+            is_list_complete = key in known and not is_address and len(tables) < MAX_TABLES
+            _report_unknown(key, pattern, names | names_with_counts if is_list_complete else None)
 
 
 def table_names(client: AlarmEngineClient, name: str) -> set[str]:
-    """Return ``{name}`` if it is a known table, otherwise the first tables that servers and customers report."""
+    """Return ``{name}`` if the alarm engine knows that table; otherwise return up to ``MAX_TABLES`` known tables."""
     with contextlib.suppress(RequestRejected):
         if client.table(name)["views"]:
             return {name}

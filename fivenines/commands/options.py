@@ -28,6 +28,7 @@ QuietOption = Annotated[
 ]
 
 FINDING, USAGE = 1, 2
+"""Exit statuses: the command ran and found a problem (1), or it could not run as given (2)."""
 REGION: ContextVar[str | None] = ContextVar("region", default=None)
 """The ``--region`` option of the current command."""
 

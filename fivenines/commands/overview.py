@@ -1,6 +1,7 @@
 """Render the default screen of ``fivenines status`` from the response of ``GET /v1/services`` (pure).
 
-The overview has at most 23 lines, so that it fits a standard terminal.
+The screen has a summary line, warnings about the monitoring itself, the open incidents, and one line per service with
+its availability and remaining error budget. It has at most 23 lines, so that it fits a standard terminal.
 """
 
 import textwrap
@@ -58,14 +59,14 @@ def _line(text: str, style: str = "") -> Text:
 
 
 def _summary_line(board: dict[str, Any], *, monitoring_ok: bool) -> Text:
-    counts, opened = {state: n for state, n in board["counts"].items() if n}, board["incidents_open"]
+    counts, open_count = {state: n for state, n in board["counts"].items() if n}, board["incidents_open"]
     worst = next(iter(counts), "unknown")
-    worst = "degraded" if worst == "ok" and (opened or not monitoring_ok) else worst
-    lead = "All well: " if worst == "ok" else f"{opened} incident{'s' * (opened > 1)}: " if opened else ""
+    worst = "degraded" if worst == "ok" and (open_count or not monitoring_ok) else worst
+    prefix = "All well: " if worst == "ok" else f"{open_count} incident{'s' * (open_count > 1)}: " if open_count else ""
     states = ", ".join(f"{n:,} {state}" for state, n in counts.items()) or "No service has results yet"
     sign, style = _STATES[worst]
     at = time.strftime("%H:%M:%S", time.gmtime(board["at"]))
-    return _line(f"{sign} {lead}{states} · {board['region']}, {at} UTC", style)
+    return _line(f"{sign} {prefix}{states} · {board['region']}, {at} UTC", style)
 
 
 def _incident_lines(board: dict[str, Any]) -> Iterator[Text]:
@@ -90,7 +91,7 @@ def _monitoring_warnings(health: dict[str, Any]) -> Iterator[str]:
         yield from textwrap.wrap(f"No fresh data: {health['feed_error']}", 80)
     elif reporting < known:
         yield f"{known - reporting} of {known} canaries do not report"
-    lists = {
+    names_by_warning = {
         "Pages do not reach": [
             destination["name"] for destination in health["delivery"].get("destinations", ()) if destination["broken"]
         ],
@@ -99,7 +100,7 @@ def _monitoring_warnings(health: dict[str, Any]) -> Iterator[str]:
         "Servers that do not report": [target["target"] for target in health["targets_down"]],
         "Ignored canary hosts": [host["host"] for host in health["recused"]],
     }
-    yield from (f"{text}: {', '.join(names)}" for text, names in lists.items() if names)
+    yield from (f"{text}: {', '.join(names)}" for text, names in names_by_warning.items() if names)
     if health["services_not_followed"]:
         yield f"The alarm engine is full: it does not judge {health['services_not_followed']:,} services"
 

@@ -19,7 +19,7 @@ from fivenines.config import Config
 
 
 class PreflightResults(msgspec.Struct, frozen=True):
-    """The results for checks (``asked``), tables (``looked``), counters (``counted``) and test pages (``told``)."""
+    """The results of all tests, by kind: checks, DynamoDB tables, request counters and test pages."""
 
     asked: list[check_results.CheckResult] = []
     looked: list[TableCheckResult] = []
@@ -64,7 +64,10 @@ class PreflightResults(msgspec.Struct, frozen=True):
 
 
 async def run_preflight(config: Config, by: str) -> PreflightResults:
-    """Run all tests, sending the pages in the name of ``by``; raise RuntimeError if a destination lacks its package."""
+    """Run all tests, sending the test pages in the name of the operator ``by``.
+
+    Raise RuntimeError if a destination needs a Python package that is not installed.
+    """
     checks, tables, counters = await asyncio.gather(
         run_checks(config.canary.checks, config.canary), check_tables(config.canary), check_counters(config.collector)
     )

@@ -63,9 +63,9 @@ async def _run_check(check: AnyCheck, canary: CanaryConfig, setup_failure: Verdi
 async def _attempt(check: AnyCheck, canary: CanaryConfig) -> tuple[Trace, Verdict]:
     network = Network(Component(LOCAL_HOST.name, LOCAL_HOST.zone, "canary"), {}, PathMap(canary))
     resolver = Resolver(canary.resolver, canary.domain_resolvers)
-    checks = CheckRunner((check,), LOCAL_HOST, network, resolver)
+    runner = CheckRunner((check,), LOCAL_HOST, network, resolver)
     try:
-        return await checks.run(check, 0, monotonic() + (check.deadline_seconds or canary.deadline_seconds))
+        return await runner.run(check, 0, monotonic() + (check.deadline_seconds or canary.deadline_seconds))
     finally:
-        checks.close()
+        runner.close()
         resolver.close()

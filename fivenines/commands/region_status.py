@@ -34,11 +34,12 @@ def render_regions(configs: Mapping[str, Config], width: int) -> tuple[Renderabl
 
 
 def _render_region(config: Config, width: int) -> tuple[RenderableType, bool]:
-    board = AlarmEngineClient.from_config(config.cfa).services()
-    return render_overview(board, width, alone=False), bool(board["incidents_open"])
+    overview = AlarmEngineClient.from_config(config.cfa).services()
+    return render_overview(overview, width, alone=False), bool(overview["incidents_open"])
 
 
 def _render_witness_region(config: Config) -> tuple[RenderableType, bool]:
+    """Render the witness region, which only votes in replication and has no monitoring: show how many zones are up."""
     try:
         states = asyncio.run(ZoneAdminClient(load_topology(config.cluster), admin_headers(config)).states())
     except OSError:  # no admin token: the region has never run

@@ -62,11 +62,11 @@ def report(
         fail("fivenines report: --send needs receivers. Add report: {to: [boss@example.org]} to the configuration.")
     try:
         check_formats(format_names)
-        content = _load_report(settings, week, history)
+        availability_report = _load_report(settings, week, history)
     except (ValueError, OSError) as error:
         fail(f"fivenines report: {error}")
-    _write_files(content, format_names, out or Path("reports", REGION.get() or ""))
-    if send and not asyncio.run(_send(settings, content)):
+    _write_files(availability_report, format_names, out or Path("reports", REGION.get() or ""))
+    if send and not asyncio.run(_send(settings, availability_report)):
         raise typer.Exit(1)
 
 
@@ -101,7 +101,7 @@ def _write_files(content: Report, formats: list[str], out: Path) -> None:
 
 
 async def _send(settings: Config, content: Report) -> bool:
-    """Send the report and return True if every recipient got it. The weekly schedule ignores this delivery."""
+    """Send the report and return True if every recipient got it. The scheduled weekly delivery is not affected."""
     from cfa.reports.jobs import save_edition  # noqa: PLC0415
     from cfa.reports.receivers import deliver, list_receivers  # noqa: PLC0415
 

@@ -1,6 +1,7 @@
-"""Write a table restored from the archive into a store, through the DynamoDB API (shell).
+"""Write a table that was restored from backup into a running database, through the DynamoDB API (shell).
 
-This is the last step of ``fivenines cluster restore``.
+This is the last step of ``fivenines cluster restore``. It creates the table with temporarily raised write limits,
+writes the items in batches, and then lowers the limits to their original values.
 """
 
 import asyncio
@@ -31,7 +32,7 @@ ACTIVE_SECONDS = 60.0
 FILL_UNITS = 4000
 """The write capacity of a table and its indexes during the restore."""
 SMALL_TABLE_SECONDS = 60
-"""A table whose own write capacity fills it within this time is not raised: its burst capacity covers that."""
+"""The write capacity is not raised if it can fill the table within this time, because burst capacity is enough."""
 _RETRYABLE_ERRORS = ("ProvisionedThroughputExceeded", "Throttling", "RequestLimitExceeded")
 
 
@@ -181,7 +182,8 @@ async def write_table(
     async with aiohttp.ClientSession(timeout=timeout) as session:
         writer = StoreWriter(endpoint, session, signer)
         table, items = restored.table, restored.items()
-        # An item older than an index can have an invalid key for it. The index would reject it, so it is added last.
+        # An item written before an index existed can have an invalid key for that index. The index would reject the
+        # item, so such indexes are created after all items are written.
         deferred_indexes = [index for index in table.indexes if any(index_key_problem(index, item) for item in items)]
         initial_table = replace(table, indexes=tuple(i for i in table.indexes if i not in deferred_indexes))
         raised_table = _with_raised_limits(initial_table, items)

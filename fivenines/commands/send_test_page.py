@@ -1,7 +1,7 @@
 """Send each notification destination a test page and its resolution, for ``fivenines config check --ask`` (shell).
 
-The page is the same as that of ``fivenines drill page``, but it bypasses the outbox. It therefore needs no running
-alarm engine, and is not retried.
+The page is the same as that of ``fivenines drill page``, but it is sent directly instead of through the alarm engine's
+delivery queue. It therefore needs no running alarm engine, and is not retried.
 """
 
 import asyncio
@@ -28,17 +28,20 @@ class PageDeliveryResult(msgspec.Struct, frozen=True):
 
 
 async def send_test_pages(config: CfaConfig, by: str) -> list[PageDeliveryResult]:
-    """Page all destinations but the local log concurrently; raise ``RuntimeError`` if one lacks its package."""
-    targets = build_destinations(config)
+    """Send the test page concurrently to all destinations except the local log.
+
+    Raise ``RuntimeError`` if a destination needs a Python package that is not installed.
+    """
+    destinations = build_destinations(config)
     now = time.time()
     opening_events = start_drill({"region": config.region}, by, now)
     events = [*opening_events, close_incident(opening_events[-1].incident, now, OVER)]
     try:
         return await asyncio.gather(
-            *(_send_to(destination, config, events) for destination in targets if destination.name != LOG_NAME)
+            *(_send_to(destination, config, events) for destination in destinations if destination.name != LOG_NAME)
         )
     finally:
-        for destination in targets:
+        for destination in destinations:
             await destination.close()
 
 

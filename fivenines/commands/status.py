@@ -83,8 +83,8 @@ def render_screen(
         return render_service_detail(row), bool(row["incidents"])
     if not detail:
         with contextlib.suppress(RequestRejected):  # a standby or an older alarm engine serves only /v1/status
-            board = client.services()
-            return render_overview(board, width), bool(board["incidents_open"])
+            overview = client.services()
+            return render_overview(overview, width), bool(overview["incidents_open"])
     engine_status, incidents = client.status_and_incidents()
     return render_status(engine_status, incidents), any(incident["state"] == "open" for incident in incidents)
 
@@ -109,24 +109,26 @@ def endpoints(
     from fivenines.commands.endpoints import export_lines, list_endpoints  # noqa: PLC0415
 
     first, *rest = load_region_configs(config).values()
-    listed, others = (
+    first_region, other_regions = (
         list_endpoints(first),
         [list_endpoints(region_config) for region_config in rest if not is_witness(region_config)],
     )
-    if env and listed["secret_access_key"] is None:
+    if env and first_region["secret_access_key"] is None:
         fail("No credentials yet. Run `fivenines up` first.")
     if env:
-        typer.echo("\n".join(export_lines(listed)))
+        typer.echo("\n".join(export_lines(first_region)))
     elif as_json:
-        print_json(listed)
+        print_json(first_region)
     else:
-        for region in (listed, *others):
-            if others:
+        for region in (first_region, *other_regions):
+            if other_regions:
                 typer.echo(f"Region {region['region']}")
             for endpoint in region["endpoints"]:
                 typer.echo(
                     f"{endpoint['name']:<10} {endpoint['https_url']}  (DNS {region['dns']}, CA {region['ca_file']})"
                 )
                 typer.echo(f"{'':<10} {'  '.join(endpoint['urls'])}")
-        lines = export_lines(listed) if listed["secret_access_key"] else ["none yet: run `fivenines up` first"]
+        lines = (
+            export_lines(first_region) if first_region["secret_access_key"] else ["none yet: run `fivenines up` first"]
+        )
         typer.echo("\nCredentials of the bundled store:\n  " + "\n  ".join(lines))

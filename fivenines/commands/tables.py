@@ -66,6 +66,7 @@ def _normalize_order(text: str) -> str:
 
 
 def _render_table(rows: list[dict[str, Any]]) -> Table:
+    """Render one row per table, source of the counts (``vantage``) and reads or writes (``side``)."""
     table = Table(
         "table",
         "seen by",

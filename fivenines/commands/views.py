@@ -1,7 +1,8 @@
 """Render the alarm engine's JSON responses (status, incidents, silences) as terminal tables and text (pure).
 
 In the status, a "cell" holds the recent probe results for one endpoint, operation and connection type from one zone,
-and the "matrix" is the list of all cells.
+and the "matrix" is the list of all cells. The connection type is "fresh" (newly opened) or "pooled" (reused). A row's
+"side" is read or write. A "mute" is a silence or a maintenance window.
 """
 
 import re
@@ -64,27 +65,35 @@ def render_status(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Re
 
     ``incidents`` also includes those that closed within the last minute.
     """
-    parts: list[RenderableType] = [render_banner(status, incidents), *render_matrix(status), availability_table(status)]
+    sections: list[RenderableType] = [
+        render_banner(status, incidents),
+        *render_matrix(status),
+        availability_table(status),
+    ]
     if opened := [incident for incident in incidents if incident["state"] == "open"]:
-        parts.append(incident_table(opened))
+        sections.append(incident_table(opened))
     untrusted = [f"{entry['host']} ({', '.join(entry['reasons'])})" for entry in status.get("recused", ())]
     if untrusted:
-        parts.append(Text(f"ignored canary hosts: {'; '.join(untrusted)}", style="yellow"))
+        sections.append(Text(f"ignored canary hosts: {'; '.join(untrusted)}", style="yellow"))
     if late := describe_slow_detection(status):
-        parts.append(Text(f"seldom asked: {late}", style="yellow"))
+        sections.append(Text(f"seldom asked: {late}", style="yellow"))
     down = [target.description for target in msgspec.convert(status.get("targets", ()), list[Target]) if not target.up]
     if down:
-        parts.append(Text(f"servers that do not report: {', '.join(down)}", style="yellow"))
+        sections.append(Text(f"servers that do not report: {', '.join(down)}", style="yellow"))
     failing_tasks = [f"{task['name']} ({task['error']})" for task in status.get("tasks", ()) if task["ill"]]
     if failing_tasks:
-        parts.append(Text(f"failing background tasks (restarted): {'; '.join(failing_tasks)}", style="yellow"))
-    return Group(*parts)
+        sections.append(Text(f"failing background tasks (restarted): {'; '.join(failing_tasks)}", style="yellow"))
+    return Group(*sections)
 
 
 def describe_slow_detection(status: dict[str, Any]) -> str:
     """List the services and tables with so few requests that an outage would be detected late, as the console does."""
-    known = msgspec.convert(status, Status)
-    rows = (row for row in (*known.availability, *known.seen_late) if set(row.scope) in ({"service"}, {"table"}))
+    parsed_status = msgspec.convert(status, Status)
+    rows = (
+        row
+        for row in (*parsed_status.availability, *parsed_status.seen_late)
+        if set(row.scope) in ({"service"}, {"table"})
+    )
     return "; ".join(
         f"{next(iter(row.scope.values()))} {row.side}s, {delay}" for row in rows if (delay := late_detection_note(row))
     )
@@ -93,9 +102,10 @@ def describe_slow_detection(status: dict[str, Any]) -> str:
 def render_banner(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Text:
     """Render the overall state, in the same wording as the console."""
     at = time.strftime("%H:%M:%S", time.gmtime(status["at"]))
-    known = msgspec.convert(incidents, list[Incident])
+    parsed_incidents = msgspec.convert(incidents, list[Incident])
     opened, closed = (
-        [incident for incident in known if (incident.state == "open") is is_open] for is_open in (True, False)
+        [incident for incident in parsed_incidents if (incident.state == "open") is is_open]
+        for is_open in (True, False)
     )
     summary = choose_banner(msgspec.convert(status, Status), None, opened, closed)
     text = Text(f"{status['region']}  {at} UTC  objective {status['objective'] * 100:.10g} %  ")
@@ -105,10 +115,13 @@ def render_banner(status: dict[str, Any], incidents: list[dict[str, Any]]) -> Te
 
 
 def render_matrix(status: dict[str, Any]) -> list[Table]:
-    """Render the probe results: one table for the store's operations and one for checks, if there are any."""
-    checks = [cell for cell in status["matrix"] if cell["operation"] == "check"]
-    store = [cell for cell in status["matrix"] if cell["operation"] != "check"]
-    return [*([_store_table(store)] if store or not checks else []), *([_checks_table(checks)] if checks else [])]
+    """Render the probe results: one table for DynamoDB operations, and one for any checks, such as URLs."""
+    check_cells = [cell for cell in status["matrix"] if cell["operation"] == "check"]
+    dynamodb_cells = [cell for cell in status["matrix"] if cell["operation"] != "check"]
+    return [
+        *([_store_table(dynamodb_cells)] if dynamodb_cells or not check_cells else []),
+        *([_checks_table(check_cells)] if check_cells else []),
+    ]
 
 
 def _checks_table(probed: list[dict[str, Any]]) -> Table:
@@ -125,7 +138,7 @@ def _checks_table(probed: list[dict[str, Any]]) -> Table:
 
 
 def _store_table(probed: list[dict[str, Any]]) -> Table:
-    """Render zone and operation by endpoint, with the last minute's results for fresh and pooled connections."""
+    """Render the last minute's DynamoDB probes, with a row per zone and operation and a column per endpoint."""
     endpoints = list(dict.fromkeys(cell["endpoint"] for cell in probed))
     cells = {(c["zone"], c["operation"], c["endpoint"], c["connection"]): c for c in probed}
     table = _new_table("Asked from each zone, last 60 s, fresh and pooled: median ms or availability")
@@ -137,8 +150,8 @@ def _store_table(probed: list[dict[str, Any]]) -> Table:
     operations = [name for name in OPERATIONS if name in present] + sorted(present.difference(OPERATIONS))
     for zone in sorted({key[0] for key in cells}):
         for operation in operations:
-            halves = ([cells.get((zone, operation, e, c)) for c in ("fresh", "pooled")] for e in endpoints)
-            table.add_row(zone, operation.replace("_", " "), *(_format_cell_pair(*pair) for pair in halves))
+            cell_pairs = ([cells.get((zone, operation, e, c)) for c in ("fresh", "pooled")] for e in endpoints)
+            table.add_row(zone, operation.replace("_", " "), *(_format_cell_pair(*pair) for pair in cell_pairs))
         table.add_section()
     return table
 
@@ -205,7 +218,10 @@ def incident_table(incidents: list[dict[str, Any]]) -> Table:
 
 
 def breakdown_table(service: dict[str, Any]) -> Table:
-    """Render the rolling availability of a service and of each part, such as a check; most recent failures first."""
+    """Render the rolling availability of a service and of its parts, such as its checks.
+
+    The parts with the most failures in the last five minutes come first.
+    """
     table, key_labels = (
         _new_table("Rolling availability"),
         {"endpoint": "check" if service["kind"] == "service" else "endpoint"},

@@ -130,8 +130,8 @@ def _new_checks(
         assert isinstance(check, HttpCheck)
         existing = known.setdefault(parse_target(check.url), check)
         if existing is check:
-            written: Check = {"get": check.url, "version_header": version_header} if version_header else check.url
-            by_service.setdefault(name or check.name, []).append(written)
+            entry: Check = {"get": check.url, "version_header": version_header} if version_header else check.url
+            by_service.setdefault(name or check.name, []).append(entry)
         else:
             typer.echo(f"{check.url} is watched already, as {existing.service or existing.name}.")
             if version_header and not existing.version_header:

@@ -1,7 +1,8 @@
 """Load and validate ``fivenines.yaml``, the one configuration file of all components.
 
 Every setting has a working default, so the file is optional. Loading reads files; the models do no other I/O. An error
-names the file, the line, the key and the valid values.
+names the file, the line, the key and the valid values. The section ``cfa`` configures the alarm engine, and
+``cluster`` the bundled demo store.
 """
 
 import json

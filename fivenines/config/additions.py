@@ -66,6 +66,7 @@ def _expected_values(before: dict[str, Any], services: Services, notify: Notify)
 
 
 def _add_url(text: str, name: str, url: Check) -> str:
+    """Add one URL or check to the service ``name``, whether the file has it as a URL, a list or a mapping."""
     node = _find_node(yaml.compose(text, Loader=yaml.SafeLoader), ("services", name))
     if isinstance(node, yaml.ScalarNode) and node.value:  # a service written as "name: URL"
         start, end = node.start_mark.index, node.end_mark.index
@@ -75,9 +76,9 @@ def _add_url(text: str, name: str, url: Check) -> str:
 
 
 def _find_node(node: yaml.Node | None, path: Sequence[str]) -> yaml.Node | None:
-    for part in path:
+    for name in path:
         pairs = node.value if isinstance(node, yaml.MappingNode) else ()
-        node = next((value for key, value in pairs if key.value == part), None)
+        node = next((value for key, value in pairs if key.value == name), None)
     return node
 
 

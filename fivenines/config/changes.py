@@ -51,10 +51,11 @@ def monitored_scopes(config: Config) -> set[str]:
 
 
 def renamed_destination_problems(old: Config, new: Config) -> list[str]:
-    """Return an error message for each destination that the new configuration would give a conflicting name.
+    """Return an error message for each notification destination that a reload would rename unsafely.
 
-    Unnamed destinations are numbered by position. The resolution of an open page is sent by destination name, so a
-    renumbered destination would miss it.
+    Unnamed destinations are numbered by their position, so inserting a new one renames those after it. When an incident
+    ends, the resolution is sent to the names that received its page. A renamed destination would therefore never learn
+    that the incident has ended.
     """
     before, after = destinations_by_name(old.cfa.destinations), destinations_by_name(new.cfa.destinations)
     return [

@@ -76,7 +76,7 @@ def counter_settings(
 
     ``zone_of`` maps addresses to zones. ``probed_paths`` are the URL paths that the service's checks request.
     """
-    pages = {"": [counters.prometheus]} if counters.prometheus else counters.scrape
+    urls_by_zone = {"": [counters.prometheus]} if counters.prometheus else counters.scrape
     targets = [
         {
             "name": _target_name(service, url),
@@ -84,7 +84,7 @@ def counter_settings(
             "role": "server",
             "url": url,
         }
-        for zone, urls in pages.items()
+        for zone, urls in urls_by_zone.items()
         for url in urls
     ]
     source = "prometheus" if counters.prometheus else "page"

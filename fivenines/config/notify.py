@@ -1,7 +1,7 @@
 """Parse the ``notify`` shorthand, such as ``mail: ops@example.org``, into entries of ``cfa.destinations`` (pure).
 
-By default each destination gets tickets as well as pages, because a ticket may be the only sign that monitoring has
-stopped.
+``cfa`` is the alarm engine's section. A page is an urgent notification, and a ticket is one that can wait. By default
+each destination gets both, because a ticket may be the only sign that monitoring has stopped.
 """
 
 from typing import Annotated, Any

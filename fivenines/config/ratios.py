@@ -1,4 +1,4 @@
-"""Parse an objective written as ``99.9 %``, ``99.9`` or ``0.999`` (pure)."""
+"""Parse an availability objective written as ``99.9 %``, ``99.9`` or ``0.999`` (pure)."""
 
 from contextlib import suppress
 

@@ -24,7 +24,10 @@ FIRST_REGION_ONLY = {
     "console": "cfa region",
     "traffic": "routers collector csm_port",
 }
-"""Settings that name one deployment's peers. Other regions use the defaults, to keep their results separate."""
+"""Settings, by section, that point to the first region's endpoints and components.
+
+Other regions reset them to the defaults, so that the regions' results do not get mixed.
+"""
 _FOLDERS = ("cluster.data_dir", "cluster.certificates_dir", "collector.data_dir", "cfa.data_dir", "canary.spool.dir")
 _PORTS = ("collector.port", "cfa.port", "console.port", "traffic.admin_port")
 
@@ -53,16 +56,20 @@ def console_urls(config: Config) -> dict[str, str]:
 
 
 def _derive_region_config(config: Config, name: str, number: int) -> Config:
-    shift, default, csm = REGION_PORTS * number, Config(), config.collector.customers.csm_port
-    reset = [f"{section}.{key}" for section, keys in FIRST_REGION_ONLY.items() for key in keys.split()]
+    """Return the configuration of a further region, with its own ports and directories.
+
+    ``number`` is the region's index in ``cluster.regions``; it determines how far the ports are shifted.
+    """
+    port_offset, default, csm_port = REGION_PORTS * number, Config(), config.collector.customers.csm_port
+    keys_to_reset = [f"{section}.{key}" for section, keys in FIRST_REGION_ONLY.items() for key in keys.split()]
     changes: dict[str, Any] = {
         "state_dir": config.state_dir / "regions" / name,
         "cluster": config.cluster.in_region(name),
         "cfa.dedup_prefix": f"{config.cfa.dedup_prefix}{name}/",
-        "canary.admin_ports": {zone: port + shift for zone, port in _canary_ports(config).items()},
-        "collector.customers.csm_port": 0 if csm == 0 else (csm or CSM_PORT) + number,
-        **{key: _get(default, key) for key in reset},
-        **{key: _get(config, key) + shift for key in _PORTS},
+        "canary.admin_ports": {zone: port + port_offset for zone, port in _canary_ports(config).items()},
+        "collector.customers.csm_port": 0 if csm_port == 0 else (csm_port or CSM_PORT) + number,
+        **{key: _get(default, key) for key in keys_to_reset},
+        **{key: _get(config, key) + port_offset for key in _PORTS},
     }
     for key in _FOLDERS:  # a default directory moves with state_dir
         folder: Path | None = _get(config, key)
@@ -95,5 +102,6 @@ def _get(model: BaseModel, key: str) -> Any:
 
 
 def _set(model: BaseModel, key: str, value: object) -> Any:
+    """Return a copy of ``model`` in which the dotted ``key`` has the given value."""
     first, _, rest = key.partition(".")
     return model.model_copy(update={first: _set(getattr(model, first), rest, value) if rest else value})

@@ -19,6 +19,7 @@ class To(Receiver):
 
 
 def _expand_receiver(value: Any) -> Any:
+    """Expand a recipient in shorthand (a mail address, a folder or an ``s3://`` URL) into a mapping of settings."""
     match value:
         case {"mail": {"to": to} as mail} if len(value) == len(mail) == 1:
             return {"addresses": to}

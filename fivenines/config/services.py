@@ -1,7 +1,10 @@
 """Parse the ``services`` section and expand it into settings for the canaries, collector and alarm engine (pure).
 
-Those components have no service model of their own. Each check carries its service's name, and a service's objective
-becomes the objective of a "table" with that name.
+For example, ``shop: https://shop.example/health`` becomes an HTTP check named ``shop-health`` in ``canary.checks``,
+labelled with the service ``shop``.
+
+The alarm engine (section ``cfa``) keeps availability objectives per table, as for DynamoDB. A service's objective is
+therefore stored as the objective of a table that has the service's name.
 """
 
 import re
@@ -152,13 +155,13 @@ def expand_services(services: Mapping[str, Service], used_names: set[str]) -> di
                 | _inherited_settings(check, definition)
             )
     probe_settings = {"checks": checks, "endpoints": endpoints, "path_hops": _path_hops(services.values())}
-    tables = {
+    table_objectives = {
         table: definition.objective or GLOBAL_OBJECTIVE
         for service, definition in services.items()
         if definition.objective is not None or definition.replicas
         for table in definition.tables(service)
     }
-    slow = {
+    latency_objectives = {
         table: definition.slow.settings
         for name, definition in services.items()
         if definition.slow
@@ -167,7 +170,7 @@ def expand_services(services: Mapping[str, Service], used_names: set[str]) -> di
     return {
         "canary": {"zones": ["local"], "hosts_per_zone": 1, **probe_settings},
         "collector": {"history": {"enabled": False}, "service_counters": _service_counters(services)},
-        "cfa": {"objectives": {"tables": tables, "slow": slow}},
+        "cfa": {"objectives": {"tables": table_objectives, "slow": latency_objectives}},
     }
 
 
@@ -191,16 +194,19 @@ def _dynamodb_endpoint(service: Service, url: str) -> dict[str, Any]:
 
 
 def _path_hops(services: Iterable[Service]) -> list[dict[str, str]]:
-    """Return ``canary.path_hops``: the zone of each address, with the address itself as the router's name."""
+    """Return ``canary.path_hops``, which tells the canaries the zone of each service address.
+
+    Each entry also needs the name of a router (a front-end server); the address itself is used as that name.
+    """
     zone_of = {address: zone for service in services for address, zone in service.zone_of.items()}
     return [{"address": address, "router": address, "zone": zone} for address, zone in zone_of.items()]
 
 
 def _service_counters(services: Mapping[str, Service]) -> list[dict[str, Any]]:
-    """Return ``collector.service_counters``.
+    """Return ``collector.service_counters``: one entry for each service whose servers expose request counters.
 
-    Each entry lists the paths that checks probe. Those are left to the canaries, because the servers' counts for them
-    include the canaries' own requests.
+    Each entry lists the URL paths that the service's checks probe. The servers' counts for those paths include the
+    canaries' own requests, so the paths are measured by the canaries only.
     """
     return [
         counter_settings(

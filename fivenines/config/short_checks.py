@@ -1,4 +1,8 @@
-"""Expand the shorthand checks of the ``services`` section into full entries of ``canary.checks`` (pure)."""
+"""Expand the shorthand checks of the ``services`` section into full entries of ``canary.checks`` (pure).
+
+A check is a probe that is repeated at an interval. For example, ``tcp://db:5432`` becomes ``{kind: tcp, host: db, port:
+5432}``. The class :class:`Asked` describes the shorthand in the JSON Schema.
+"""
 
 import json
 from typing import Any
@@ -86,6 +90,7 @@ def _json_request(kind: str, body: Any, headers: Any) -> dict[str, Any]:
 
 
 def _expand_expect(kind: str, expect: Any) -> dict[str, Any]:
+    """Convert the shorthand ``expect`` to the matching ``expect_*`` setting, by the check's kind and the value."""
     values = expect if isinstance(expect, list) else [expect]
     if kind == "dns":
         return {"expect_answers": values}

@@ -1,6 +1,7 @@
 """Expand the shorthand sections ``services``, ``notify`` and ``report`` into the components' own settings (pure).
 
-This runs on the file's raw values, before they are validated. Values that the user sets explicitly take precedence.
+The derived settings go into the sections ``canary``, ``collector`` and ``cfa`` (the alarm engine). This runs on the
+file's raw values, before they are validated. Values that the user sets explicitly take precedence.
 """
 
 import json
@@ -48,7 +49,10 @@ def expand_shorthand(values: dict[str, Any]) -> dict[str, Any]:
 
 
 def _cadences(watched: Watched, canary: Any) -> dict[str, Any]:
-    """Return each service's probe interval, so the alarm engine can list it early and notice overdue results."""
+    """Return ``cfa.services``: the shortest probe interval of each service, in seconds.
+
+    With it, the alarm engine can list a service before its first result arrives, and notice when results are overdue.
+    """
     default_cadence = canary.get("cadence_seconds") if isinstance(canary, dict) else None
     if not isinstance(default_cadence, int | float):
         default_cadence = CanaryConfig.model_fields["cadence_seconds"].default
@@ -60,7 +64,11 @@ def _cadences(watched: Watched, canary: Any) -> dict[str, Any]:
 
 
 def _build_routes(watched: Watched) -> dict[str, Any]:
-    """Return destinations and routes: top-level ``notify`` gets all incidents, a service's only its own."""
+    """Return the alarm engine's notification destinations and routes.
+
+    Destinations in the top-level ``notify`` get all incidents. Those in a service's ``notify`` get only the incidents
+    of that service.
+    """
     global_destinations = [notice.destination for notice in watched.notify]
     by_service = {
         name: [notice.destination for notice in definition.notify]

@@ -1,4 +1,7 @@
-"""List the components of the stack, with their names, readiness URLs and listening addresses (pure)."""
+"""List the components to run on this machine, with their names, readiness URLs and listening addresses (pure).
+
+The "stack" is the bundled demo store, the components that monitor it, and a generator of sample traffic.
+"""
 
 from dataclasses import dataclass
 
@@ -11,8 +14,9 @@ from fivenines.config.regions import is_witness
 class ComponentSpec:
     """One component to run.
 
-    ``kind`` and ``zone`` select the program. ``ready_url`` returns 200 once it is ready. Components with a lower
-    ``wave`` start first.
+    ``kind`` and ``zone`` select the program; the kind ``cfa`` is the alarm engine, and the kind ``zone`` is one
+    availability zone of the store. ``ready_url`` returns 200 once the component is ready. Components with a lower
+    ``wave`` start first. ``listens`` holds the addresses that the component binds.
     """
 
     name: str
@@ -29,7 +33,10 @@ class ComponentSpec:
 
 
 def stack_components(config: Config, topology: Topology) -> tuple[ComponentSpec, ...]:
-    """Return every component of the stack: the store, the monitoring components and the sample traffic."""
+    """Return every component of the stack: the store, the monitoring components and the sample traffic.
+
+    A witness region only votes in replication, so it runs nothing but the store's zones.
+    """
     zones = tuple(_zone_part(topology, index) for index in range(len(topology.zones)))
     if is_witness(config):
         return zones

@@ -32,8 +32,8 @@ class ComponentTasks(ComponentRunner):
         config = self.resolve(reloader.config)
         async with self._group:
             try:
-                for part in self.parts(config):
-                    await self.start(part, config)
+                for component in self.parts(config):
+                    await self.start(component, config)
                 async with reloader.serving(self):
                     yield
             finally:

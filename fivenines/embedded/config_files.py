@@ -27,20 +27,28 @@ _MULTILINE_SECRETS = {"url_file", "credentials_file", "nkey_file", "secret_file"
 
 
 def find_problems(config: Config, tree: Node, files_of: Collection[str]) -> Iterator[str]:
-    """Yield ``file:line: key: problem`` for each problem; files are read only for the sections in ``files_of``."""
+    """Yield ``file:line: key: problem`` for each problem.
+
+    ``tree`` is the parsed YAML file, which supplies the line numbers. Files that the settings name are read only for
+    the sections in ``files_of``.
+    """
     lines_by_value: dict[Path, dict[str, int]] = {}
     for keys, leaf in tree.leaves():
         lines_by_value.setdefault(Path(expand_home(leaf.text())), {})[".".join(map(str, keys))] = leaf.line
     for section in SECTIONS:
-        for at, model, name, value in _walk_settings(getattr(config, section), section):
-            key, bad_value = at, value
+        for setting_key, model, name, value in _walk_settings(getattr(config, section), section):
+            key, bad_value = setting_key, value
             try:
                 if isinstance(value, str):
-                    _check_text(at, name, value)
+                    _check_text(setting_key, name, value)
                 if section in files_of and not _is_generated_later(value, config):
                     _check_local_file(model, name, value)
             except UnusableFile as error:
-                key, bad_value, problem = at.replace(name, error.setting), error.file, f"{error.file} {error.problem}"
+                key, bad_value, problem = (
+                    setting_key.replace(name, error.setting),
+                    error.file,
+                    f"{error.file} {error.problem}",
+                )
             except (OSError, ValueError) as error:
                 problem = str(error)
             else:
@@ -67,11 +75,13 @@ def _walk_settings(model: BaseModel, at: str) -> Iterator[tuple[str, BaseModel, 
 
 
 def _is_generated_later(value: str | Path, config: Config) -> bool:
+    """Return True for a secret or certificate that ``fivenines up`` has yet to generate."""
     folders = (config.state_dir / "secrets", config.state_dir / "certificates")
     return isinstance(value, Path) and value.parent in folders and not value.parent.exists()
 
 
 def _check_text(key: str, name: str, text: str) -> None:
+    """Raise ValueError if a setting that must be a URL, a host name or a regular expression is malformed."""
     if name in _URLS and text and (text.startswith(("http:", "https:")) or not key.startswith(_MAY_BE_PATHS)):
         if not _is_url(text):
             raise ValueError(f"write an address such as http://10.0.1.5:8081, not {text!r}")

@@ -1,7 +1,9 @@
 """Server and client of the control socket, through which commands reach a running stack (shell).
 
-``fivenines fault``, ``fivenines drill`` and the alarm engine's mitigation hooks use it. It is HTTP over a Unix socket
-that only its owner can open: ``GET /state``, ``GET|POST /faults``, ``DELETE /faults/ID``, ``GET|POST /mitigations``.
+The stack is the bundled demo store with its monitoring, running as child processes on this machine. ``fivenines
+fault``, ``fivenines drill`` and the alarm engine's mitigation hooks use the socket. It is a Unix socket that only its
+owner can open, and it speaks HTTP: ``GET /state``, ``GET|POST /faults``, ``DELETE /faults/ID``, ``GET|POST
+/mitigations``.
 """
 
 import hashlib
@@ -33,7 +35,10 @@ class ControlError(Exception):
 
 
 def socket_path(state_dir: Path) -> Path:
-    """Return the socket's path; it is in the temporary folder if it would be too long (the limit is 108 bytes)."""
+    """Return the socket's path in ``state_dir``, or in the temporary folder if that path would be too long.
+
+    The kernel limits the path of a Unix socket to 108 bytes.
+    """
     path = state_dir.resolve() / "control.sock"
     if len(str(path)) <= MAX_SOCKET_PATH:
         return path
@@ -153,8 +158,8 @@ class ControlClient:
 
     async def faults(self) -> list[dict[str, Any]]:
         """Return the active faults."""
-        listed: list[dict[str, Any]] = (await self._call("GET", "/faults"))["faults"]
-        return listed
+        faults: list[dict[str, Any]] = (await self._call("GET", "/faults"))["faults"]
+        return faults
 
     async def add(self, fault: Fault, lasts: float | None = None) -> dict[str, Any]:
         """Inject a fault, for ``lasts`` seconds if given; raise :class:`ControlError` if it is rejected."""

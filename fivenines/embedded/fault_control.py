@@ -1,6 +1,7 @@
-"""Inject faults into the running stack and remove them again (shell).
+"""Inject faults into the running demo store and its monitoring (the "stack"), and remove them again (shell).
 
-Depending on the fault, the supervisor kills, freezes or restarts processes, or the fault is sent to their admin APIs.
+Some faults act on a whole process: the supervisor kills, freezes or restarts it. Other faults, such as a network delay,
+are sent to the admin API of each affected process, which then simulates them.
 """
 
 import asyncio
@@ -24,7 +25,11 @@ logger = logging.getLogger("fivenines")
 
 @dataclass(frozen=True, slots=True)
 class ActiveFault:
-    """An active fault. Times are UTC epoch seconds; if ``until`` is None, it lasts until it is removed."""
+    """A fault that has been injected.
+
+    ``plan`` names the affected processes. ``in_force_at`` is when the fault took effect, and ``until`` is when it
+    expires, both in UTC epoch seconds. If ``until`` is None, the fault lasts until it is removed.
+    """
 
     id: str
     fault: Fault
@@ -94,13 +99,14 @@ class FaultControl:
         return time.time()
 
     async def resend_faults(self, part: str) -> None:
-        """Send the active faults that concern it to a process that has just started."""
+        """Send a process that has just started all the active faults that apply to it."""
         for active in self.active():
             if part in active.plan.tell:
                 with contextlib.suppress(FaultRefused):
                     await self._send_fault(part, active.id, active.fault)
 
     async def _send_to_all(self, fault_id: str, fault: Fault, fault_plan: FaultPlan) -> None:
+        """Send the fault to the running processes in its plan; if one rejects it, withdraw it from all of them."""
         running = [name for name in fault_plan.tell if self._supervisor.children[name].running]
         try:
             await asyncio.gather(*(self._send_fault(name, fault_id, fault) for name in running))

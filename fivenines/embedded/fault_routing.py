@@ -1,4 +1,9 @@
-"""Decide which of the stack's processes a fault kills, freezes, restarts or is sent to (pure)."""
+"""Decide which processes an injected fault kills, freezes, restarts or is sent to (pure).
+
+The bundled demo store runs as one process per availability zone (``zone-az1``), which contains that zone's routers and
+storage nodes. Each zone's canaries are another process (``canary-az1``). For example, ``power_off zone=az1`` kills both
+of these, while a network delay is sent to every store and canary process, which then simulate it.
+"""
 
 from dataclasses import astuple, dataclass
 
@@ -65,21 +70,22 @@ def _select_processes(fault: Fault, config: Config, topology: Topology) -> Fault
 
 
 def _zone_plan(fault: Fault, zone: str) -> FaultPlan:
-    store = f"zone-{zone}"
+    store_process = f"zone-{zone}"
     match fault.kind:
         case FaultKind.POWER_OFF:
-            return FaultPlan(kill=(store, f"canary-{zone}"))
+            return FaultPlan(kill=(store_process, f"canary-{zone}"))
         case FaultKind.CRASH:
-            return FaultPlan(kill=(store,))
+            return FaultPlan(kill=(store_process,))
         case FaultKind.PAUSE:
-            return FaultPlan(freeze=(store,))
+            return FaultPlan(freeze=(store_process,))
         case FaultKind.RESTART:
-            return FaultPlan(restart=(store,))
+            return FaultPlan(restart=(store_process,))
         case _:
-            return FaultPlan(tell=(store,))
+            return FaultPlan(tell=(store_process,))
 
 
 def _check_targets(fault: Fault, config: Config, topology: Topology) -> None:
+    """Raise :class:`FaultRefused` if the fault names a region, zone, server, canary or endpoint that does not exist."""
     hosts = {f"{z}-canary-{n}" for z in config.canary.zones for n in range(1, config.canary.hosts_per_zone + 1)}
     routers, nodes = {r.name for r in topology.routers}, {n.name for n in topology.nodes}
     known = {

@@ -1,7 +1,8 @@
-"""Derive the tables, endpoints and objectives for probing the bundled store's global tables (pure).
+"""Derive the tables, endpoints and objectives for probing the bundled demo store's global tables (pure).
 
-A global table is replicated across regions. With several regions, canaries probe one per consistency mode, in addition
-to their regional table.
+A global table is replicated across regions, with either eventual or strong consistency. When the store has several
+regions, the canaries probe one global table per consistency mode, in addition to their regional table. Each of these
+tables is reported as a service of its own.
 """
 
 from canary.config import EndpointConfig
@@ -9,7 +10,7 @@ from cluster.config import ClusterConfig, TableConfig
 from fivenines.config.services import GLOBAL_OBJECTIVE
 
 SERVICES = {"eventual": "global", "strong": "global-strong"}
-"""The service name for each consistency mode. Each is shown as a separate service next to ``store``."""
+"""The service name for each consistency mode. The regional table's service is called ``store``."""
 
 
 def canary_table_name(service: str) -> str:
@@ -18,6 +19,10 @@ def canary_table_name(service: str) -> str:
 
 
 def _services(cluster: ClusterConfig) -> dict[str, str]:
+    """Return the entries of ``SERVICES`` to probe.
+
+    A single region has none. Several regions always have the eventual mode, and the strong mode if a table uses it.
+    """
     modes = {"eventual", *(table.global_mode for table in cluster.tables)} if len(cluster.regions) > 1 else set()
     return {mode: service for mode, service in SERVICES.items() if mode in modes}
 
@@ -37,7 +42,10 @@ def tables(cluster: ClusterConfig) -> tuple[TableConfig, ...]:
 
 
 def endpoints(cluster: ClusterConfig, regional: EndpointConfig) -> tuple[EndpointConfig, ...]:
-    """Return a copy of the regional endpoint for each global table, since there is no global endpoint."""
+    """Return the endpoints through which the canaries probe the global tables.
+
+    Global tables have no address of their own, so each endpoint is a renamed copy of the regional one.
+    """
     shared = {
         "replicas": tuple(name for name in cluster.regions if name != cluster.witness),
         "signing_region": cluster.region,
@@ -50,12 +58,19 @@ def endpoints(cluster: ClusterConfig, regional: EndpointConfig) -> tuple[Endpoin
 
 
 def underlying_endpoints(cluster: ClusterConfig) -> dict[str, str]:
-    """Map each of :func:`endpoints` to the regional endpoint it uses, so that its failure opens one incident."""
+    """Map the name of each global table's endpoint to the regional endpoint that it is a copy of.
+
+    With this mapping, a failure of the regional endpoint opens one incident instead of one per copy.
+    """
     return dict.fromkeys(_services(cluster).values(), cluster.endpoints[0])
 
 
 def objectives(cluster: ClusterConfig) -> dict[str, float]:
-    """Return the objective of every global table, under the names used by servers, customers and canaries."""
+    """Return the availability objective of every global table, by table name.
+
+    Servers and customers report under a table's real name. Canaries report under ``SERVICE`` or ``SERVICE/TABLE``, so
+    those names are included too.
+    """
     probed = [
         name for service in _services(cluster).values() for name in (service, f"{service}/{canary_table_name(service)}")
     ]

@@ -6,7 +6,11 @@ import signal
 
 
 def install_sighup_handler() -> asyncio.Event:
-    """Return an event that SIGHUP sets. If the terminal was closed, raise SIGTERM instead, except under ``nohup``."""
+    """Return an event that is set when SIGHUP requests a reload.
+
+    The kernel also sends SIGHUP when the terminal closes. In that case the process shuts down by sending itself
+    SIGTERM, unless it runs under ``nohup``.
+    """
     reload_requested = asyncio.Event()
     under_nohup = signal.getsignal(signal.SIGHUP) == signal.SIG_IGN
     attached = _has_terminal()

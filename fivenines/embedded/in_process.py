@@ -63,8 +63,10 @@ class _MonitoringComponents(ComponentTasks):
         return resolve_monitoring(config, config.state_dir.resolve())
 
     def parts(self, config: Config) -> tuple[ComponentSpec, ...]:
-        probes = config.canary.checks or config.canary.endpoints  # else only the services' own counters are read
-        return tuple(part for part in monitoring_components(config) if probes or part.kind != "canary")
+        probes = (
+            config.canary.checks or config.canary.endpoints
+        )  # without probes, only the services' own counters are read
+        return tuple(component for component in monitoring_components(config) if probes or component.kind != "canary")
 
     def save(self, given: Config, resolved: Config) -> None:
         save(resolved.state_dir, given, resolved)
@@ -73,5 +75,6 @@ class _MonitoringComponents(ComponentTasks):
         async def run_component(started: asyncio.Event) -> None:
             await component_coroutine(part.kind, config, part.zone, started)
 
-        # A canary that is stalled distrusts its own results, and the alarm engine can block the loop for that long.
+        # Canaries get their own event loop. The alarm engine can block the shared loop with computation, and a canary
+        # that is stalled like that marks its own results as untrusted.
         await (run_in_own_loop(run_component, ready) if part.kind == "canary" else run_component(ready))

@@ -9,7 +9,10 @@ Run = Callable[[asyncio.Event], Coroutine[Any, Any, None]]
 
 
 async def run_in_own_loop(run: Run, ready: asyncio.Event) -> None:
-    """Call ``run`` on a new loop until it ends or this call is cancelled; its error is raised here."""
+    """Run ``run`` on a new event loop in a thread, until it ends or this call is cancelled.
+
+    An error from ``run`` is raised here. When ``run`` sets the event that it is passed, ``ready`` is set.
+    """
     caller_loop = asyncio.get_running_loop()
     thread_loop = type(caller_loop)()
     task = thread_loop.create_task(run(_CrossThreadEvent(caller_loop, ready)))

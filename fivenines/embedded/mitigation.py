@@ -1,7 +1,8 @@
-"""Carry out the alarm engine's automatic mitigations on the bundled store (shell).
+"""Carry out the alarm engine's automatic mitigations on the bundled demo store (shell).
 
-The hooks of :mod:`cfa.deployments.mitigation.hooks` call this through the control socket. It withdraws routers from DNS
-and restores them, or rolls back a bad version.
+A mitigation is an automatic response to an incident. There are two: withdrawing failing routers (the store's front-end
+servers) from DNS until they recover, and rolling back a bad software version. The alarm engine requests them through
+the control socket, with the hooks of :mod:`cfa.deployments.mitigation.hooks`.
 """
 
 import asyncio
@@ -18,7 +19,12 @@ REQUEST_TIMEOUT_SECONDS = 2.0
 
 
 class Order(BaseModel):
-    """The body of ``POST /mitigations``. Further incident fields are meant for other hooks and are ignored."""
+    """The body of ``POST /mitigations``.
+
+    ``verb`` applies the mitigation (do), tests if the routers have recovered (check), or reverts it (undo). ``key``
+    identifies the mitigation across these requests. ``scope`` names the failing router, zone or version, for example
+    ``{"zone": "az1"}``. Further incident fields are meant for other hooks and are ignored.
+    """
 
     model_config = ConfigDict(frozen=True, extra="ignore")
 
@@ -58,7 +64,7 @@ class Mitigations:
         return True
 
     async def _roll_back(self, order: Order) -> bool:
-        """Remove the version from every router that runs it. Deploying it again is left to an operator."""
+        """Remove the ``version`` faults that simulate this version; only an operator deploys it again."""
         if order.verb == "do":
             for active in self._faults.active():
                 if active.fault.kind is FaultKind.VERSION and active.fault.version == order.scope["version"]:
@@ -66,6 +72,7 @@ class Mitigations:
         return True
 
     def _routers(self, scope: dict[str, str]) -> list[Router]:
+        """Return the routers that the scope covers: a single router, or all routers of a zone."""
         routers = [
             router
             for router in self._topology.routers
@@ -79,9 +86,11 @@ class Mitigations:
     async def _is_healthy(self, router: Router) -> bool:
         """Return True if the router responds to a ping and its zone reports that it is ready."""
         zone = next(zone for zone in self._topology.zones if zone.name == router.zone)
-        first = next(iter(router.http.values()))
+        router_address = next(iter(router.http.values()))
         return all(
-            await asyncio.gather(self._responds_ok(f"http://{first}/"), self._responds_ok(f"http://{zone.admin}/ready"))
+            await asyncio.gather(
+                self._responds_ok(f"http://{router_address}/"), self._responds_ok(f"http://{zone.admin}/ready")
+            )
         )
 
     async def _responds_ok(self, url: str) -> bool:

@@ -69,10 +69,10 @@ def component_coroutine(
     raise ValueError(f"no part '{kind}'; there is: {', '.join(KINDS)}")
 
 
-async def run_until_stopped(make: Callable[[], Awaitable[None]], parent_pipe: int | None = None) -> None:
+async def run_until_stopped(make_coroutine: Callable[[], Awaitable[None]], parent_pipe: int | None = None) -> None:
     """Run ``make()`` until SIGINT, SIGTERM or the closing of the supervisor's pipe, then cancel and await it."""
     loop = asyncio.get_running_loop()
-    task = asyncio.ensure_future(make())
+    task = asyncio.ensure_future(make_coroutine())
     for signal_number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(signal_number, task.cancel)
     if parent_pipe is not None:

@@ -1,4 +1,7 @@
-"""Check, before the stack starts, that its state directory and ports are free and its data is compatible (shell)."""
+"""Check that fivenines can start: its state directory and ports are free, and its data is compatible (shell).
+
+The "stack" is the set of components that one ``fivenines up`` runs on this machine.
+"""
 
 import contextlib
 import fcntl
@@ -56,18 +59,29 @@ def check_state(data_dir: Path) -> None:
 
 def check_ports(parts: tuple[ComponentSpec, ...]) -> None:
     """Raise :class:`StartupConflict` listing each address in use, the component that needs it and, if known, its holder."""
-    taken = [(part.name, address) for part in parts for address in part.listens if not _is_free(address)]
-    if not taken:
+    addresses_in_use = [
+        (component.name, address) for component in parts for address in component.listens if not _is_free(address)
+    ]
+    if not addresses_in_use:
         return
-    lines = [f"  {address}  needed by {name}, {_describe_holder(address)}" for name, address in taken]
+    lines = [f"  {address}  needed by {name}, {_describe_holder(address)}" for name, address in addresses_in_use]
     advice = "Stop what listens there (another fivenines?), or choose other ports in fivenines.yaml: 'fivenines config schema'."
     raise StartupConflict("\n".join(["these addresses are taken:", *lines, advice]))
 
 
 def check_new_ports(old: tuple[ComponentSpec, ...], new: tuple[ComponentSpec, ...]) -> None:
-    """Run :func:`check_ports` for the new IPv4 ports, leaving out those that ``old`` already listens on."""
-    held = {address.port for part in old for address in part.listens}
-    check_ports(tuple(part for part in new if all(a.port not in held and ":" not in a.host for a in part.listens)))
+    """Run :func:`check_ports` before a reload, for the components in ``new``.
+
+    A component is skipped if it has an IPv6 address, or a port that the running components (``old``) listen on.
+    """
+    current_ports = {address.port for component in old for address in component.listens}
+    check_ports(
+        tuple(
+            component
+            for component in new
+            if all(address.port not in current_ports and ":" not in address.host for address in component.listens)
+        )
+    )
 
 
 def _is_free(address: Address) -> bool:
@@ -95,6 +109,7 @@ def _describe_holder(address: Address) -> str:
 
 
 def _listening_inode(address: Address) -> str | None:
+    """Return the inode of the socket that listens at ``address``, according to ``/proc/net/tcp``."""
     packed = socket.inet_aton(address.host)[::-1].hex().upper()
     local_addresses = {f"{packed}:{address.port:04X}", f"00000000:{address.port:04X}"}
     with contextlib.suppress(OSError):

@@ -1,4 +1,7 @@
-"""Route the requests of ``fivenines fault`` to the control socket of the right region's stack (shell)."""
+"""Route the requests of ``fivenines fault`` to the right region of the bundled demo store (shell).
+
+Each region runs its own set of processes, which is reached through its own control socket.
+"""
 
 from typing import Any
 
@@ -9,7 +12,10 @@ from fivenines.embedded.control import ControlClient, ControlError
 
 
 class RegionFaults:
-    """Fault client for all regions. The first region is the default; ids in others have a prefix, as in ``west/f1``."""
+    """A client that injects, lists and removes faults in any region.
+
+    The first region is the default. The ids of faults in other regions have the region as a prefix, as in ``west/f1``.
+    """
 
     def __init__(self, config: Config) -> None:
         self._first = config.cluster.region

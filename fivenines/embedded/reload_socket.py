@@ -22,14 +22,22 @@ RESPONSE_TIMEOUT_SECONDS = 180.0
 
 
 class ReloadRequest(msgspec.Struct, frozen=True):
-    """A request to reload. Without ``apply``, only validate. With ``file``, only processes using that file respond."""
+    """A request to reload the configuration.
+
+    If ``apply`` is False, the process only validates the file. If ``file`` is set, a process that was started with a
+    different file ignores the request.
+    """
 
     apply: bool = True
     file: str | None = None
 
 
 class ReloadOutcome(msgspec.Struct, frozen=True):
-    """The result of a reload in one process. If there are ``problems``, it has kept its old settings."""
+    """The result of a reload in one process.
+
+    ``changed`` lists the configuration keys that differ, and ``restarted`` the components that were restarted. If there
+    are ``problems``, the process has kept its old settings.
+    """
 
     process: str
     pid: int

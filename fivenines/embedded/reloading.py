@@ -1,7 +1,8 @@
 """Apply a changed configuration file to running components, completely or not at all (shell).
 
-A reload validates the file, restarts the components whose settings changed, and rolls back if one fails to start.
-Components keep their state on disk, so a restart loses no result and repeats no page.
+The components are the canaries, the collector, the alarm engine (section ``cfa``) and so on. A reload validates the
+file, restarts the components whose settings changed, and rolls back if one fails to start. Components keep their state
+on disk, so a restart loses no result and repeats no page.
 """
 
 import asyncio
@@ -42,12 +43,16 @@ class ReloadRejected(Exception):
 @cache
 def last_reload_gauge() -> Gauge:
     """Return the process's gauge for the success of the last reload, creating it on first use."""
-    help_text = "0 while the last reload of the configuration was refused and older settings run; else 1."
+    help_text = "1 if the last configuration reload succeeded, 0 if it was rejected and the old settings still apply."
     return Gauge("fivenines_config_last_reload_successful", help_text, registry=PROCESS)
 
 
 class ComponentRunner(ABC):
-    """Starts and stops the components of one command for a :class:`Reloader`. ``fixed`` keys need a full restart."""
+    """Base class through which a :class:`Reloader` starts and stops components.
+
+    ``name`` identifies this process in reload results. ``fixed`` lists the configuration keys that a reload cannot
+    change.
+    """
 
     name = "up"
     fixed: tuple[str, ...] = RESTART_ONLY_KEYS
@@ -80,6 +85,7 @@ class Reloader:
     """Reloads the configuration file on request.
 
     ``config`` is the configuration in effect. ``amend`` applies command-line overrides to each newly loaded file.
+    ``say`` is called with the outcome of each reload, to print it.
     """
 
     def __init__(
@@ -101,7 +107,10 @@ class Reloader:
 
     @contextlib.asynccontextmanager
     async def serving(self, running: ComponentRunner) -> AsyncIterator[None]:
-        """Reload ``running`` on SIGHUP and on request. If a rollback fails to start, its error ends the block."""
+        """Reload on SIGHUP and on requests to the reload socket, for the duration of the block.
+
+        If the old settings also fail to start during a rollback, that error ends the block.
+        """
         running.report(successful=True)
         tasks: set[asyncio.Task[ReloadOutcome | None]] = set()
 
@@ -168,7 +177,7 @@ class Reloader:
         if not text.strip():
             raise ConfigError(f"{self._path} is empty; is it still being written?")
         old, new = running.resolve(self.config), running.resolve(new_config)
-        own_sections = {part.section for part in (*running.parts(old), *running.parts(new))}
+        own_sections = {component.section for component in (*running.parts(old), *running.parts(new))}
         keys = keys_under(
             changed_keys(self._settings, comparable_settings(new_config)),
             {"state_dir", "services", "notify", *own_sections},
@@ -182,7 +191,7 @@ class Reloader:
         } & own_sections
         if "cfa" in own_sections and monitored_scopes(old) != monitored_scopes(
             new
-        ):  # the engine must close their incidents
+        ):  # the alarm engine must restart to close the incidents of removed services
             keys, sections = keys or ["canary"], sections | {"cfa"}
         if problems := list(find_problems(new_config, parse_document(text, name), sections)):
             raise ReloadRejected("\n".join(problems))
@@ -197,13 +206,13 @@ async def _restart_sections(
     resolved = running.resolve(new)
     with contextlib.suppress(*([OSError] if rollback else [])):  # a full disk may be the reason for the rollback
         running.save(new, resolved)
-    starting = [part for part in running.parts(resolved) if part.section in sections]
-    stopping = [part for part in running.parts(running.resolve(old)) if part.section in sections]
-    for part in reversed([*starting, *stopping]):
-        await running.stop(part)
-    for part in starting:
-        await running.start(part, resolved)
-    return [part.name for part in starting]
+    starting = [component for component in running.parts(resolved) if component.section in sections]
+    stopping = [component for component in running.parts(running.resolve(old)) if component.section in sections]
+    for component in reversed([*starting, *stopping]):
+        await running.stop(component)
+    for component in starting:
+        await running.start(component, resolved)
+    return [component.name for component in starting]
 
 
 def _error_message(error: BaseException) -> str:

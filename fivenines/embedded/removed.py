@@ -11,8 +11,9 @@ from fivenines.config.changes import monitored_scopes
 
 
 def with_removed(config: Config) -> CfaConfig:
-    """Return the alarm engine's settings with ``removed`` filled in, and update its ``watched.json``.
+    """Return the alarm engine's settings with ``removed`` set to the removal time of each removed service or check.
 
+    Removals are detected with ``watched.json`` in the alarm engine's data directory, which this function also updates.
     That file lists every name ever configured, with the time of its removal if it is gone.
     """
     path = config.cfa.data_dir / "watched.json"
@@ -23,7 +24,7 @@ def with_removed(config: Config) -> CfaConfig:
     removed = {name: at or time.time() for name, at in known.items() if name not in names}
     with contextlib.suppress(OSError):  # the alarm engine reports a folder that cannot be written
         path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        draft = path.with_suffix(".new")
-        draft.write_bytes(msgspec.json.encode(dict.fromkeys(sorted(names)) | removed))
-        draft.replace(path)
+        temporary_path = path.with_suffix(".new")
+        temporary_path.write_bytes(msgspec.json.encode(dict.fromkeys(sorted(names)) | removed))
+        temporary_path.replace(path)
     return config.cfa.model_copy(update={"removed": removed | config.cfa.removed})

@@ -15,20 +15,24 @@ SHORTHAND_SECTIONS = set(Watched.model_fields)
 
 
 def save(state_dir: Path, given: Config, resolved: Config) -> None:
-    """Save ``resolved``, without the already expanded shorthand sections, and the settings it was derived from."""
+    """Save both the resolved configuration and the user's own (``given``), from which it was derived.
+
+    The resolved file omits ``services``, ``notify`` and ``report``, because they have already been expanded into the
+    other sections.
+    """
     _write_private(state_dir / RESOLVED, resolved.model_dump_json(indent=1, exclude=SHORTHAND_SECTIONS))
     _write_private(state_dir / GIVEN, _serialize(given))
 
 
 def _write_private(path: Path, text: str) -> None:
     """Replace ``path`` with a new file of mode 0600, whatever its old mode, because settings may hold secrets."""
-    handle, draft = tempfile.mkstemp(dir=path.parent, prefix=path.name)
+    handle, temporary_path = tempfile.mkstemp(dir=path.parent, prefix=path.name)
     try:
         with os.fdopen(handle, "w", encoding="utf-8") as file:
             file.write(text)
-        Path(draft).replace(path)
+        Path(temporary_path).replace(path)
     finally:
-        Path(draft).unlink(missing_ok=True)
+        Path(temporary_path).unlink(missing_ok=True)
 
 
 def read_resolved(config: Config) -> Config:

@@ -1,7 +1,8 @@
-"""Report the sample applications' requests to the collector, in the two ways that real customers can (shell).
+"""Report the results of the demo's sample traffic to the collector, in the two ways that customers can (shell).
 
-One sends the UDP datagrams that botocore sends with ``AWS_CSM_ENABLED=true`` (client-side monitoring). The other uses
-the recorder of our botocore hook. Both paths into the ledger are thus exercised without an SDK being installed.
+:class:`SdkMonitor` sends the UDP datagrams that botocore sends with ``AWS_CSM_ENABLED=true`` (client-side monitoring).
+:class:`HookMonitor` uses the recorder of our botocore hook. The demo thus exercises both of the collector's inputs
+without an AWS SDK being installed.
 """
 
 import contextlib
@@ -20,9 +21,11 @@ REGION = "local"
 
 @dataclass(slots=True, kw_only=True)
 class SdkRequest:
-    """One attempt, or a whole call with the result of its last attempt.
+    """The result of one attempt, or of a whole call (all its retries, with the result of the last attempt).
 
-    ``at`` is the start in UTC epoch seconds; ``exception`` is the name that the SDK gives the error.
+    ``api`` is the DynamoDB operation, and ``strong`` marks a strongly consistent read. ``at`` is the start in UTC epoch
+    seconds. ``status`` and ``code`` are the response's HTTP status and error code. If no response arrived,
+    ``exception`` is the name that the SDK gives the error.
     """
 
     api: str

@@ -1,4 +1,7 @@
-"""Generate and read the local stack's tokens and store key: random, created once, private to the owner (shell)."""
+"""Generate and read the secrets of a local deployment: API tokens and the demo store's access key (shell).
+
+Each secret is random, is created once, and is kept in a file that only its owner can read.
+"""
 
 import os
 import secrets

@@ -12,6 +12,8 @@ from fivenines.embedded.reloading import Reloader
 
 
 class _SingleComponent(ComponentTasks):
+    """A runner for exactly one component, with the configuration used as the user wrote it."""
+
     def __init__(self, kind: str, zone: str | None, region: str | None) -> None:
         super().__init__()
         self.name = "-".join(filter(None, (kind, region, zone)))
@@ -22,7 +24,9 @@ class _SingleComponent(ComponentTasks):
         return config
 
     def parts(self, config: Config) -> tuple[ComponentSpec, ...]:
-        return (next((part for part in monitoring_components(config) if part.name == self.name), self._part),)
+        return (
+            next((component for component in monitoring_components(config) if component.name == self.name), self._part),
+        )
 
     async def run(self, part: ComponentSpec, config: Config, ready: asyncio.Event) -> None:
         if self._region is not None:

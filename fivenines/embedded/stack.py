@@ -1,6 +1,10 @@
-"""Start and stop the stack: the bundled store and its monitoring, as child processes on this machine (shell).
+"""Start and stop the stack: the bundled demo database (the "store") and its monitoring, as child processes (shell).
 
 ``fivenines demo`` and drills use this. It needs no setup: secrets, certificates and settings are generated.
+
+Processes start in two waves. The first has the store, the collector, the alarm engine (``cfa``) and the console. The
+second has the canaries and the sample traffic, which need the first. A witness region, which only votes in replication,
+runs the store alone.
 """
 
 import asyncio
@@ -52,7 +56,7 @@ class Stack:
 
     def state(self) -> dict[str, Any]:
         """Return the processes and addresses of the stack, as the body of the control socket's ``/state``."""
-        parts = [
+        processes = [
             {
                 "name": name,
                 "running": child.running,
@@ -64,7 +68,7 @@ class Stack:
         ]
         console = f"http://{self.config.console.host}:{self.config.console.port}"
         cfa = f"http://{self.config.cfa.host}:{self.config.cfa.port}"
-        return {"started_at": self.started_at, "pid": os.getpid(), "console": console, "cfa": cfa, "parts": parts}
+        return {"started_at": self.started_at, "pid": os.getpid(), "console": console, "cfa": cfa, "parts": processes}
 
     async def until_ready(self, progress: Progress, timeout_seconds: float = READY_TIMEOUT_SECONDS) -> None:
         """Wait for the store and collector, start the canaries, and wait for a first result from every probe.
@@ -148,8 +152,8 @@ async def running_stack(config: Config, progress: Progress) -> AsyncIterator[Sta
     console = f"http://{config.console.host}:{config.console.port}"
     with preflight.lock_state_dir(config.state_dir.resolve(), console):
         resolved, topology = prepare(config)
-        parts = stack_components(resolved, topology)
-        preflight.check_ports(parts)
+        components = stack_components(resolved, topology)
+        preflight.check_ports(components)
         preflight.check_state(resolved.cluster.data_dir)
         stack = _assemble(resolved, topology)
         try:
@@ -163,7 +167,10 @@ async def running_stack(config: Config, progress: Progress) -> AsyncIterator[Sta
 
 @asynccontextmanager
 async def running_regions(config: Config, progress: Progress) -> AsyncIterator[list[Stack]]:
-    """Run one stack per region, like :func:`running_stack`. They start together: strong consistency needs two regions."""
+    """Run one stack per region, like :func:`running_stack`.
+
+    All regions start concurrently, because a strongly consistent global table needs two regions to be up.
+    """
     cluster = config.cluster
     if cluster.region != cluster.region_names[0] or is_witness(config):
         raise StackFailed(
@@ -188,6 +195,7 @@ async def running_regions(config: Config, progress: Progress) -> AsyncIterator[l
 
 
 def _assemble(config: Config, topology: Topology) -> Stack:
+    """Create the stack's supervisor, fault control and mitigations, without starting any process."""
     supervisor = Supervisor(stack_components(config, topology), config.state_dir / RESOLVED, config.state_dir / "logs")
     token = secrets.read(secrets_dir(config.state_dir) / "admin_token")
     faults = FaultControl(config, topology, supervisor, token)

@@ -1,4 +1,7 @@
-"""Apply a configuration reload to the stack with the bundled store, by restarting its child processes (shell)."""
+"""Apply a configuration reload to the demo, by restarting the child processes whose settings changed (shell).
+
+Each region of the demo is one "stack": the bundled store and its monitoring, run by a supervisor.
+"""
 
 import asyncio
 import contextlib
@@ -16,6 +19,7 @@ from fivenines.embedded.supervisor import READY_POLL_SECONDS, http_status
 from fivenines.embedded.wiring import resolve
 
 HOLDER = "reload"
+"""The name under which a reload tells the supervisor to keep a process down."""
 FAULT_API_KEYS = ("canary.admin_host", "canary.admin_ports", "traffic.admin_host", "traffic.admin_port")
 """These cannot be reloaded, because active faults must be removed through these addresses."""
 
@@ -28,12 +32,14 @@ async def reloadable_stack(reloader: Reloader, progress: Progress) -> AsyncItera
 
 
 class _SupervisedComponents(ComponentRunner):
+    """A runner that restarts components through the supervisors of all regions."""
+
     fixed = (*RESTART_ONLY_KEYS, *FAULT_API_KEYS)
 
     def __init__(self, stacks: list[Stack]) -> None:
         self._stack = stacks[0]
         self._monitored_stacks = [stack for stack in stacks if not is_witness(stack.config)]
-        """These stacks have the same components, and a reload restarts a component in all of them."""
+        """All regions but the witness, which is not monitored. A reload restarts a component in each of them."""
 
     def resolve(self, config: Config) -> Config:
         if config.services:
@@ -79,9 +85,10 @@ def _resolve_for_stack(config: Config, stack: Stack) -> Config:
 
 
 async def _start(stack: Stack, part: ComponentSpec) -> None:
-    """Start a component and wait until it listens, not until it is ready, which an outage may prevent.
+    """Start a component and wait until its readiness URL responds with any status.
 
-    A component that a fault keeps down stays down.
+    It does not wait for status 200, because an outage may keep the component from becoming ready. A component that an
+    injected fault keeps down stays down.
     """
     supervisor = stack.supervisor
     child = supervisor.children[part.name]

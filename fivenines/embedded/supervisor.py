@@ -1,4 +1,9 @@
-"""Supervise the stack's child processes: start them, restart them on exit, kill or freeze them for faults (shell)."""
+"""Supervise the demo's child processes, one per component (shell).
+
+The supervisor starts each process, and restarts it with a backoff when it exits. It can also kill or freeze a process
+to simulate a fault. A fault or reload that needs a process to stay down places a named "hold" on it, and the process
+starts again when the last hold is released.
+"""
 
 import asyncio
 import contextlib
@@ -27,9 +32,9 @@ INSUFFICIENT_STORAGE = 507
 class ChildProcess:
     """A component and the state of its process.
 
-    ``holders`` are the faults or reloads that keep it down. ``ready_at`` is in UTC epoch seconds. ``refused`` means
-    that a disk problem keeps it from becoming ready. ``log_start`` is the log offset at which this process began
-    writing.
+    ``holders`` names the faults or reloads that keep the process down. ``ready_at`` is when it became ready, in UTC
+    epoch seconds. ``restarts`` counts its unexpected exits. ``refused`` is True if a disk problem keeps it from
+    becoming ready. ``log_start`` is the log offset at which this process began writing.
     """
 
     part: ComponentSpec
@@ -55,7 +60,7 @@ class Supervisor:
     """Keeps each component's process running, unless a fault or reload keeps it down."""
 
     def __init__(self, parts: tuple[ComponentSpec, ...], config_file: Path, logs_dir: Path) -> None:
-        self.children = {part.name: ChildProcess(part) for part in parts}
+        self.children = {component.name: ChildProcess(component) for component in parts}
         self.on_ready: Callable[[str], None] = lambda _name: None
         self._config_file = config_file
         self._logs_dir = logs_dir
@@ -122,6 +127,7 @@ class Supervisor:
         await self.start(child.part.name)
 
     async def _report_ready(self, child: ChildProcess, process: asyncio.subprocess.Process) -> None:
+        """Poll the readiness URL until it returns 200 or the process exits; on 200, call ``on_ready``."""
         while process.returncode is None:
             status = await http_status(child.part.ready_url)
             child.refused = status == INSUFFICIENT_STORAGE

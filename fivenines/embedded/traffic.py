@@ -1,7 +1,8 @@
-"""Generate light sample traffic against the bundled store, and implement the ``load`` fault (shell).
+"""Generate light sample traffic against the bundled demo store, and implement the ``load`` fault (shell).
 
-Two sample applications act as customers, not as probes. They retry like an SDK (three attempts, each at the next
-router) and report their results through :mod:`fivenines.embedded.sdk_events`.
+Two sample applications play the store's customers. They retry like an AWS SDK: up to three attempts, each at the next
+router (a front-end server of the store). They report their results through :mod:`fivenines.embedded.sdk_events`. The
+``load`` fault is a flood of writes to a single key.
 """
 
 import asyncio
@@ -52,26 +53,30 @@ class SampleApplication:
     async def call(
         self, api: str, parameters: dict[str, Any], attempts: int = ATTEMPTS, *, reported: bool = True
     ) -> None:
-        """Make one call, retrying like an SDK. The ``load`` fault is not a customer, so it turns ``reported`` off."""
+        """Make one call, retrying like an SDK.
+
+        With ``reported=False`` the result is not sent to the collector. The ``load`` fault uses that, because its
+        writes must not count as customer traffic.
+        """
         body = json.dumps(parameters).encode()
-        events = self._events if reported else None
+        sink = self._events if reported else None
         at, began = time.time(), time.monotonic()
         for _ in range(attempts):
             request = SdkRequest(
                 api=api, table=parameters["TableName"], strong=parameters.get("ConsistentRead", False), host="", at=0.0
             )
             await self._attempt(request, body)
-            if events is not None:
-                events.attempt(request)
+            if sink is not None:
+                sink.attempt(request)
             outcome, _reason = outcome_of(request.status, request.code, request.exception)
             if not outcome.is_bad:
                 break
         self.calls[
             "ok" if outcome is Outcome.SUCCESS else "throttled" if outcome is Outcome.THROTTLED else "failed"
         ] += 1
-        if events is not None:
+        if sink is not None:
             request.at = at
-            events.call(set_latency(request, began))
+            sink.call(set_latency(request, began))
 
     async def _attempt(self, request: SdkRequest, body: bytes) -> None:
         url = next(self._routers)

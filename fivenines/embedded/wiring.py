@@ -1,6 +1,10 @@
 """Fill in the addresses, directories and secret files that connect the components on one machine (pure).
 
-The result is the "resolved" configuration. Only settings that still have their default value are filled in.
+For example, the canaries get the collector's URL and token, and the console gets the URL of the alarm engine (section
+``cfa``). The result is the "resolved" configuration. Only settings that still have their default value are filled in.
+
+:func:`resolve_monitoring` connects the monitoring components. :func:`resolve` also points them at the bundled demo
+database, the "store".
 """
 
 from collections.abc import Collection
@@ -23,9 +27,9 @@ from fivenines.embedded import global_canaries
 Section = TypeVar("Section", bound=BaseModel)
 
 ACCESS_KEY_ID = "fivenines"
-"""The access key of the embedded store; its secret is in ``<state_dir>/secrets/store_key``."""
+"""The access key of the bundled store; its secret is in ``<state_dir>/secrets/store_key``."""
 FRESH_CADENCE_SECONDS = 6.0
-"""The interval between probes on a fresh connection, longer than usual to save CPU.
+"""The interval between probes that open a new connection; it is longer than usual to save CPU.
 
 One machine pays for both ends of every TLS handshake, and needs headroom for the extra probes during an outage. With
 three frequent operations, each host still opens a connection to each endpoint every two seconds.
@@ -88,12 +92,20 @@ def resolve_monitoring(config: Config, state_dir: Path) -> Config:
 
 
 def _required_cells(canary: CanaryConfig, rare_operations: Collection[str]) -> int:
-    """Count the probes (cells) that must have a result before the alarm engine is ready: all but the rare ones."""
+    """Count the cells that must have a result before the alarm engine reports that it is ready.
+
+    A cell is one combination of zone, endpoint, operation and connection type that the canaries probe. Cells of rarely
+    probed operations are not counted, so that startup does not wait for them.
+    """
     return len(canary.zones) * sum(cell.operation.value not in rare_operations for cell in cells(canary))
 
 
 def _rare_operations(canary: CanaryConfig) -> dict[str, float]:
-    """Return the probe interval of each operation that has its own; for checks, the longest interval."""
+    """Return the operations that have a probe interval of their own, with that interval in seconds.
+
+    All checks count as one operation, ``check``. It is listed with the longest interval of any check, if that is longer
+    than the default.
+    """
     slowest = max((check.cadence_seconds or 0.0 for check in canary.checks), default=0.0)
     cadences: dict[str, float] = dict(canary.operation_cadence_seconds.items())
     return cadences | ({"check": slowest} if slowest > canary.cadence_seconds else {})
@@ -105,25 +117,26 @@ def resolve(config: Config, topology: Topology, state_dir: Path) -> Config:
     canary = _canary_config(config, topology, state_dir)
     collector = _fill_defaults(config.collector, {"scrape": _scrape_targets(topology)})
     collector = collector.model_copy(update={"customers": _customers_config(config, topology)})
-    # Readiness waits only for the bundled store: a user's endpoint may be down, which must be reported.
-    cells = 0 if config.canary.endpoints else len(canary.zones) * quick_cells(canary)
-    region = {
+    # Wait for first results only from the bundled store. A user's endpoint may be down, and the alarm engine must start
+    # anyway to report that.
+    required_cells = 0 if config.canary.endpoints else len(canary.zones) * quick_cells(canary)
+    cfa_values = {
         "region": cluster.region,
         "zones": cluster.zones,
         "endpoints": cluster.endpoints,
         "endpoint_via": {} if config.canary.endpoints else global_canaries.underlying_endpoints(cluster),
-        "matrix_cells": cells,
+        "matrix_cells": required_cells,
         "sla": "dynamodb",
     }
     configured = config.cfa.objectives
     objectives = configured.model_copy(update={"tables": global_canaries.objectives(cluster) | configured.tables})
-    cfa = _fill_defaults(config.cfa, region).model_copy(update={"objectives": objectives})
+    cfa = _fill_defaults(config.cfa, cfa_values).model_copy(update={"objectives": objectives})
     console = _fill_defaults(
         config.console, {"region": cluster.region, "regions": console_urls(config)} if cluster.regions else {}
     )
     sections = {"cluster": cluster, "canary": canary, "collector": collector, "cfa": cfa, "console": console}
-    connected = resolve_monitoring(config.model_copy(update=sections), state_dir)
-    return connected.model_copy(update={"traffic": _traffic_config(connected, topology)})
+    resolved = resolve_monitoring(config.model_copy(update=sections), state_dir)
+    return resolved.model_copy(update={"traffic": _traffic_config(resolved, topology)})
 
 
 def _traffic_config(config: Config, topology: Topology) -> TrafficConfig:
@@ -150,6 +163,7 @@ def _canary_config(config: Config, topology: Topology, state_dir: Path) -> Canar
 
 
 def _canary_values(config: Config, topology: Topology, state_dir: Path) -> dict[str, Any]:
+    """Return the ``canary`` settings for probing the bundled store: its endpoints, routers, CA and key."""
     cluster, secrets = config.cluster, secrets_dir(state_dir)
     port = 0 if topology.single else cluster.https_port
     hops = tuple(

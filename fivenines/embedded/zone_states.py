@@ -1,6 +1,8 @@
-"""Query the bundled store's zones for their state and metrics, and run scrubs through their admin APIs (shell).
+"""Query the bundled demo store for its state and metrics, and run consistency checks ("scrubs") on it (shell).
 
-A scrub compares the replicas of each replication group with each other and with the archive.
+The store runs as one process per availability zone, each with an admin API. A replication group is the set of replicas
+that hold one partition. A scrub compares a group's replicas with each other and with the archived copy of the group's
+log.
 """
 
 import asyncio
@@ -29,13 +31,17 @@ def admin_headers(config: Config) -> dict[str, str]:
 
 def scrub_verdict(groups: dict[str, Any]) -> str:
     """Summarize the scrub results of all groups: ``clean``, or a list of differences and incomplete scrubs."""
-    wrong = [
-        f"{name}: {view['mismatches']} differ, {view['repaired']} repaired, {view['undecided']} undecided"
-        for name, view in sorted(groups.items())
-        if not view["clean"]
+    differences = [
+        f"{name}: {result['mismatches']} differ, {result['repaired']} repaired, {result['undecided']} undecided"
+        for name, result in sorted(groups.items())
+        if not result["clean"]
     ]
-    partial = [f"{name}: only {', '.join(v['replicas'])}" for name, v in sorted(groups.items()) if not v["complete"]]
-    return "; ".join(wrong + partial) or ("clean" if groups else "nothing was scrubbed")
+    incomplete = [
+        f"{name}: only {', '.join(result['replicas'])}"
+        for name, result in sorted(groups.items())
+        if not result["complete"]
+    ]
+    return "; ".join(differences + incomplete) or ("clean" if groups else "nothing was scrubbed")
 
 
 class ZoneAdminClient:
@@ -85,7 +91,7 @@ class ZoneAdminClient:
             responses = await self._post_to_each_zone("/scrub")
         except ControlError as error:
             return str(error)
-        return scrub_verdict({name: view for response in responses for name, view in response["groups"].items()})
+        return scrub_verdict({name: result for response in responses for name, result in response["groups"].items()})
 
     async def scrub_regions(self) -> list[dict[str, Any]]:
         """Compare all global tables with the other regions and return the results; raise :class:`ControlError`."""
