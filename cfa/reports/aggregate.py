@@ -1,7 +1,11 @@
-"""Aggregate the ledger's sums into integer counts per scope and five-minute interval (pure).
+"""Aggregate request counts by scope and five-minute interval, for the availability report (pure).
 
-The sums may arrive in any order and in any number of chunks. A scope is the thing measured, such as the region, a zone,
-a service or a table. :mod:`cfa.reports.build` turns the counts into availability figures.
+A scope is the thing measured, such as the region, a zone, a service or a table. Counts from different vantages
+(canaries, customers, servers) are kept apart. :mod:`cfa.reports.build` turns the result into availability figures.
+
+The input comes from the ledger, the collector's database, in any order and in any number of chunks. The ledger groups
+the same requests in two ways: by table, and by "cell", which is a zone and an endpoint. Each interval has a version,
+which is 0 until its counts are final. An exclusion is an operator's order to leave certain counts out of reports.
 """
 
 import hashlib
@@ -21,10 +25,10 @@ from fivenines_core.wire.totals import TotalKey, Totals
 from fivenines_core.wire.codec import UnobservedRow
 
 ScopeKey = tuple[str, str, str, str]
-"""A tuple of vantage, scope kind, scope and level. Attempts and calls (the levels) are never added together.
+"""A tuple of vantage, scope kind, scope and level. The level is single attempts, or calls with their retries.
 
-The kinds are ``region``, ``side`` (read or write) and ``zone``; for a store ``table`` and ``endpoint``; and for
-services ``service``, ``check`` and ``part`` (a component: all counts under one name, such as ``shop/orders``).
+The general kinds are ``region``, ``side`` (read or write) and ``zone``. A data store adds ``table`` and ``endpoint``.
+Services add ``service``, ``check`` and ``part`` (a component: all counts under one name, such as ``shop/orders``).
 """
 
 
@@ -62,11 +66,19 @@ class IntervalCounts:
 
 
 class IntervalAggregator:
-    """Accumulates counts per scope and interval from chunks passed to :meth:`add_totals`.
+    """An accumulator of counts per scope and interval, fed in chunks through :meth:`add_totals`.
 
-    Memory grows with scopes × intervals, not with rows. Rows from untrusted (``recused``) observers and rows removed by
-    an operator's exclusion are counted separately and left out. Server counts are taken from routers only, because a
-    router's request and the storage nodes' work for it are the same request.
+    Memory grows with scopes × intervals, not with rows. Rows from untrusted (``recused``) canary hosts and rows removed
+    by an exclusion are counted separately and left out. Server counts are taken from routers only, because storage
+    nodes count the same requests again. Intervals are identified by their start time.
+
+    * ``starts``, ``excluded``: the report's intervals, and those to leave out entirely.
+    * ``scopes``: the main result, the counts by scope and interval.
+    * ``cells``: the operations that canaries probed, by (zone, endpoint) and interval.
+    * ``operations``: all operations probed on each endpoint.
+    * ``attempts``, ``unobserved``: by (zone, endpoint), the probes made, and the probes missed for each reason.
+    * ``versions``: the ledger version by (vantage, interval).
+    * ``left_out``: by scope kind, the number of names that :meth:`select_worst_names` did not select.
     """
 
     def __init__(self, starts: range, excluded: frozenset[int] = frozenset()) -> None:
@@ -113,6 +125,7 @@ class IntervalAggregator:
                 self.latency[key] = self.latency.get(key, 0) + buckets
 
     def _add_cell(self, key: TotalKey, start: int, version: int, counts: dict[Outcome, int]) -> None:
+        """Add one ledger row of the grouping by zone and endpoint."""
         self._record_provenance([key, start, version, sorted(counts.items())], version)
         if key.level is Level.CONFIRM:
             return
@@ -130,7 +143,7 @@ class IntervalAggregator:
             self.exclusion_starts[key.vantage.value, kind, scope, key.level.value].add(start)
 
     def select_worst_names(self, limit: int) -> None:
-        """Add the ``limit`` services, components and tables with the most failures, of each kind, to ``scopes``."""
+        """Add to ``scopes`` the ``limit`` services with the most failures, and likewise for components and tables."""
         outcomes = tuple(Outcome)
         for kind, sums in self._sums.items():
             keys, name_count = sums.worst(limit)
@@ -144,13 +157,13 @@ class IntervalAggregator:
                 self.exclusion_starts[vantage, kind, name, level].add(start)
 
     def excluded_starts(self) -> frozenset[int]:
-        """Return the intervals for which exclusions leave no counts in the region's figures."""
+        """Return the start times of the intervals in which exclusions removed all of the region's counts."""
         regions = [key for key in {**self.scopes, **self.exclusion_starts} if key[1] == "region"]
         counted = {start for key in regions for start in self.scopes.get(key, {})}
         return self.excluded | ({start for key in regions for start in self.exclusion_starts.get(key, ())} - counted)
 
     def excluded_starts_of(self, key: ScopeKey) -> frozenset[int]:
-        """Return the intervals for which exclusions leave no counts in one scope."""
+        """Return the start times of the intervals in which exclusions removed all of one scope's counts."""
         return self.excluded | (self.exclusion_starts.get(key, set()) - self.scopes.get(key, {}).keys())
 
     def add_unobserved(self, rows: Iterable[UnobservedRow]) -> None:
@@ -182,11 +195,11 @@ class IntervalAggregator:
         attempts = sum(counts.values())
         is_attempt = key.vantage is Vantage.CANARY and key.level is Level.ATTEMPT
         if is_attempt and key.endpoint is not None and attempts:
-            cell = (key.zone or "", key.endpoint)
+            zone_and_endpoint = (key.zone or "", key.endpoint)
             operation = key.operation.value
             self.operations[key.endpoint].add(operation)
-            self.cells[cell].setdefault(start, set()).add(operation)
-            self.attempts[cell] += attempts
+            self.cells[zone_and_endpoint].setdefault(start, set()).add(operation)
+            self.attempts[zone_and_endpoint] += attempts
 
 
 def _scopes_of(key: TotalKey) -> Iterator[tuple[str, str]]:

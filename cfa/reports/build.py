@@ -1,7 +1,9 @@
-"""Build a :class:`Report` from aggregated ledger counts (pure).
+"""Build the availability :class:`Report` from the request counts in the ledger, the collector's database (pure).
 
 Availability is computed per scope (the region, a service, a table, a zone …) and per vantage (who counted: canaries,
-customers or servers). :mod:`cfa.reports.compute` reads the ledger and calls this module.
+customers or servers). Each is computed with several formulas, or "views"; see :data:`cfa.reports.model.View`. A
+``ScopeKey`` is the tuple (vantage, scope kind, scope, level), where the level is attempts or calls.
+:mod:`cfa.reports.compute` reads the ledger and calls this module.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -32,7 +34,7 @@ from fivenines_core.wire.totals import sum_rows
 from fivenines_core.wire.codec import IntervalRow, UnobservedRow
 
 CUSTOMERS_REASONS = frozenset({"csm_dropped", "csm_lost", "hook_overflow"})
-"""Reasons for missing customer counts. No canary was meant to probe there, so they add no unobserved minutes."""
+"""Reasons why counts from customers went missing. These are not missed probes, so they add no unobserved minutes."""
 MAX_DETAILED_NAMES = 200
 """The number of services, and of tables, that get per-interval statistics. Those with the most failures are chosen."""
 SERVICE_KINDS = {"service": "service", "check": "endpoint", "part": "table"}
@@ -74,23 +76,30 @@ def build_report(
 ) -> Report:
     """Build the report of a week or month from ledger rows. Raise ``ValueError`` if ``week`` cannot be parsed."""
     period = week if isinstance(week, Period) else Period.parse(week)
-    fold = IntervalAggregator(period.starts_until(now), excluded)
+    aggregator = IntervalAggregator(period.starts_until(now), excluded)
     rows = tuple(intervals)
-    sums = ReportBins(period, fold.starts.stop)
+    bins = ReportBins(period, aggregator.starts.stop)
     cells, tables, latency = (sum_rows(kind, rows) for kind in ("cells", "tables", "latency"))
-    fold.add_totals(cells, tables)
-    fold.add_latency(latency.take(np.isin(latency.start, fold.starts)))
-    fold.add_unobserved(unobserved)
-    sums.add(cells, tables, latency)
-    return assemble_report(terms, fold, sums, incidents, now=now)
+    aggregator.add_totals(cells, tables)
+    aggregator.add_latency(latency.take(np.isin(latency.start, aggregator.starts)))
+    aggregator.add_unobserved(unobserved)
+    bins.add(cells, tables, latency)
+    return assemble_report(terms, aggregator, bins, incidents, now=now)
 
 
-def assemble_report(terms: ReportTerms, fold: IntervalAggregator, sums: ReportBins, incidents: Sequence[ReportedIncident] | None, *, now: float) -> Report:
+def assemble_report(
+    terms: ReportTerms,
+    aggregator: IntervalAggregator,
+    sums: ReportBins,
+    incidents: Sequence[ReportedIncident] | None,
+    *,
+    now: float,
+) -> Report:
     """Assemble the report from counts that have already been aggregated."""
-    fold.select_worst_names(MAX_DETAILED_NAMES)
+    aggregator.select_worst_names(MAX_DETAILED_NAMES)
     period = sums.period
-    until = period.start + len(fold.starts) * INTERVAL_SECONDS
-    lines = tuple(interval_lines(fold))
+    until = period.start + len(aggregator.starts) * INTERVAL_SECONDS
+    lines = tuple(interval_lines(aggregator))
     return Report(
         region=terms.region,
         period=period.name,
@@ -98,39 +107,42 @@ def assemble_report(terms: ReportTerms, fold: IntervalAggregator, sums: ReportBi
         end=period.end,
         until=until,
         computed_at=now,
-        provisional=until < period.end or fold.rows_by_version[0] > 0,
+        provisional=until < period.end or aggregator.rows_by_version[0] > 0,
         objective=terms.objective,
-        intervals=len(fold.starts),
-        excluded_intervals=len(fold.excluded_starts().intersection(fold.starts)),
-        figures=tuple(_availability_figures(terms, fold)),
+        intervals=len(aggregator.starts),
+        excluded_intervals=len(aggregator.excluded_starts().intersection(aggregator.starts)),
+        figures=tuple(_availability_figures(terms, aggregator)),
         timeline=lines,
         worst=worst_intervals(lines),
-        coverage=tuple(_coverage_lines(fold)),
-        unwatched_minutes=_count_unwatched_intervals(fold) * INTERVAL_SECONDS // 60,
+        coverage=tuple(_coverage_lines(aggregator)),
+        unwatched_minutes=_count_unwatched_intervals(aggregator) * INTERVAL_SECONDS // 60,
         incidents=tuple(sorted(incidents or (), key=lambda incident: incident.began_at)),
         incidents_known=incidents is not None,
-        provenance=_build_provenance(fold),
+        provenance=_build_provenance(aggregator),
         accounting=accounting_notes(terms.sla),
         sla=terms.sla,
-        days=tuple(daily_lines(fold, period)),
-        latency=tuple(latency_lines(fold.latency, terms.slow)),
-        left_out={kind: count for kind, count in fold.left_out.items() if count},
+        days=tuple(daily_lines(aggregator, period)),
+        latency=tuple(latency_lines(aggregator.latency, terms.slow)),
+        left_out={kind: count for kind, count in aggregator.left_out.items() if count},
         time_zone=period.zone,
-        summaries=tuple(build_summaries(fold, sums, terms.objective_of)),
+        summaries=tuple(build_summaries(aggregator, sums, terms.objective_of)),
         totals=total_lines(sums, terms.objective_of, terms.services),
     )
 
 
-def _availability_figures(terms: ReportTerms, fold: IntervalAggregator) -> Iterable[AvailabilityFigure]:
+def _availability_figures(terms: ReportTerms, aggregator: IntervalAggregator) -> Iterable[AvailabilityFigure]:
     """Yield each scope's availability in every view.
 
     The main view comes first: the SLA view if an agreement is configured, otherwise the customer view.
     """
-    for key in sorted(fold.scopes, key=_figure_order):
+    for key in sorted(aggregator.scopes, key=_figure_order):
         objective = terms.objective_of(key[1], key[2])
-        figures = [_sla_figure(key, fold, objective, terms.sla), _count_based_figure(key, fold, objective, "requests")]
+        figures = [
+            _sla_figure(key, aggregator, objective, terms.sla),
+            _count_based_figure(key, aggregator, objective, "requests"),
+        ]
         if key[0] != "server":
-            figures.append(_count_based_figure(key, fold, objective, "customer"))
+            figures.append(_count_based_figure(key, aggregator, objective, "customer"))
         yield from figures if terms.sla and key[1] not in SERVICE_KINDS else reversed(figures)
 
 
@@ -139,9 +151,13 @@ def _figure_order(key: ScopeKey) -> tuple[int, str, str, str]:
     return kinds.index(key[1]), key[2], key[0], key[3]
 
 
-def _sla_figure(key: ScopeKey, fold: IntervalAggregator, objective: float, sla: str | None) -> AvailabilityFigure:
-    by_start = fold.scopes[key]
-    measured = compute_uptime({start: counts.sla_counts for start, counts in by_start.items()}, fold.starts, fold.excluded_starts_of(key))
+def _sla_figure(key: ScopeKey, aggregator: IntervalAggregator, objective: float, sla: str | None) -> AvailabilityFigure:
+    by_start = aggregator.scopes[key]
+    measured = compute_uptime(
+        {start: counts.sla_counts for start, counts in by_start.items()},
+        aggregator.starts,
+        aggregator.excluded_starts_of(key),
+    )
     target = Fraction(str(objective))
     agreement = next((name for name, bound in OBJECTIVES.items() if sla and bound == target), None)
     sla_verdict: Verdict = "unobserved" if not measured.requests else "ok" if measured.ratio >= target else "breach"
@@ -173,12 +189,14 @@ def _sla_note(empty: int, *, sla_requested: bool) -> str:
     return "; ".join([*notes, f"{empty} intervals without requests count as 100 %"] if empty else notes)
 
 
-def _count_based_figure(key: ScopeKey, fold: IntervalAggregator, objective: float, view: View) -> AvailabilityFigure:
-    rows = [counts for start, counts in fold.scopes[key].items() if start not in fold.excluded]
+def _count_based_figure(
+    key: ScopeKey, aggregator: IntervalAggregator, objective: float, view: View
+) -> AvailabilityFigure:
+    rows = [counts for start, counts in aggregator.scopes[key].items() if start not in aggregator.excluded]
     bad = sum(counts.bad - (counts.unanswered if view == "requests" else 0) for counts in rows)
     measured = request_availability(sum(counts.good for counts in rows), bad)
     scope_verdict = verdict(measured, objective)
-    intervals = len(fold.starts) - len(fold.excluded_starts_of(key).intersection(fold.starts))
+    intervals = len(aggregator.starts) - len(aggregator.excluded_starts_of(key).intersection(aggregator.starts))
     return AvailabilityFigure(
         vantage=key[0],
         level=key[3],
@@ -221,35 +239,36 @@ def _fraction(count: int, total: int) -> float:
     return count / total if total else 0.0
 
 
-def _coverage_lines(fold: IntervalAggregator) -> Iterable[CoverageLine]:
-    for cell in sorted(set(fold.cells) | set(fold.unobserved)):
-        probed = fold.cells.get(cell, {})
-        observed = sum(operations >= fold.operations[cell[1]] for operations in probed.values())
-        reasons: dict[str, int] = dict(fold.unobserved.get(cell, {}))
+def _coverage_lines(aggregator: IntervalAggregator) -> Iterable[CoverageLine]:
+    """Yield, for each zone and endpoint, how much of the period canaries probed it."""
+    for zone_and_endpoint in sorted(set(aggregator.cells) | set(aggregator.unobserved)):
+        probed = aggregator.cells.get(zone_and_endpoint, {})
+        observed = sum(operations >= aggregator.operations[zone_and_endpoint[1]] for operations in probed.values())
+        reasons: dict[str, int] = dict(aggregator.unobserved.get(zone_and_endpoint, {}))
         is_customers = not probed and bool(reasons) and reasons.keys() <= CUSTOMERS_REASONS
         yield CoverageLine(
-            zone=cell[0],
-            endpoint=cell[1],
-            intervals=len(fold.starts),
+            zone=zone_and_endpoint[0],
+            endpoint=zone_and_endpoint[1],
+            intervals=len(aggregator.starts),
             observed_intervals=observed,
-            unobserved_minutes=0 if is_customers else (len(fold.starts) - observed) * INTERVAL_SECONDS // 60,
-            attempts=fold.attempts[cell],
+            unobserved_minutes=0 if is_customers else (len(aggregator.starts) - observed) * INTERVAL_SECONDS // 60,
+            attempts=aggregator.attempts[zone_and_endpoint],
             unobserved=sum(reasons.values()),
             reasons=reasons,
         )
 
 
-def _count_unwatched_intervals(fold: IntervalAggregator) -> int:
+def _count_unwatched_intervals(aggregator: IntervalAggregator) -> int:
     """Count the intervals in which no canary sent any probe."""
-    watched_starts = {start for by_start in fold.cells.values() for start in by_start}
-    return len(fold.starts) - len(watched_starts)
+    watched_starts = {start for by_start in aggregator.cells.values() for start in by_start}
+    return len(aggregator.starts) - len(watched_starts)
 
 
-def _build_provenance(fold: IntervalAggregator) -> Provenance:
+def _build_provenance(aggregator: IntervalAggregator) -> Provenance:
     return Provenance(
-        rows=fold.rows,
-        rows_by_version={str(version): count for version, count in sorted(fold.rows_by_version.items())},
-        recused_rows=fold.recused_rows,
-        excluded_attempts=dict(sorted(fold.excluded_attempts.items())),
-        digest=fold.digest,
+        rows=aggregator.rows,
+        rows_by_version={str(version): count for version, count in sorted(aggregator.rows_by_version.items())},
+        recused_rows=aggregator.recused_rows,
+        excluded_attempts=dict(sorted(aggregator.excluded_attempts.items())),
+        digest=aggregator.digest,
     )

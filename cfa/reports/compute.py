@@ -1,4 +1,8 @@
-"""Read a period from the collector's ledger, one day at a time, and compute its report (shell)."""
+"""Read a period's request counts, one day at a time, and compute its availability report (shell).
+
+The counts come from the ledger, the collector's database of five-minute sums. The ledger offers three kinds of sums:
+``cells`` groups requests by zone and endpoint, ``tables`` groups them by table, and ``latency`` holds histograms.
+"""
 
 import asyncio
 from collections.abc import Sequence
@@ -34,7 +38,7 @@ class ReportSource(Protocol):
 
 
 class CombinedLedgers:
-    """Several ledgers read as one. Their sums are added, in any order; if one does not respond, there is no report."""
+    """Several ledgers read as one, by adding their sums. If any ledger does not respond, the read fails."""
 
     def __init__(self, sources: Sequence[ReportSource]) -> None:
         self._sources = tuple(sources)
@@ -62,24 +66,24 @@ async def compute_report(
     """Compute the report of a period. Raise ``FeedUnavailable`` if the ledger cannot be read.
 
     This blocks the event loop, so never call it in the process that evaluates alarms. ``incidents`` is None if they are
-    unknown. ``counters`` holds the sums of the tables that report columnar counters.
+    unknown. ``counters`` holds the sums of tables whose counts arrive on the separate bulk counter feed.
     """
-    fold, objectives = IntervalAggregator(period.starts_until(now)), config.objectives
-    sums = ReportBins(period, fold.starts.stop)
-    for start, end in _split_at_midnight(period.start, fold.starts.stop):
+    aggregator, objectives = IntervalAggregator(period.starts_until(now)), config.objectives
+    bins = ReportBins(period, aggregator.starts.stop)
+    for start, end in _split_at_midnight(period.start, aggregator.starts.stop):
         cells, tables = [await ledger.totals(kind, start, end) for kind in ("cells", "tables")]
-        fold.add_totals(cells, tables)
-        fold.add_unobserved(await ledger.unobserved(start, end))
-        sums.add(cells, tables)
-        if objectives.slow or sums.has_services:
+        aggregator.add_totals(cells, tables)
+        aggregator.add_unobserved(await ledger.unobserved(start, end))
+        bins.add(cells, tables)
+        if objectives.slow or bins.has_services:
             latency = await ledger.totals("latency", start, end)
-            fold.add_latency(latency)
-            sums.add(latency)
-    for start, end in _split_at_midnight(sums.since, period.start) if fold.rows else ():
-        for kind in ("cells", "tables") if sums.has_services else ("cells",):
-            sums.add(await ledger.totals(kind, start, end))
+            aggregator.add_latency(latency)
+            bins.add(latency)
+    for start, end in _split_at_midnight(bins.since, period.start) if aggregator.rows else ():
+        for kind in ("cells", "tables") if bins.has_services else ("cells",):
+            bins.add(await ledger.totals(kind, start, end))
     if counters is not None:
-        sums.period_totals.add(counters)
+        bins.period_totals.add(counters)
     terms = ReportTerms(
         region=config.region,
         objective=objectives.default,
@@ -88,7 +92,7 @@ async def compute_report(
         slow=objectives.slow,
         services=config.report.services if config.report else (),
     )
-    report = assemble_report(terms, fold, sums, incidents, now=now)
+    report = assemble_report(terms, aggregator, bins, incidents, now=now)
     return report if counters is None or counters.version.all() else replace(report, provisional=True)
 
 

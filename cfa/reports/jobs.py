@@ -1,7 +1,7 @@
-"""The expensive report jobs (compute, publish, copy), run as a low-priority program (shell).
+"""Compute, publish or copy an availability report, as a low-priority child process of the alarm engine (shell).
 
-:mod:`cfa.reports.job_process` starts it with the job's name as argument and the job's parameters pickled on standard
-input.
+:mod:`cfa.reports.job_process` starts this program. It passes the job's name (``as_json``, ``publish`` or ``copy``) as
+the argument, and the job's parameters pickled on standard input.
 """
 
 import asyncio
@@ -35,6 +35,7 @@ NICENESS = 5
 
 
 async def _load_and_compute(config: CfaConfig, period: Period, incidents: list[Incident], now: float) -> Report:
+    """Fetch the period's request counts from the configured collectors, and compute the report."""
     async with AsyncExitStack() as stack:
 
         def client(url: str) -> CollectorClient:
@@ -54,12 +55,16 @@ async def _load_and_compute(config: CfaConfig, period: Period, incidents: list[I
             counters = await client(config.counters_feed).fetch(
                 "/v1/counters/totals", span, REPORT_TIMEOUT_SECONDS, Totals.decode
             )
-        reported_incidents = [ReportedIncident.of(incident) for incident in incidents if incident.category != "monitoring"]
+        reported_incidents = [
+            ReportedIncident.of(incident) for incident in incidents if incident.category != "monitoring"
+        ]
         ledgers = CombinedLedgers([client(url) for url in config.ledger_urls])
         return await compute_report(config, period, ledgers, reported_incidents, now, counters=counters)
 
 
-def as_json(config: CfaConfig, period: Period, incidents: list[Incident], now: float, extra_fields: dict[str, object]) -> None:
+def as_json(
+    config: CfaConfig, period: Period, incidents: list[Incident], now: float, extra_fields: dict[str, object]
+) -> None:
     """Print the report as JSON, with ``extra_fields`` added."""
     report = asyncio.run(_load_and_compute(config, period, incidents, now))
     sys.stdout.buffer.write(msgspec.json.encode(msgspec.to_builtins(report) | extra_fields))
@@ -73,7 +78,7 @@ def publish(config: CfaConfig, period: Period, incidents: list[Incident], now: f
 
 
 def save_edition(config: CfaConfig, report: Report, folder: Path, link: str = "") -> Edition:
-    """Write the report's files, its mail bodies and finally its description to ``folder``."""
+    """Write an edition (one finished report) to ``folder``: its files, its mail bodies and finally their index."""
     configured_formats = config.report.formats if config.report else ()
     formats = ["html", *(configured_formats or ["xlsx", "csv", "json", *["pdf"] * has_pdf()])]
     make_folder(folder)

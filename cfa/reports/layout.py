@@ -1,7 +1,8 @@
 """Select, group and order the contents of the HTML report and its mail (pure).
 
-:mod:`cfa.reports.page` passes the results to the templates. A source is who counted (servers, canaries or customers)
-and whether it counted attempts or calls.
+:mod:`cfa.reports.page` passes the results to the templates. A figure is the availability of one scope, such as a
+service, a table or a zone. Its source says who counted (servers, canaries or customers), and whether they counted
+single attempts or whole calls with retries. Its view is the formula used; see :data:`cfa.reports.model.View`.
 """
 
 from collections import defaultdict
@@ -33,7 +34,11 @@ TITLES = (*SERVICE_TITLES, "Tables", "Endpoints", "Asked from", "Zones of the se
 
 @dataclass(frozen=True, slots=True)
 class Headline:
-    """The contents of the page for one service or for the region. An older alarm engine sends no ``summary``."""
+    """The contents of the page for one service or for the region.
+
+    ``figure`` is the availability from the preferred source, and ``others`` holds that from the remaining sources.
+    ``summary`` is None if the report came from an older alarm engine.
+    """
 
     name: str
     figure: AvailabilityFigure
@@ -60,7 +65,7 @@ class Section:
 
 
 def has_store(report: Report) -> bool:
-    """Return True if the report covers a store's tables, not only the user's own services."""
+    """Return True if the report covers the tables of a data store such as DynamoDB, not only the user's services."""
     return any(figure.scope_kind == "table" and not figure.of_service for figure in report.figures)
 
 
@@ -119,16 +124,18 @@ def build_headlines(report: Report) -> list[Headline]:
 
 def ranked_totals(report: Report, kind: str) -> list[TotalLine]:
     """Return one total for each service or table, from its preferred source, worst first."""
-    lines = sorted((line for line in report.totals if line.scope_kind == kind), key=lambda line: -source_rank(line.source))
+    lines = sorted(
+        (line for line in report.totals if line.scope_kind == kind), key=lambda line: -source_rank(line.source)
+    )
     return sorted({line.scope: line for line in lines}.values(), key=worst_first)
 
 
 def one_line_summary(report: Report) -> str:
     """Summarise the report in one line, for the mail's subject and the list of reports."""
     phrases = [wording.outcome(kind, lines) for kind in ("service", "table") if (lines := ranked_totals(report, kind))]
-    watched = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
-    if watched < MIN_COVERAGE:
-        phrases.append(wording.coverage(watched))
+    best_coverage = max((page.figure.coverage for page in build_headlines(report)), default=1.0)
+    if best_coverage < MIN_COVERAGE:
+        phrases.append(wording.coverage(best_coverage))
     return "; ".join(phrases) or "No service or table was observed"
 
 
@@ -150,7 +157,11 @@ def describe_failures(page: Headline, report: Report) -> str:
         f", {wording.duration(seconds)} in all. " if seconds else ". "
     )
     caveat = f" It was {wording.coverage(page.figure.coverage)}." if page.figure.coverage < MIN_COVERAGE else ""
-    return (incident_sentence if page.incidents else "") + wording.describe_failed_requests(page.figure.bad, page.figure.n) + caveat
+    return (
+        (incident_sentence if page.incidents else "")
+        + wording.describe_failed_requests(page.figure.bad, page.figure.n)
+        + caveat
+    )
 
 
 def mail_facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:
@@ -170,7 +181,9 @@ def mail_facts(page: Headline, period: Period) -> Iterator[tuple[str, str]]:
 def sla_figures_by_source(report: Report) -> list[tuple[str, list[AvailabilityFigure]]]:
     """Return the region's figures in every view, grouped by source. Empty unless an SLA is configured."""
     region = [figure for figure in report.figures if figure.scope_kind == "region" and report.sla]
-    return [(name, [figure for figure in region if figure.source == name]) for name in sources_with_data(report) if region]
+    return [
+        (name, [figure for figure in region if figure.source == name]) for name in sources_with_data(report) if region
+    ]
 
 
 def build_sections(report: Report) -> list[Section]:

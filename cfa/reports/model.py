@@ -1,7 +1,8 @@
-"""The report's data model, which is also the JSON schema of ``GET /v1/report`` (pure).
+"""The availability report's data model, which is also the JSON schema of ``GET /v1/report`` (pure).
 
-A scope is the thing measured (the region, a service, a table, a zone …), a vantage is who counted (canary, customer or
-server), and an interval is five minutes.
+A scope is the thing measured: the region, a service, a table, a zone and so on. A vantage is who counted the requests:
+canaries (our own probes), customers or servers. The counts come from the ledger, the collector's database, which sums
+them in five-minute intervals.
 """
 
 from dataclasses import dataclass, field
@@ -53,11 +54,14 @@ class SourcedLine:
 class AvailabilityFigure(SourcedLine):
     """The availability of one scope, in one view, from one vantage. Different vantages or levels are never added.
 
-    ``n`` is the number of requests counted, ``bad`` the failed ones, and ``excluded`` throttles and customer errors.
-    ``low`` and ``high`` bound the 95 % Jeffreys interval of the count-based views; the SLA view is exact and has none.
-    ``lost_seconds`` (SLA view) expresses the loss as seconds of full outage. ``note`` is human-readable text.
-    ``coverage`` is the fraction of intervals that have any data. ``of_service`` is true for a user's own service, one
-    of its checks (kind ``endpoint``) or one of its components (kind ``table``), and false for anything in a store.
+    * ``n``, ``bad``: the requests counted, and those of them that failed.
+    * ``excluded``: throttled requests and customer errors.
+    * ``low``, ``high``: the 95 % Jeffreys confidence interval of ``ratio``. The SLA view is exact and has none.
+    * ``lost_seconds``: the loss expressed as seconds of full outage (SLA view only).
+    * ``note``: human-readable text.
+    * ``coverage``: the fraction of intervals that have any data.
+    * ``of_service``: false if the scope belongs to a data store such as DynamoDB. True for a user's own service,
+      one of its checks (kind ``endpoint``) or one of its components (kind ``table``).
     """
 
     level: str = "attempt"
@@ -84,7 +88,11 @@ class AvailabilityFigure(SourcedLine):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class IntervalLine(SourcedLine):
-    """The region's counts in one five-minute interval from one vantage. Intervals without data have no line."""
+    """The region's counts in one five-minute interval from one vantage. Intervals without data have no line.
+
+    ``processed`` and ``errors`` are the counts of the SLA view; ``good`` and ``bad`` are those of the customer view.
+    ``version`` is the interval's revision in the ledger, and is 0 until its counts are final.
+    """
 
     level: str = "attempt"
     start: int
@@ -223,7 +231,7 @@ class TotalLine(SourcedLine):
 
 @dataclass(frozen=True, slots=True)
 class IntervalRun:
-    """Consecutive intervals with the same shade (see :data:`cfa.reports.strip.SHADES`)."""
+    """Consecutive intervals drawn in the same colour on the strip chart (see :data:`cfa.reports.strip.SHADES`)."""
 
     start: int
     end: int
@@ -242,8 +250,8 @@ class ScopeSummary(SourcedLine):
     """The statistics that the page of a service or of the region shows beside its availability.
 
     ``budget_left`` is the remaining fraction of the 30-day error budget, negative if overspent. ``weeks`` maps week
-    names to availability. Percentiles are upper bounds of histogram buckets; None means above the last bound or, if
-    there is no ``slowest_hour``, not measured.
+    names to availability. The 99th percentiles are upper bounds of histogram buckets. A percentile of None is above the
+    last bucket's bound, unless ``slowest_hour`` is None too: then latency was not measured.
     """
 
     scope_kind: str
@@ -265,8 +273,9 @@ class ScopeSummary(SourcedLine):
 class Provenance:
     """A description of the ledger rows behind the report. The same rows give the same digest in any order.
 
-    ``rows_by_version`` counts ledger rows by version. Version 0 is an interval that was not yet sealed (final), so a
-    report with such rows is provisional. ``recused_rows`` counts rows from untrusted canary hosts.
+    ``rows_by_version`` counts the rows by the revision of their interval. Version 0 means that the interval's counts
+    were not yet final, so a report with such rows is provisional. ``recused_rows`` counts rows from canary hosts whose
+    results were not trusted.
     """
 
     rows: int
@@ -281,10 +290,12 @@ class Provenance:
 class Report:
     """The availability report of one region for one period.
 
-    ``until`` is the end of the last evaluated interval; if it is before ``end``, the report is provisional. ``sla``
-    names the agreement for which the page also shows the ``sla`` view and service credits. ``left_out`` counts the
-    services and tables that appear only in ``totals`` because others had more failures. ``incidents_known`` is false if
-    incidents were not fetched.
+    * ``until``: the end of the last evaluated interval. If it is before ``end``, the report is provisional.
+    * ``timeline``, ``worst``: the region's counts in every interval, and in the intervals that failed most.
+    * ``accounting``: the closing notes, which explain how availability is counted.
+    * ``sla``: the name of an agreement. If set, the page also shows the ``sla`` view and service credits.
+    * ``left_out``: the number of services and tables that appear only in ``totals``, as others had more failures.
+    * ``incidents_known``: false if incidents were not fetched.
     """
 
     region: str
@@ -319,7 +330,9 @@ class Report:
         """The report's period, with its time zone."""
         return Period(self.period, self.start, self.end, self.time_zone)
 
-    def pick(self, *, vantage: str, view: View, scope_kind: str = "region", level: str = "attempt") -> list[AvailabilityFigure]:
+    def pick(
+        self, *, vantage: str, view: View, scope_kind: str = "region", level: str = "attempt"
+    ) -> list[AvailabilityFigure]:
         """Return the figures that match the arguments, ordered by scope."""
         wanted = (vantage, level, view, scope_kind)
         return [

@@ -1,4 +1,8 @@
-"""Build the report's time series: availability per five-minute interval and per day (pure)."""
+"""Build the report's time series: availability per five-minute interval and per day (pure).
+
+There is a separate series for each source, that is, for each vantage (canaries, customers or servers) and level (single
+attempts, or calls with their retries).
+"""
 
 from collections.abc import Iterable
 
@@ -9,16 +13,16 @@ from cfa.reports.period import Period
 WORST_INTERVALS = 12
 
 
-def daily_lines(fold: IntervalAggregator, period: Period) -> Iterable[DayLine]:
-    """Yield the daily availability, in the customer view, of the region and of each service."""
-    started_days = [day for day in period.days() if day.start < fold.starts.stop]
-    for key, by_start in sorted(fold.scopes.items()):
+def daily_lines(aggregator: IntervalAggregator, period: Period) -> Iterable[DayLine]:
+    """Yield the daily availability of the region and of each service, counting timeouts and the like as failures."""
+    started_days = [day for day in period.days() if day.start < aggregator.starts.stop]
+    for key, by_start in sorted(aggregator.scopes.items()):
         vantage, kind, scope, level = key
         if kind not in ("region", "service"):
             continue
-        excluded = fold.excluded_starts_of(key)
+        excluded = aggregator.excluded_starts_of(key)
         for day in started_days:
-            counted = [start for start in day.starts_until(fold.starts.stop) if start not in excluded]
+            counted = [start for start in day.starts_until(aggregator.starts.stop) if start not in excluded]
             rows = [by_start[start] for start in counted if start in by_start]
             good, bad = sum(counts.good for counts in rows), sum(counts.bad for counts in rows)
             yield DayLine(
@@ -34,9 +38,9 @@ def daily_lines(fold: IntervalAggregator, period: Period) -> Iterable[DayLine]:
             )
 
 
-def interval_lines(fold: IntervalAggregator) -> Iterable[IntervalLine]:
+def interval_lines(aggregator: IntervalAggregator) -> Iterable[IntervalLine]:
     """Yield the region's counts for each interval and source."""
-    for (vantage, kind, _, level), by_start in sorted(fold.scopes.items()):
+    for (vantage, kind, _, level), by_start in sorted(aggregator.scopes.items()):
         if kind != "region":
             continue
         for start, counts in sorted(by_start.items()):
@@ -50,7 +54,7 @@ def interval_lines(fold: IntervalAggregator) -> Iterable[IntervalLine]:
                 good=counts.good,
                 bad=counts.bad,
                 excluded=counts.excluded,
-                version=fold.versions[vantage, start],
+                version=aggregator.versions[vantage, start],
             )
 
 

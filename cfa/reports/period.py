@@ -9,7 +9,10 @@ from zoneinfo import ZoneInfo
 from fivenines_core.wire.interval import INTERVAL_SECONDS, interval_of
 
 SEALED_SECONDS = 900.0
-"""The longest delay until an ended interval is sealed (final): 10 minutes for late data, up to 5 for the next pass."""
+"""The longest delay until the counts of a five-minute interval are sealed (final).
+
+The collector waits 10 minutes for late data, and its next sealing pass may be up to 5 minutes later.
+"""
 _FORMS = "a week such as 2026-W47, a month such as 2026-11, or a day such as 2026-11-16"
 
 

@@ -17,7 +17,10 @@ MAX_ATTACHMENT_BYTES = 7_000_000
 
 
 def list_receivers(config: CfaConfig) -> Iterator[tuple[Receiver, list[str]]]:
-    """Yield each receiver with the names under which its deliveries are recorded. Bare addresses share one mail."""
+    """Yield each receiver with the names (mail addresses, bucket or folder) under which deliveries are recorded.
+
+    Addresses that are configured without a mail server of their own are combined into one receiver, and get one mail.
+    """
     configured = config.report.to if config.report else ()
     for receiver in configured:
         if not receiver.addresses:
@@ -35,7 +38,7 @@ def list_receivers(config: CfaConfig) -> Iterator[tuple[Receiver, list[str]]]:
 async def deliver(
     edition: Edition, folder: Path, to: Receiver, names: list[str], now: float
 ) -> dict[str, DeliveryFailed]:
-    """Make one delivery attempt to ``names``, and return the error for each name that was not reached."""
+    """Try once to deliver a finished report to ``names``, and return the error for each name that was not reached."""
     try:
         if to.smtp is None:
             await run_in_child("copy", folder, edition.files, to)

@@ -60,7 +60,9 @@ def _build_tables(report: Report) -> Iterator[tuple[str, list[SheetColumn]]]:
                 columns.append(column)
             if name in TIME_COLUMNS:
                 times.append(
-                    SheetColumn(f"{name}_utc", str if kind is str else dt.datetime, [_to_utc(value) for value in values])
+                    SheetColumn(
+                        f"{name}_utc", str if kind is str else dt.datetime, [_to_utc(value) for value in values]
+                    )
                 )
         yield table, columns + times + last
 
@@ -134,11 +136,11 @@ def write_xlsx(report: Report, stem: Path) -> Iterator[Path]:
 def _write_sheet(book: Any, title: str, columns: list[SheetColumn], rows: range) -> None:
     sheet = book.add_worksheet(title)
 
-    def write_text(row: int, place: int, value: str) -> None:
+    def write_text(row: int, column_index: int, value: str) -> None:
         if value.startswith("<r>") and value.endswith("</r>"):  # XlsxWriter would mistake it for its own markup
-            sheet.write_rich_string(row, place, value[0], value[1], value[2:])
+            sheet.write_rich_string(row, column_index, value[0], value[1], value[2:])
         else:
-            sheet.write_string(row, place, value)
+            sheet.write_string(row, column_index, value)
 
     number_formats = {str: "@", int: "#,##0", float: "0.0", dt.datetime: "yyyy-mm-dd hh:mm:ss"}
     for position, column in enumerate(columns):

@@ -27,7 +27,9 @@ def shade(good: int, bad: int) -> str:
     return next((name for bound, name in steps if bad / (good + bad) <= bound), "dark")
 
 
-def merge_runs(counts: Mapping[int, tuple[int, int]], starts: range, excluded: Collection[int] = ()) -> tuple[IntervalRun, ...]:
+def merge_runs(
+    counts: Mapping[int, tuple[int, int]], starts: range, excluded: Collection[int] = ()
+) -> tuple[IntervalRun, ...]:
     """Merge consecutive intervals of the same shade into runs. ``counts`` maps an interval's start to (good, bad)."""
     merged = []
     for name, group in groupby(starts, lambda at: "excluded" if at in excluded else shade(*counts.get(at, (0, 0)))):
@@ -38,7 +40,7 @@ def merge_runs(counts: Mapping[int, tuple[int, int]], starts: range, excluded: C
 
 
 def strip(all_runs: Sequence[IntervalRun], period: Period, figures: Sequence[str] = ()) -> str:
-    """Return the period's SVG, with one text from ``figures`` at the end of each day's row. The future stays blank."""
+    """Return the period's SVG, with one of ``day_labels`` at the end of each day's row. The future stays blank."""
     days, width = period.days(), _LEFT + 24 * _HOUR + _RIGHT
     elements = [_svg_text(_LEFT + hour * _HOUR, 12, f"{hour:02d}:00") for hour in range(0, 24, 3)]
     for number, day in enumerate(days):

@@ -1,6 +1,8 @@
 """Compute the report's longer-range statistics: totals per name, recent weeks, error budget, slowest hour (pure).
 
-These need coarser sums over a longer time than the five-minute counts of :mod:`cfa.reports.aggregate`.
+These need coarser sums over a longer time than the five-minute counts of :mod:`cfa.reports.aggregate`. The input is
+read in chunks from the ledger, the collector's database of request counts. The sums are kept per ``ScopeKey``, a tuple
+of (who counted, kind of scope, name of the service or table, attempts or calls).
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -26,7 +28,7 @@ ObjectiveOf = Callable[[str, str], float]
 
 
 class TimeBins:
-    """Counts for some kinds of scope, summed into time bins between the given ``edges``."""
+    """Request counts summed into time bins, whose boundaries are ``edges``. Only the given scope ``kinds`` are kept."""
 
     def __init__(self, edges: Iterable[int], *kinds: str) -> None:
         self.edges, self._kinds = sorted(set(edges)), kinds
@@ -39,14 +41,15 @@ class TimeBins:
         numbers = np.unique([number for number, _ in keyed_scopes])
         rows = (bin_indexes >= 0) & (bin_indexes < len(self.edges) - 1) & np.isin(totals.key, numbers.astype(np.int64))
         sums = np.zeros((len(totals.counts), len(numbers), len(self.edges) - 1), dtype=np.int64)
-        cells = np.searchsorted(numbers, totals.key[rows]) * sums.shape[2] + bin_indexes[rows]
+        flat_indexes = np.searchsorted(numbers, totals.key[rows]) * sums.shape[2] + bin_indexes[rows]
         for column, counts in zip(sums, totals.counts, strict=True):
-            np.add.at(column.reshape(-1), cells, counts[rows])
+            np.add.at(column.reshape(-1), flat_indexes, counts[rows])
         for number, scope in keyed_scopes:
             if (scope_sums := sums[:, numbers.searchsorted(number)].T).any():
                 self.sums[scope] = self.sums.get(scope, 0) + scope_sums
 
     def _scopes(self, totals: Totals) -> Iterator[tuple[int, ScopeKey]]:
+        """Yield (index in ``totals.keys``, scope) for each scope that a ledger key counts towards."""
         for number, key in enumerate(totals.keys):
             if key.recused or key.excluded or key.at_node or key.level is Level.CONFIRM:
                 continue
@@ -70,7 +73,11 @@ class TimeBins:
 
 
 class ReportBins:
-    """All time bins of one report. It needs the ledger from ``since`` onwards."""
+    """The three sets of time bins of one report. They need the ledger's counts from ``since`` onwards.
+
+    ``period_totals`` has one bin for the whole period. ``trend`` has bins for the recent weeks and the 30-day error
+    budget. ``hours`` has a latency histogram for each hour.
+    """
 
     def __init__(self, period: Period, until: int) -> None:
         self.period, self.until = period, until
@@ -121,16 +128,18 @@ def total_lines(sums: ReportBins, objective_of: ObjectiveOf, services: Iterable[
     return tuple(sorted(lines, key=worst_first))
 
 
-def build_summaries(fold: IntervalAggregator, sums: ReportBins, objective_of: ObjectiveOf) -> Iterator[ScopeSummary]:
-    """Yield the summary of the region and of each service that has a page, using the source of its headline."""
-    keys = [key for key in fold.scopes if key[1] in ("service", "region")]
+def build_summaries(
+    aggregator: IntervalAggregator, sums: ReportBins, objective_of: ObjectiveOf
+) -> Iterator[ScopeSummary]:
+    """Yield the summary of the region and of each service that has a page, each from its preferred source."""
+    keys = [key for key in aggregator.scopes if key[1] in ("service", "region")]
     keys.sort(key=lambda key: -source_rank(source_name(key[0], key[3])))
     for (kind, scope), key in sorted({key[1:3]: key for key in keys}.items()):
         weeks = {week.name: sums.trend.good_and_bad(key, week.start, min(week.end, sums.until)) for week in sums.weeks}
         month, allowed = sums.trend.good_and_bad(key, sums.since, sums.until), 1 - objective_of(kind, scope)
         hours = sums.hours.sums.get(key, np.zeros((1, len(_BOUNDS_MS)), dtype=np.int64))
         slowest = int(np.argmax(hours @ _BOUNDS_MS / np.maximum(hours.sum(axis=1), 1)))
-        counts = {start: (interval.good, interval.bad) for start, interval in fold.scopes[key].items()}
+        counts = {start: (interval.good, interval.bad) for start, interval in aggregator.scopes[key].items()}
         yield ScopeSummary(
             vantage=key[0],
             level=key[3],
@@ -138,7 +147,7 @@ def build_summaries(fold: IntervalAggregator, sums: ReportBins, objective_of: Ob
             scope=scope,
             budget_left=budget_remaining(*month, allowed) if allowed else None,
             weeks={name: good / (good + bad) if good + bad else None for name, (good, bad) in weeks.items()},
-            runs=merge_runs(counts, fold.starts, fold.excluded_starts_of(key)),
+            runs=merge_runs(counts, aggregator.starts, aggregator.excluded_starts_of(key)),
             slowest_hour=sums.hours.edges[slowest] if hours.any() else None,
             slowest_p99_ms=_p99_ms(hours[slowest]),
             p99_ms=_p99_ms(hours.sum(axis=0)),

@@ -1,7 +1,8 @@
 """Generate each weekly report when it is due, and deliver it once to each receiver (shell).
 
-The alarm engine's state records the last week that each receiver got, so this survives a restart or a failover to the
-other engine of a pair. The files are not part of the state: an engine that lacks them generates them again.
+The alarm engine's state database records the last week that each receiver got. That record survives a restart, and a
+failover to the standby engine. The report's files are not in the database, so an engine that lacks them generates them
+again.
 """
 
 import asyncio
@@ -20,7 +21,10 @@ from cfa.reports.schedule import due_weeks, next_due_at, week_number
 logger = logging.getLogger("cfa.weekly")
 
 BEFORE_FIRST = "before_first"
-"""A pseudo-receiver that records the last week that was due before the schedule existed."""
+"""The name of a dummy receiver that marks where reporting starts.
+
+Its entry is the last week that was already due when the schedule was configured. Only later weeks are sent.
+"""
 START_DELAY_SECONDS = 10.0
 """The delay before the first report, because the collector may be starting at the same time."""
 RECHECK_SECONDS = 60.0
@@ -68,6 +72,7 @@ class WeeklyReports:
             raise ReportFailed("; ".join(problems.values()))
 
     async def _load_or_publish(self, week: Period) -> Edition:
+        """Return the week's finished report from disk, generating it first if it is missing."""
         folder = self._config.reports_dir / week.name
         if (edition := await asyncio.to_thread(read_edition, folder)) is None:
             incidents = await self._store.run(self._store.incidents, week.start, week.end, ALL)
@@ -77,6 +82,7 @@ class WeeklyReports:
         return edition
 
     async def _send(self, week: Period, edition: Edition, to: Receiver, names: list[str]) -> dict[str, str]:
+        """Deliver a report, record who needs no retry, and return an error message for each name not reached."""
         if self._permit() <= 0:
             raise ReportFailed("this alarm engine is not the active one")
         failed = await deliver(edition, self._config.reports_dir / week.name, to, names, self._clock())

@@ -1,4 +1,7 @@
-"""Compare a new version's errors and latency with the objective and with other versions, for the gate (pure).
+"""Compare a new version's errors and latency with the objective and with a baseline, for the deployment gate (pure).
+
+A version is "worse", and is rolled back, only if it clearly misses the objective and also does clearly worse than the
+baseline. The baseline is the other versions running at the same time, or the service before the deployment.
 
 Each source of counts (canaries, servers, storage nodes) is compared separately. Counts come in slots of five seconds
 from :mod:`cfa.deployments.gate.history`.
@@ -17,11 +20,15 @@ from cfa.deployments.gate.history import FAILED, UNNAMED, UNTIMED, Counts, no_co
 from cfa.deployments.gate.rollout import Rollout, other_version_counts
 from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 
+# Log evidence needed to hold a version, to call it worse than the baseline, and to call it a clear breach.
 SUSPECT, WORSE, BREACH = log(20), log(200), log(1000)
 BAD_SLOTS = 3
-"""Slots with failures needed for a rollback. One burst, such as a fail-over, spans at most two."""
+"""The number of slots with failures needed for a rollback. One burst, such as a fail-over, spans at most two."""
 TIMES_WORSE = 2
-"""Minimum factor over the baseline, because under heavy traffic even a tiny difference is significant."""
+"""The factor by which the version's bad ratio must exceed the baseline's for a rollback.
+
+Significance alone is not enough, because under heavy traffic even a tiny difference is significant.
+"""
 JUST_BEFORE_SLOTS = 3
 BASELINE_QUANTILE, MIN_SLOW_LIMIT_MS = 0.95, 100
 
@@ -69,8 +76,8 @@ class VersionComparison:
     def evaluate(self, allowed: float, limit_ms: float | None = None) -> GateFinding:
         """Evaluate the version's errors, or its latency if ``limit_ms`` is given.
 
-        Failures without a version count against it, because it may hang or crash. Successes without one do not count
-        for it.
+        Failed requests that name no version are charged to the new version, because a version that hangs or crashes
+        cannot name itself. Successful requests that name no version are not credited to it.
         """
         named, unnamed, others, before = (
             _bad_and_total(counts, limit_ms) for counts in (self._named, self._unnamed, self._others, self._before)
@@ -105,6 +112,7 @@ class VersionComparison:
 
 
 def _bad_and_total(counts: Counts, limit_ms: float | None) -> Events:
+    """Return each slot's (bad, total) counts. Bad means failed or, if ``limit_ms`` is given, slower than that."""
     if limit_ms is None:
         return np.column_stack((counts[:, FAILED], counts.sum(axis=1)))
     slow = counts[:, LATENCY_BOUNDS_MS.index(limit_ms) + 1 : UNTIMED]

@@ -1,6 +1,8 @@
 """Decide whether to promote, hold or roll back one version of a service (pure).
 
-:mod:`cfa.api.gate` calls :func:`decide` for ``GET /v1/gate``. The rules are described in ``docs/reference/gate.md``.
+:mod:`cfa.api.gate` calls :func:`decide` for ``GET /v1/gate``. The input is the last half hour of request counts, in
+five-second slots, from each source: canaries (our own probes), servers and storage nodes. The rules are described in
+``docs/reference/gate.md``.
 """
 
 from dataclasses import dataclass
@@ -47,7 +49,12 @@ class GateQuery:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GateInputs:
-    """The engine's data on the service at ``at``. ``blind`` is the reason why its counts are incomplete, if any."""
+    """The alarm engine's data on the service at the time ``at``.
+
+    ``sources`` holds the counts by source and version. ``allowed`` is the failure ratio that the service's objective
+    allows, and ``slow`` is its latency objective. Data older than ``stale_seconds`` is not current. If monitoring is
+    impaired and the counts are incomplete, ``blind`` is the reason.
+    """
 
     at: float
     sources: Sources
@@ -59,7 +66,11 @@ class GateInputs:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GateResponse:
-    """The body of ``GET /v1/gate``."""
+    """The body of ``GET /v1/gate``.
+
+    ``baked_seconds`` is the time for which the version has been observed, and ``failure_share_below`` is the upper
+    confidence bound of its failure ratio. ``versions`` lists all versions seen.
+    """
 
     decision: Decision
     reason: str
@@ -73,7 +84,10 @@ class GateResponse:
 
 
 def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
-    """Decide on a version. Any source can hold it or roll it back; only one that has seen it can promote it."""
+    """Decide whether to promote, hold or roll back the queried version.
+
+    Bad results from any source can hold or roll back the version. Promotion needs a source that has seen it respond.
+    """
     sources = inputs.sources
     versions = sorted({name for by_version in sources.values() for name in by_version} - {UNNAMED})
     if not query.version:
@@ -88,10 +102,10 @@ def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
     if worse := next((finding for finding in evidence if finding.result == "worse"), None):
         decision = "roll_back"
         reason = f"{_describe_finding(worse)}; {worse.baseline}: {worse.baseline_bad} of {worse.baseline_total}"
-    elif unseen := inputs.blind or _missing_data_reason(rollout, inputs, versions):
-        reason = unseen
-    elif over := next((finding for finding in evidence if finding.result != "ok"), None):
-        reason = f"{_describe_finding(over)}: over the objective, but not shown to be this deployment's fault"
+    elif missing_data := inputs.blind or _missing_data_reason(rollout, inputs, versions):
+        reason = missing_data
+    elif over_objective := next((finding for finding in evidence if finding.result != "ok"), None):
+        reason = f"{_describe_finding(over_objective)}: over the objective, but not shown to be this deployment's fault"
     elif baked < query.bake:
         reason = f"baking: watched for {baked:.0f} of {query.bake:g} s"
     elif failure_bound > query.tolerance:
@@ -115,9 +129,10 @@ def decide(query: GateQuery, inputs: GateInputs) -> GateResponse:
 
 
 def _collect_findings(sources: Sources, rollout: Rollout, inputs: GateInputs) -> tuple[list[GateFinding], float]:
-    """Return the findings, and the failure ratio that the least favourable source rules out.
+    """Return each source's findings, and the highest of the sources' upper bounds on the failure ratio.
 
-    Servers do not count what never reaches them, so their many requests cannot stand in for the canaries' few.
+    The highest bound is used because servers do not count requests that never reach them. Their many successes must not
+    outweigh the canaries' few probes.
     """
     findings, bounds = [], {}
     for source, versions in sources.items():

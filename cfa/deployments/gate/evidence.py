@@ -1,7 +1,12 @@
-"""The deployment gate's sequential statistical tests: mixtures of likelihood ratios, as logarithms (pure).
+"""Statistical tests with which the deployment gate decides whether a new version fails too often (pure).
 
-Under the null hypothesis, such a ratio ever reaches A with probability at most 1 / A, however often it is checked
-(Ville's inequality). The gate can therefore be polled freely.
+Each test measures evidence as a likelihood ratio: how much more probable the observed counts are if the version is bad
+than if it is fine, or the reverse. Since the true failure ratio is unknown, the likelihood ratio is averaged over
+several assumed values. It is handled as a logarithm. A "bad" request is one that failed or was too slow.
+
+By chance alone, such a ratio ever reaches a value A with probability at most 1 / A, however often it is checked
+(Ville's inequality). For example, evidence of 1,000 arises by chance at most once in 1,000 deployments. The gate can
+therefore be polled freely.
 """
 
 from collections.abc import Iterable
@@ -41,9 +46,10 @@ def failure_ratio_bound(bad: int, total: int) -> float:
 
 
 def evidence_worse(candidate: Events, baseline: Events) -> float:
-    """Return the log evidence that the candidate has more of each slot's bad requests than its traffic explains.
+    """Return the log evidence that the candidate has more bad requests than its fraction of the traffic explains.
 
-    An outage that hits both alike is no evidence, whenever it comes and however the traffic shifts.
+    The comparison with the baseline is made slot by slot. An outage that hits both alike is therefore no evidence, even
+    if traffic is shifting from one to the other.
     """
     both = candidate + baseline
     traffic_fraction = candidate[:, 1] / np.maximum(both[:, 1], 1)

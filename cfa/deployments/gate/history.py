@@ -1,7 +1,9 @@
-"""Keep the last half hour of each service's request counts by version, for the deployment gate (pure).
+"""Keep the last half hour of each service's request counts by software version, for the deployment gate (pure).
 
-The evaluator passes in every feed entry. Counts are held in slots of five seconds, with a column for each latency
-bucket; a cell here is one column of one slot.
+The gate uses these counts to decide whether a new version is safe. The alarm engine passes in every entry of the
+collector's feed. The counts form a grid with one row for each five-second slot, and one column for each latency bucket,
+plus two for untimed successes and for failures. A "cell" is one position in that grid, numbered ``slot · COLUMNS +
+column``.
 """
 
 from array import array
@@ -33,7 +35,7 @@ _MAX_COUNT = (1 << _COUNT_BITS) - 1
 _SWEEP_SECONDS = 60
 
 Counts = NDArray[np.int64]
-"""Slots × columns. The last slot holds the present."""
+"""A grid of counts, slots × columns. The last slot is the current one."""
 
 
 class VersionObserver(NamedTuple):
@@ -63,11 +65,15 @@ class VersionHistory:
 
     def __init__(self) -> None:
         self.services: dict[str | None, dict[VersionObserver, array[int]]] = {}
-        """The packed cells by service and observer. The service None is the store."""
+        """The packed cells by service and observer. The key None stands for the monitored data store, such as DynamoDB."""
         self._swept_at = 0.0
 
     def ingest(self, entry: FeedEntry, at: float) -> None:
-        """Count an entry's attempts, except customers' (no versions) and confirming probes (a biased sample)."""
+        """Count the request attempts in a feed entry.
+
+        Customers' requests are skipped because they carry no version. Extra probes sent to confirm a failure are
+        skipped because they are a biased sample.
+        """
         if at - self._swept_at >= _SWEEP_SECONDS:
             self._sweep(at)
         if entry.vantage is not Vantage.CUSTOMER:
@@ -95,6 +101,7 @@ class VersionHistory:
             _add(cells, first_cell + FAILED, failed - throttled)
 
     def _sweep(self, at: float) -> None:
+        """Discard counts older than half an hour, and the observers and services that then have none."""
         self._swept_at, oldest = at, oldest_slot(at)
         for service, observers in list(self.services.items()):
             for observer, cells in list(observers.items()):
@@ -123,7 +130,7 @@ class VersionHistory:
         return by_source
 
     def set_back(self, seconds: int) -> None:
-        """Shift all counts after the clock was set back, keeping their age or adding up to one slot."""
+        """Shift all counts earlier after the clock was set back by ``seconds``, rounded up to whole slots."""
         shift = -(-seconds // SLOT_SECONDS) * COLUMNS << _COUNT_BITS
         for observers in self.services.values():
             for cells in observers.values():
@@ -156,6 +163,7 @@ class VersionHistory:
 
 
 def _position(cells: "array[int]", slot: int) -> int:
+    """Return the index in ``cells`` of the first cell at or after ``slot``."""
     return bisect_left(cells, slot * COLUMNS << _COUNT_BITS)
 
 

@@ -1,6 +1,8 @@
-"""Infer a deployment's timeline from request counts by version, for the deployment gate (pure).
+"""Infer a deployment's timeline from request counts by software version, for the deployment gate (pure).
 
-It finds when the new version first responded, which versions it replaced, and in which five-second slots it ran alone.
+The counts cover the last half hour in five-second slots. This module finds when the new version first responded, which
+versions it replaced, and in which slots it was the only version running. The gate needs that to choose a baseline: the
+other versions if they run at the same time, or else the time before the deployment.
 """
 
 from collections.abc import Mapping
@@ -12,19 +14,23 @@ from numpy.typing import NDArray
 from cfa.deployments.gate.history import SLOTS, UNNAMED, Counts, no_counts
 
 SWITCH_SLOTS = 2
-"""If the other versions stop within this many slots of its first response, a version has replaced them at once."""
+"""A version replaced the others at once if they stop within this many slots of its first response."""
 MIN_RESPONSES_ALONE = 50
-"""Later on, this many consecutive responses show that it runs alone, since an outage also silences the others."""
+"""The consecutive responses needed, later in a rollout, to conclude that the version runs alone.
+
+Silence from the other versions is not enough, because an outage would silence them too.
+"""
 
 Sources = Mapping[str, Mapping[str, Counts]]
 
 
 @dataclass(frozen=True, slots=True)
 class Rollout:
-    """The timeline of one version's deployment, in slots.
+    """The timeline of one version's deployment. All times are slot indexes.
 
-    Slots from ``start`` on count for the version; those below ``before`` show the service under its ``predecessors``.
-    ``alone`` marks the slots in which only this version ran, and ``answered`` lists those in which it responded.
+    Requests from slot ``start`` on are attributed to the version. The slots before ``before`` are the baseline, when
+    the versions in ``predecessors`` were running. ``alone`` is a mask of the slots in which only this version ran, and
+    ``answered`` lists the slots in which it responded.
     """
 
     version: str

@@ -1,7 +1,11 @@
 """Decide whether to call a mitigation hook for an incident, and when to undo it (pure).
 
-In case of doubt nothing is done, and every decision has a named reason. Two rules of operations apply: if more than one
-zone looks bad, suspect the monitoring; and never act on the report of a single observer (canary host).
+A hook is a configured command or URL, for example one that drains a zone. It is matched to an incident by the
+incident's scope, the labels that say what is failing.
+
+In case of doubt nothing is done, and every decision has a named reason. Two safety rules apply. If more than one zone
+looks bad, the monitoring itself may be at fault, so no capacity is removed. And nothing is done on the report of a
+single observer (canary host).
 """
 
 from collections.abc import Sequence
@@ -20,8 +24,13 @@ STEADY_SECONDS = 5.0
 class MitigationReason(StrEnum):
     """The outcome of a mitigation decision: act, or the reason for not acting.
 
-    ``LONE_WITNESS``: too few trusted observers saw failures. ``REDUNDANCY``: too many zones are already out of service.
-    ``VELOCITY``: the hourly limit is reached. ``YOUNG``: the incident may still end by itself.
+    * ``OVER``: the incident is closed.
+    * ``TAKEN``: the action was already taken for this incident.
+    * ``BLIND``: the alarm engine has too little data to be trusted.
+    * ``LONE_WITNESS``: too few trusted observers saw failures.
+    * ``REDUNDANCY``: too many zones are already out of service.
+    * ``VELOCITY``: the hourly limit on actions is reached.
+    * ``YOUNG``: the incident is so recent that it may still end by itself.
     """
 
     ACT = "act"
@@ -84,7 +93,11 @@ class MitigationRecord:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MitigationInputs:
-    """The inputs of a decision: the open and recently closed ``incidents``, and the actions already ``taken``."""
+    """The inputs of a decision at the time ``at``.
+
+    ``incidents`` holds the open and recently closed incidents, and ``taken`` the actions so far. ``blind`` is true if
+    the alarm engine has too little data to evaluate the service.
+    """
 
     at: float
     incidents: Sequence[Incident]
@@ -152,19 +165,26 @@ def _check_observers(incident: Incident, inputs: MitigationInputs) -> Mitigation
 def _check_zones(
     config: MitigationConfig, hook: Hook, incident: Incident, inputs: MitigationInputs
 ) -> MitigationReason | None:
-    """Object to removing capacity unless only one zone is suspect and few enough are out. Rollbacks always pass."""
+    """Return the reason why a hook must not remove capacity, or None if it may.
+
+    At most one zone may be suspect, and not too many zones may be out of service already. A hook that rolls back a
+    version removes no capacity, so it is always allowed.
+    """
     if hook.on == "version":
         return None
     suspects = suspect_zones(inputs)
     if suspects is None or len(suspects) > 1:
         return MitigationReason.MANY_ZONES
     zone = zone_of(incident.scope, inputs.zone_of_router)
-    out = {zone_of(t.scope, inputs.zone_of_router) for t in inputs.taken if t.in_force} - {None, zone}
-    return MitigationReason.REDUNDANCY if zone is not None and len(out) >= config.zones_out_at_most else None
+    zones_out = {zone_of(t.scope, inputs.zone_of_router) for t in inputs.taken if t.in_force} - {None, zone}
+    return MitigationReason.REDUNDANCY if zone is not None and len(zones_out) >= config.zones_out_at_most else None
 
 
 def suspect_zones(inputs: MitigationInputs) -> set[str] | None:
-    """Return the zones named by open incidents, including those about observers; None if the whole region pages."""
+    """Return the zones that open incidents name, either as failing or as the location of the observers.
+
+    Return None if an incident about the whole region is paging.
+    """
     zones: set[str] = set()
     for incident in inputs.incidents:
         if incident.state != "open" or incident.category != "availability":

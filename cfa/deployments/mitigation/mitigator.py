@@ -1,7 +1,8 @@
 """Run automatic mitigation: poll the incidents, call hooks, record the actions and undo them afterwards (shell).
 
-The decisions are made in :mod:`cfa.deployments.mitigation.decision`. An action is recorded before its hook is called,
-so after kill -9 one that may have run counts as done and is never repeated automatically.
+A hook is a configured command or URL that mitigates an incident, for example by draining a zone.
+:mod:`cfa.deployments.mitigation.decision` decides when to call one. Each action is written to a journal before its hook
+is called. After a crash, an action that may have run is therefore never repeated automatically.
 """
 
 import asyncio
@@ -68,8 +69,9 @@ def _is_open(incident: Incident) -> bool:
 class Mitigator:
     """The background task that applies and undoes mitigations for one alarm engine.
 
-    ``incidents`` and ``status`` read from the evaluator. ``leads`` reports whether this engine is the active one of a
-    pair, since only that one acts. ``clock`` is the incidents' clock, and ``call`` invokes a hook.
+    ``incidents`` and ``status`` return the engine's current incidents and status. ``leads`` returns False while this
+    engine is the standby for another, and then nothing is done. ``clock`` is the clock that dates incidents, and
+    ``call`` invokes a hook.
     """
 
     def __init__(
@@ -147,17 +149,18 @@ class Mitigator:
             return
         self._reasons[incident.id] = choice.reason
         logger.info("%s: %s (%s)", incident.id, choice.reason, choice.hook.name if choice.hook else "no hook")
-        quiet = (
+        reasons_without_note = (
             MitigationReason.ACT,
             MitigationReason.DRY_RUN,
             MitigationReason.TAKEN,
             MitigationReason.YOUNG,
             MitigationReason.OFF,
         )
-        if choice.hook is not None and choice.reason not in quiet:
+        if choice.hook is not None and choice.reason not in reasons_without_note:
             await self._note(incident.id, f"{choice.hook.name} is not called: {choice.reason.replace('_', ' ')}")
 
     async def _apply(self, incident: Incident, hook: Hook, at: float) -> None:
+        """Record an action in the journal and then call its hook, unless this is a dry run."""
         dry = self._config.mode == "dry_run"
         action = MitigationRecord(
             key=idempotency_key(incident, hook),
@@ -186,6 +189,7 @@ class Mitigator:
         )
 
     async def _track(self, action: MitigationRecord, inputs: MitigationInputs) -> None:
+        """Record whether an action has stopped the failures, and undo it if it is no longer needed."""
         updated = track_recovery(action, inputs)
         if updated != action:
             self._journal.put(updated)
@@ -198,6 +202,7 @@ class Mitigator:
             await self._undo_if_healthy(updated, inputs)
 
     async def _undo_if_healthy(self, action: MitigationRecord, inputs: MitigationInputs) -> None:
+        """Run the hook's health check if nothing else prevents an undo, and undo the action if the check passes."""
         if decide_undo(self._config, action, inputs, healthy=None) is not UndoReason.UNHEALTHY:
             return
         if inputs.at - self._checked_at.get(action.key, 0.0) < CHECK_SECONDS:

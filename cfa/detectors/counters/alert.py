@@ -1,6 +1,8 @@
-"""Track one alert of the counter detector: its failing rows, start time, counts and signs of recovery (pure).
+"""Track one ongoing failure of one or more tables: its start time, request counts and signs of recovery (pure).
 
-A row is one table's reads or writes, and a tick is one ten-second evaluation.
+:mod:`cfa.detectors.counters.incidents` creates an alert when request counts show a failure, and updates it at each
+"tick" (every ten seconds). The alert refers to rows of the count arrays; a row is one table's reads or writes. The
+failure's start, or "change point", is estimated afterwards from the recent counts, which are kept in time slots.
 """
 
 from dataclasses import dataclass, field, fields
@@ -24,13 +26,20 @@ MANY_ROWS = 50_000
 
 @dataclass(slots=True, kw_only=True)
 class CounterAlert:
-    """An alert on a set of table rows, with its incident once one has been opened.
+    """An ongoing failure of a set of table rows, with its incident once one has been opened.
 
-    ``good`` and ``bad`` count requests from the change point ``since``, and ``failing_seconds`` is the time from then
-    to the last failure. The ``calm_`` fields cover the current quiet period. ``asked_at`` is the last tick with
-    requests, ``told_at`` the time of the last event, and ``over_at`` the closing time. ``returns`` counts recurrences
-    soon after closing. ``log_m``, ``log_a`` and ``log_e`` are the strongest row's log evidence, log threshold and their
-    difference.
+    * ``vantage``: the index of the source of the counts, customers or servers.
+    * ``kind``, ``scope``: the extent of the failure (table, group, tables or service), and the labels that name it.
+    * ``since``: the estimated start. ``good`` and ``bad`` count the requests from then on.
+    * ``failing_seconds``: the time from the start to the last failure.
+    * ``calm_since``, ``calm_good``, ``calm_bad``: the start and the counts of the current quiet period.
+    * ``asked_at``: the time of the last tick that had any requests.
+    * ``told_at``: the time of the last incident event.
+    * ``returns``: the number of times that the failure came back soon after closing.
+    * ``over_at``: the time at which the alert was closed.
+    * ``log_m``, ``log_a``, ``log_e``: the strongest row's log evidence, its log threshold, and their difference.
+    * ``spell_at``: the start of the current run of failures, after a pause or after those another incident explains.
+    * ``children``: the ids of the incidents that were merged into this one.
     """
 
     vantage: int
@@ -49,20 +58,17 @@ class CounterAlert:
     returns: int = 0
     over_at: float = 0.0
     is_known: bool = True
-    """True if it was reported, either as its own incident or through its cause."""
+    """True if the failure was reported, either by its own incident or by another incident that explains it."""
     log_e: float = 0.0
     log_m: float = 0.0
     log_a: float = 0.0
     worst: int = 0
-    """The most failures in two consecutive ticks, which are discounted as a possible fail-over."""
+    """The highest failure count in two consecutive ticks. That burst may be a fail-over, so it is discounted."""
     lately: int = 0
     """The failures in the latest tick."""
     spell_at: float = 0.0
     failed_at: float = 0.0
-    """The time of the last failure.
-
-    ``spell_at`` is when the current failures began, after a pause or after failures that another incident explains.
-    """
+    """The time of the last failure."""
     tail: int = 0
     """The successes since the last failure."""
     incident: Incident | None = None
@@ -79,7 +85,7 @@ class CounterAlert:
         return self.bad / self.attempts if self.bad else 0.0
 
     def subjects(self) -> Rows:
-        """Return the subject numbers of the alert's tables."""
+        """Return the numbers of the alert's tables in the table index."""
         return distinct(self.rows // 2)
 
     def widen(self, rows: Rows, counter_set: CounterSet) -> None:
@@ -94,7 +100,10 @@ class CounterAlert:
             )
 
     def recount(self, counter_set: CounterSet, *, after: float, since: float | None = None) -> None:
-        """Recount from ``since`` or, if None, from the change point in the last hour's slots after ``after``."""
+        """Recompute the counts from the last hour's slots, starting at ``since``.
+
+        If ``since`` is None, start at the estimated change point among the slots from the time ``after`` on.
+        """
         slots = [slot for slot in self._recent_slots(self.rows, counter_set) if slot[0] >= (since or after)]
         if since is None:
             slots = slots[
@@ -143,10 +152,10 @@ class CounterAlert:
         return budget_burned(self.bad, self.attempts, counter_set.tables.allowed(self.rows), rate)
 
     def projected_burn(self, counter_set: CounterSet) -> float:
-        """Return the fraction of the 30-day budget that will be gone when someone can act.
+        """Return the fraction of the 30-day error budget that will be spent by the time someone can act.
 
-        Outside the worst stretch only the lower confidence bound of the failure ratio counts, so that a few chance
-        failures after a fail-over do not look like a trend.
+        Apart from the worst burst, only the lower confidence bound of the failure ratio counts. Otherwise a few chance
+        failures after a fail-over would look like a trend.
         """
         worst = min(self.worst, self.bad)
         rest = self.attempts + self.tail - worst
@@ -164,7 +173,10 @@ class CounterAlert:
 
 
 def change_point(slots: list[tuple[int, int]], allowed: float) -> int:
-    """Return the index of the (good, bad) slot from which the likelihood ratio against ``allowed`` is highest."""
+    """Return the index of the (good, bad) slot in which the failure most likely began.
+
+    That is the slot from which on the counts have the highest likelihood ratio against the ``allowed`` failure ratio.
+    """
     if not slots:
         return 0
     good, bad = (np.cumsum(np.array([slot[k] for slot in slots], np.float64)[::-1])[::-1] for k in (0, 1))

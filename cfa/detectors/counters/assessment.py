@@ -1,7 +1,11 @@
-"""Compute the burn rate and verdict of every row (a table's reads or writes) in every window (pure).
+"""Compare every table's failures with its objective, in each rolling window from 5 minutes to 30 days (pure).
 
-This runs at each ten-second tick, vectorized in chunks that fit the CPU cache. The results serve the API and metrics
-and rank the tables of an incident.
+For each row (one table's reads or writes) and window there are two results. The burn rate is the failure ratio divided
+by the ratio that the objective allows (p0), so a rate above 1 spends the error budget too fast. The verdict is OK,
+breach, not enough evidence or unobserved.
+
+This runs every ten seconds, vectorized in chunks that fit the CPU cache. The results serve the API and metrics, and
+rank the tables of an incident.
 """
 
 from math import log
@@ -85,9 +89,11 @@ class WindowAssessment:
 
 
 def is_breach(failures: Counts, attempts: Counts, allowed: Floats) -> NDArray[np.bool_]:
-    """Return where :func:`cfa.statistics.objective.binomial_tail` is at most ``VERDICT_ALPHA``, for failures above the mean.
+    """Return a mask of the rows whose failures are too many to be chance; all must exceed their allowed number.
 
-    Chernoff's bound, exp(−n·KL), is cheaper and larger, so the tail is computed only where the bound is inconclusive.
+    A row is in breach if :func:`cfa.statistics.objective.binomial_tail` is at most ``VERDICT_ALPHA``. Chernoff's upper
+    bound on that tail, exp(−n·KL) with KL the Kullback–Leibler divergence, is cheaper. The tail itself is computed only
+    where the bound is inconclusive.
     """
     limit = -log(VERDICT_ALPHA)
     ratio = failures / attempts

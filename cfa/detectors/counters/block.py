@@ -1,7 +1,11 @@
-"""Update the rolling windows, evidence and verdicts of one set of rows at each ten-second tick (pure).
+"""Update the rolling windows, failure evidence and verdicts of a set of rows every ten seconds (pure).
 
-A row is the reads or the writes of one table, or of a roll-up (the sum of a group or of the entire service). Tables and
-roll-ups each have their own block. A "hot" row has enough evidence to be updated even without new failures.
+A row counts the reads or the writes of one table, or of a roll-up (the sum of a group of tables or of the service).
+:class:`cfa.detectors.counters.counter_set.CounterSet` has one :class:`RowBlock` for tables and one for roll-ups, and
+calls :meth:`RowBlock.tick` on both.
+
+A row's evidence is a score M that grows with failures and is significant once it reaches a threshold A. To save work,
+only rows that have just failed or are "hot" (already have some evidence) get their score updated.
 """
 
 from collections.abc import Iterator, Sequence
@@ -36,9 +40,10 @@ class SlotCounts:
 
 @dataclass(frozen=True, slots=True)
 class RowEvidence:
-    """The hot rows updated in a tick, with their log evidence, log threshold and counts in that tick.
+    """The hot rows that were updated in a tick, as parallel arrays.
 
-    ``in_turn`` means that there were too many rows to update them all.
+    ``log_m`` is the logarithm of each row's evidence score, and ``log_a`` that of its threshold. ``bad`` and ``good``
+    are its counts in this tick. ``in_turn`` is true if there were too many rows to update them all, so they take turns.
     """
 
     rows: Rows
@@ -55,7 +60,11 @@ class RowEvidence:
 
 
 class RowBlock:
-    """The windows, evidence and verdicts of either all table rows or all roll-up rows."""
+    """The counts and test results of either all table rows or all roll-up rows.
+
+    ``rows`` is the number of rows. ``rings`` holds their rolling windows, ``detector`` their evidence, and
+    ``assessment`` their burn rates and verdicts. ``hot`` lists the rows that have some evidence.
+    """
 
     def __init__(self) -> None:
         self.rows = 0
@@ -108,8 +117,8 @@ class RowBlock:
     def _select_rows(self, due: Rows, failed: Rows) -> Rows:
         """Return all ``due`` rows or, if there are too many, every k-th one with an offset that rotates each tick.
 
-        The failures of skipped rows add no evidence, which is safe because it only lowers states. Those rows are still
-        marked as having failed last.
+        The failures of skipped rows add no evidence. That can delay an alarm but cannot cause a false one. The test
+        still records that the last request of those rows failed.
         """
         turns = -(-len(due) // MAX_UPDATES_PER_TICK)
         if turns <= 1:

@@ -1,7 +1,8 @@
 """Find incidents that have already paged and may explain failing tables, so that one fault pages once (pure).
 
-Canaries detect and name a zone outage within seconds; ten seconds later the tables' own counters show failures too. The
-tables' incident is still recorded, but it is muted for as long as the earlier incident explains it.
+For example, canaries detect a zone outage within seconds and page. Ten seconds later, the request counts of many tables
+show failures too. The zone incident is then a "cause": the tables' incident is still recorded, but it is muted for as
+long as the cause explains it.
 """
 
 from collections.abc import Iterable
@@ -10,7 +11,10 @@ from cfa.detectors.counters.inputs import Cause
 from cfa.incidents.incident import Incident
 
 CAUSE_LINGER_SECONDS = 60.0
-"""The time for which a closed incident remains a cause; a table's needs two ticks and a quiet period to close."""
+"""The time for which a closed incident still counts as a cause.
+
+A table incident closes later than its cause, because it needs two ten-second evaluations and a quiet period.
+"""
 
 
 def causes_of(incidents: Iterable[Incident], at: float) -> tuple[Cause, ...]:
@@ -27,7 +31,7 @@ def _is_cause(incident: Incident, at: float) -> bool:
 def _to_cause(incident: Incident) -> Cause:
     tables = incident.blast_radius.tables if incident.is_about_services else ()
     service = incident.scope.get("service") or (tables[0] if len(tables) == 1 else None)
-    # One node may lead all partitions of a small table.
+    # A failing storage node may lead all partitions of a small table, so it can explain any failure ratio.
     failure_ratio = 1.0 if "node" in incident.scope else incident.evidence.share * incident.blast_radius.share_of_region
     return Cause(
         id=incident.id,

@@ -1,8 +1,9 @@
-"""Store one count per row for up to millions of rows, compactly and without loss (pure).
+"""Compress an array of request counts, with one count for each of up to millions of rows, without loss (pure).
 
-A column is an array of narrow integers plus a list of the few values that do not fit, so a few huge counts do not widen
-the rest. If nearly all counts are 0, only the others are stored. The rolling windows hold such columns for each time
-slot.
+A packed column is an array of narrow integers plus a list of the few values that do not fit. For example, if one count
+is 300 and all others are below 256, every row takes one byte: the large row stores 255, and its remaining 45 goes in
+the list. If nearly all counts are 0, only the list is kept. :mod:`cfa.detectors.counters.rings` stores its time slots
+as such columns.
 """
 
 from collections.abc import Sequence
@@ -20,7 +21,11 @@ EXCEPTION_BYTES = 12
 
 @dataclass(frozen=True, slots=True)
 class PackedColumn:
-    """Packed counts: ``narrow[row]`` (0 beyond its end), plus ``extra[k]`` for row ``rows[k]``; ``rows`` is sorted."""
+    """A compressed array of counts.
+
+    A row's count is ``narrow[row]``, or 0 beyond the end of ``narrow``. ``rows`` is the sorted list of rows that have a
+    remainder, and ``extra[k]`` is added to the count of row ``rows[k]``.
+    """
 
     narrow: NDArray[Any]
     rows: NDArray[np.uint32]

@@ -1,8 +1,12 @@
 """Collect the request counts of all tables, sum them by group and service, and evaluate them every 10 s (pure).
 
-Each evaluation is a "tick", and the sums are "roll-ups". The only clock is the feed's, so the same entries in the same
-order give the same states, ticks and results. No counts are pending between a tick and the next entry, so a checkpoint
-made there corresponds to exactly one feed cursor.
+Counts are held in arrays. Each table has a "subject" number for each vantage (customers or servers) that counts it, and
+each subject has two rows, for reads and for writes. A "roll-up" is an extra row that sums a group of tables or the
+whole service. Incoming counts wait in ten-second slots until the next evaluation, which is called a "tick".
+
+Time comes only from the entries of the collector's feed, so the same entries in the same order give the same results.
+Right after a tick no counts are waiting. A checkpoint made at that moment therefore corresponds to exactly one position
+(cursor) in the feed.
 """
 
 from collections.abc import Sequence
@@ -24,7 +28,7 @@ from cfa.statistics.windows import KIND_OF
 from fivenines_core.wire.column_batch import Frame, Increments, Told
 
 SERVICE_ROWS = 2 * len(VANTAGES)
-"""The number of service-wide roll-up rows (one per vantage and side). Two rows per group follow them."""
+"""The number of service-wide roll-up rows: reads and writes for each vantage. Two rows per group follow them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +48,11 @@ class TickResult:
 
 
 class CounterSet:
-    """The counts and evidence of all tables and roll-ups.
+    """The request counts and failure evidence of all tables and roll-ups.
 
-    Register series with :meth:`add_series`. Then, for each entry, call :meth:`tick` if one is :meth:`is_tick_due`, followed by
-    :meth:`ingest`.
+    Register the feed's series with :meth:`add_series`. Then, for each feed entry, call :meth:`tick` if
+    :meth:`is_tick_due` returns True, and pass the entry to :meth:`ingest`. ``cursor`` and ``received_at`` are the
+    position and time of the last entry counted.
     """
 
     def __init__(self, objective: Objective, false_pages_per_year: float, group_pattern: str | None = None) -> None:
@@ -67,7 +72,10 @@ class CounterSet:
     # --- Series and rows ---
 
     def add_series(self, frame: Frame) -> None:
-        """Register a page of the collector's series; may raise :class:`fivenines_core.wire.column_batch.FrameError`."""
+        """Register a page of the collector's series list, which says what table each numbered series counts.
+
+        May raise :class:`fivenines_core.wire.column_batch.FrameError`.
+        """
         self.table_index.add_series(frame)
         self.reserve()
 
@@ -92,7 +100,7 @@ class CounterSet:
 
     @property
     def total_rows(self) -> int:
-        """The number of table and roll-up rows, which share the allowed false pages."""
+        """The number of table and roll-up rows. The yearly allowance of false pages is divided among them."""
         return self.tables.rows + self.rollups.rows
 
     def rollup_of(self, rows: Rows) -> Rows:
@@ -129,10 +137,11 @@ class CounterSet:
                 np.add.at(self._pending_counts(slot, kind), rows, increment.values.astype(np.int64, copy=False))
 
     def add(self, received_at: float, at: int, row: int, kind: int, count: int) -> None:
-        """Add one count to one row, for callers that do not use the bulk feed."""
+        """Add ``count`` requests of one kind (good, bad or excluded) to one row, for callers without bulk entries."""
         self._pending_counts(self._advance_to_slot(received_at, at), kind)[row] += count
 
     def _pending_counts(self, slot: int, kind: int) -> Counts:
+        """Return the per-row array of counts that wait in ``slot`` for one kind: good, bad or excluded."""
         kinds = self._pending.setdefault(slot, [None] * KINDS)
         counts, size = kinds[kind], self.tables.rows + 1
         if counts is None or len(counts) < size:
@@ -156,12 +165,12 @@ class CounterSet:
             block.rings.set_back(seconds)
 
     def resume(self, cursor: int, received_at: float, at: int | None) -> None:
-        """Continue after the entry ``cursor``. Only counts from an earlier feed may still be pending."""
+        """Continue after the feed entry ``cursor``. Any counts still pending must come from an earlier feed."""
         self.cursor, self.received_at, self.at = cursor, received_at, at
 
     def state(self) -> dict[str, Any]:
         """Return the state to embed in the evaluator's snapshot; this is meant for small sets only."""
-        waiting = [
+        pending = [
             [slot, [None if counts is None else pack(counts) for counts in kinds]]
             for slot, kinds in self._pending.items()
         ]
@@ -169,7 +178,7 @@ class CounterSet:
             "tables": self.table_index.tables,
             "vantages": self.table_index.vantage,
             "at": self.at,
-            "waiting": waiting,
+            "waiting": pending,
             "blocks": [self.tables.state(), self.rollups.state()],
         }
 
@@ -210,6 +219,7 @@ class CounterSet:
         return min(at, int(self.received_at)) // TICK_SECONDS * TICK_SECONDS
 
     def _roll_up(self, counts: Counts | None) -> Counts | None:
+        """Sum per-table counts into the roll-up rows of their groups and of the service."""
         if counts is None:
             return None
         # exact in floating point: a group has fewer than 2^53 requests in ten seconds

@@ -1,4 +1,8 @@
-"""Build the details of a table incident from its counter alert: summary, statistics and affected tables (pure)."""
+"""Build the details of an incident about failing tables: summary text, statistics and affected tables (pure).
+
+The input is an alert, which lists the failing rows. A row is one table's reads or writes, and ``row // 2`` is the
+table's index. The alert's vantage says who counted the requests: customers or servers.
+"""
 
 from dataclasses import dataclass
 from math import log
@@ -33,8 +37,9 @@ VANTAGE_LABELS = {Vantage.CUSTOMER: "customers", Vantage.SERVER: "servers"}
 class AlertContext:
     """Details about an alert beyond its counts.
 
-    ``hosts`` report it, ``text`` is appended to the summary, and a non-empty ``ticket`` is the reason why it must not
-    page.
+    ``hosts`` are the hosts that report the failures. ``finding`` is the incident's diagnosis, and ``text`` is appended
+    to its summary. If ``ticket`` is not empty, the alert may only open a ticket, not page, and ``ticket`` is the
+    reason.
     """
 
     hosts: tuple[str, ...]
@@ -51,7 +56,10 @@ def default_context(alert: CounterAlert) -> AlertContext:
 
 
 def is_from_bulk_counters(incident: Incident) -> bool:
-    """Return whether an incident came from the bulk counters, whose only reporter is "customers" or "servers"."""
+    """Return whether an incident came from the bulk counter feed.
+
+    That feed has no host names, so such an incident lists just "customers" or "servers" as its host.
+    """
     return incident.evidence.hosts in [(label,) for label in VANTAGE_LABELS.values()]
 
 
@@ -81,7 +89,7 @@ def details_of(alert: CounterAlert, counter_set: CounterSet, context: AlertConte
             log_threshold=alert.log_a,
             hosts=context.hosts,
             budget_burned=alert.burned_fraction(counter_set),
-            # e = 1 is reached, over all rows, as often as false pages are allowed
+            # Across all rows, chance reaches the threshold (log_e = 0) about false_pages times a year.
             would_happen_once_in_years=once_in_years(alert.log_e - log(counter_set.false_pages)),
         ),
         witnesses=IncidentObservers(bad=context.hosts),

@@ -1,18 +1,25 @@
-"""Run the sequential failure test of :mod:`cfa.statistics.evidence` lazily on millions of rows (pure).
+"""Run the sequential failure test of :mod:`cfa.statistics.evidence` on millions of tables at once (pure).
 
-A row is one table's reads or writes, and the test is a mixture Shiryaev–Roberts detector. Successes alone never take a
-row over its threshold, and n of them have a closed form. A row is therefore updated only when it fails or is already
-hot (has some evidence), and its successes since the last update are applied in one step. A healthy row costs nothing.
+Each row (one table's reads or writes) has an evidence score M. Failures multiply the score up and successes let it
+decay. When M reaches the threshold A, the row is failing more often than its objective allows. For example, if 0.1 % of
+requests may fail, one failure in a thousand keeps M small, whereas a run of failures makes it grow exponentially. M is
+the mean of several states, one for each "alternative", which is a hypothesis about how bad the failure is. This is a
+mixture Shiryaev–Roberts detector. The quotient M / A is called the e-value.
 
-Counters do not show the order of failures. The seven alternatives of :mod:`cfa.statistics.evidence` assume the least
-favourable order, all failures in a row, and so miss a 5 % failure at 1,000 requests a second, for example. Further
-alternatives are independent of order. With P(fail | previous success) ≤ p0 and P(fail | previous failure) ≤ c, the
-product u^failures · v^successes / H is an e-process in any order if
+Successes alone never take a row over its threshold, and the effect of n successes has a closed form. A row is therefore
+updated only when it fails or already has some evidence, and all its successes since the last update are applied in one
+step. A healthy row costs nothing.
+
+Counters do not show the order of failures. The seven alternatives of :mod:`cfa.statistics.evidence` must then assume
+the least favourable order, all failures in a row. They would miss, for example, a 5 % failure ratio at 1,000 requests a
+second. This module adds alternatives that do not depend on order: a failure multiplies the state by u, and a success by
+v. Let p0 be the allowed failure ratio after a success, and c the allowed ratio right after a failure. The product
+u^failures · v^successes / H is then an e-process (it is not expected to grow while the row is healthy) in any order if
 
     c·u < 1,   H = (1−c)·v / (1−c·u),   v = 1 / (1 − p0 + p0·u·(1−c)/(1−c·u))
 
-because h(after success) = 1 and h(after failure) = H then make the expectation of either step exactly h. The mean over
-all alternatives is again an e-detector.
+To see this, weight the product by h = 1 after a success and h = H after a failure: the expectation of the next step is
+exactly h in both cases. The mean over all alternatives keeps the same bound on false alarms.
 """
 
 from dataclasses import dataclass
@@ -72,10 +79,11 @@ def likelihood_factors(allowed: Floats, c: float = CLUSTERING) -> LikelihoodFact
 
 
 class BulkSequentialTest:
-    """The test states of all rows; ``allowed[level[row]]`` is a row's allowed failure ratio (p0).
+    """The state of the sequential test for all rows, as arrays indexed by row.
 
-    ``good`` counts all of a row's successes, and ``weighed`` those already applied to its state ``r``. ``failed`` is
-    true if its last request failed.
+    ``allowed`` lists the distinct allowed failure ratios (p0), and ``level[row]`` is the row's index into that list.
+    ``r[row]`` holds one state per alternative. ``good`` counts all of a row's successes, and ``weighed`` counts those
+    already applied to ``r``. ``failed`` is true if the row's last request failed.
     """
 
     def __init__(self) -> None:
@@ -118,9 +126,10 @@ class BulkSequentialTest:
         self.good[: len(good)] += good
 
     def update_rows(self, rows: Rows, bad: Counts, good: Counts) -> Floats:
-        """Apply to ``rows`` their pending successes, then ``bad`` failures, then ``good`` successes; return ln M.
+        """Update ``rows`` and return the logarithm of each one's evidence score M.
 
-        The caller must still pass ``good`` to :meth:`add_successes`.
+        Each row's pending successes are applied first, then its ``bad`` failures, then its ``good`` successes. The
+        caller must still pass ``good`` to :meth:`add_successes`.
         """
         log_m = np.empty(len(rows))
         for begin in range(0, len(rows), CHUNK):
@@ -129,15 +138,15 @@ class BulkSequentialTest:
         return log_m
 
     def _update_chunk(self, rows: Rows, bad: Counts, good: Counts) -> Floats:
-        f, levels = self._factors, self.level[rows]
+        factors, levels = self._factors, self.level[rows]
         # Usually all rows share one p0; then the factors and their logarithms are computed once, not per row.
         if (levels == levels[0]).all():
             levels = levels[:1]
         r = self.r[rows].astype(np.float64)
         last_failed = self.failed[rows]
-        r, last_failed = _apply_successes(r, last_failed, self.good[rows] - self.weighed[rows], f, levels)
-        r, last_failed = _apply_failures(r, last_failed, bad, f, levels)
-        r, last_failed = _apply_successes(r, last_failed, good, f, levels)
+        r, last_failed = _apply_successes(r, last_failed, self.good[rows] - self.weighed[rows], factors, levels)
+        r, last_failed = _apply_failures(r, last_failed, bad, factors, levels)
+        r, last_failed = _apply_successes(r, last_failed, good, factors, levels)
         self.r[rows], self.failed[rows] = r, last_failed
         self.weighed[rows] = self.good[rows] + good
         return np.asarray(np.log(np.maximum(r.mean(axis=1), 1e-300)))
@@ -158,10 +167,11 @@ class BulkSequentialTest:
 
 
 def log_threshold(updates_per_second: Floats, rows: int, false_pages_per_year: float) -> Floats:
-    """Return ln A for rows with the given request rates, when ``rows`` rows share the yearly false pages.
+    """Return the logarithm of the threshold A for rows with the given request rates.
 
-    Each row gets an equal part: A = its updates per year · rows / false pages. After t years the expected sum of all e
-    = M / A is then at most t · false pages per year, and so is the expected number of times that it reaches 1.
+    All ``rows`` rows share the allowed false pages equally: A = a row's updates per year · rows / false pages per year.
+    After t years the expected sum of all e-values M / A is then at most t · false pages per year. The same bound holds
+    for the expected number of times that this sum reaches 1.
     """
     rate = np.maximum(updates_per_second, MIN_UPDATE_RATE)
     return np.asarray(np.log(rate) + log(SECONDS_PER_YEAR * max(1, rows) / false_pages_per_year))
@@ -169,7 +179,7 @@ def log_threshold(updates_per_second: Floats, rows: int, false_pages_per_year: f
 
 @lru_cache(maxsize=1024)
 def log_evidence_by_streak(allowed: float) -> Floats:
-    """Return ln M after 1, 2, … 99 consecutive failures."""
+    """Return the logarithm of the evidence score M after 1, 2, … 99 consecutive failures."""
     n, levels = np.arange(1, 100), np.zeros(1, np.uint16)
     r, _ = _apply_failures(
         np.zeros((len(n), WIDTH)), np.zeros(len(n), np.bool_), n, likelihood_factors(np.array([allowed])), levels
@@ -178,10 +188,11 @@ def log_evidence_by_streak(allowed: float) -> Floats:
 
 
 def significant_mask(log_e: Floats) -> NDArray[np.bool_]:
-    """Return a mask of the significant rows by e-d-BH: the k largest e-values, for the largest k with e(k) ≥ 1/k.
+    """Return a mask of the rows whose evidence is significant, given their log e-values.
 
-    Rows that fail together thus need less evidence each. This adds no false pages, because it implies Σ e ≥ 1, which
-    the threshold already bounds.
+    One row alone needs an e-value of 1, but k rows that fail together need only 1/k each. The largest such set is
+    chosen (the e-d-BH procedure, a variant of Benjamini–Hochberg). This adds no false pages: the set's e-values sum to
+    at least 1, and the threshold already bounds how often that happens.
     """
     significant = log_e >= 0
     weak = np.flatnonzero(~significant)

@@ -1,12 +1,15 @@
 """Group failing tables into incidents, and open, escalate and close those incidents (pure).
 
-Each failure gets the narrowest scope that fits, so ten thousand failing tables never open ten thousand incidents. Up to
-:data:`MAX_SEPARATE_TABLES` tables get an incident each. More share one, which names a group if nearly all belong to it. It is
-service-wide if a large fraction of all tables fails or the service's total counts show it. When a failure spreads, an
-open incident widens and keeps its id, and the others are folded into it.
+Ten thousand failing tables must not open ten thousand incidents. Up to :data:`MAX_SEPARATE_TABLES` tables get an
+incident each, and more than that share one. The shared incident names a group of tables if nearly all belong to that
+group. It is service-wide if a large fraction of all tables fails, or if the service's total counts show the failure.
+When a failure spreads, one open incident widens its scope and keeps its id, and the others are merged ("folded") into
+it.
 
-A row is a table's reads or writes as counted by one vantage (customers or servers), and a roll-up is the sum of a group
-or of the service.
+A failure is first tracked as an alert, and gets an incident once it has lasted long enough. The counts are evaluated
+every ten seconds (a "tick"), separately for each vantage: customers and servers. Each table has a "subject" number per
+vantage, and two rows, for reads and writes, so ``row // 2`` is the subject. A "roll-up" is a row that sums a group of
+tables or the whole service.
 """
 
 from collections.abc import Callable
@@ -49,7 +52,7 @@ from cfa.statistics.set_back import shift_timestamps
 from fivenines_core.wire.series import service_of
 
 SCOPE_KINDS = ("table", "group", "tables", "service")
-"""The kinds of scope, from narrowest to widest."""
+"""The kinds of scope, from narrowest to widest. ``tables`` means many tables that have no group in common."""
 
 
 class TableIncidents:
@@ -142,10 +145,10 @@ class TableIncidents:
         return "tables", {**region, "tables": "many"}
 
     def _rows_behind_rollups(self, vantage: int, rollups: Rows, counter_set: CounterSet) -> Rows:
-        """Return the rows that burn their budget when the service or a group is significant but no single table is.
+        """Return the table rows to blame when a roll-up shows significant failures but no single table does.
 
-        If the rest would be healthy without the worst few rows, return only those: two fail-overs within a minute are
-        not a service outage.
+        These are the rows in the roll-up that exceed their allowed failure ratio. If the roll-up would be healthy
+        without the worst few of them, return only those few: two fail-overs within a minute are not a service outage.
         """
         burning = np.flatnonzero(counter_set.tables.assessment.burn[0, : counter_set.tables.rows] > 1)
         is_service = (rollups < SERVICE_ROWS).any()
@@ -169,6 +172,7 @@ class TableIncidents:
     def _assign_table(
         self, vantage: int, subject: int, rows: Rows, tick: TickResult, counter_set: CounterSet
     ) -> list[IncidentEvent]:
+        """Add one table's failing rows to the open alert that covers the table, or start an alert for it."""
         table_rows = rows[rows // 2 == subject]
         for alert in self.open:
             if alert.vantage == vantage and (alert.kind != "table" or within(table_rows // 2, alert.rows // 2).any()):
@@ -184,7 +188,8 @@ class TableIncidents:
         return []
 
     def _start_alert(self, alert: CounterAlert, tick: TickResult, counter_set: CounterSet) -> None:
-        before = next(
+        """Start tracking an alert, and note whether the same scope was failing shortly before."""
+        previous = next(
             (
                 closed_alert
                 for closed_alert in reversed(self.closed)
@@ -192,11 +197,11 @@ class TableIncidents:
             ),
             None,
         )
-        is_return = before is not None and tick.at - before.over_at <= RETURN_SECONDS
-        alert.returns = before.returns + 1 if before and is_return else 0
+        is_return = previous is not None and tick.at - previous.over_at <= RETURN_SECONDS
+        alert.returns = previous.returns + 1 if previous and is_return else 0
         # Short failures in quick succession count as one, unless the earlier one was already reported.
-        since = before.since if before and is_return and not before.is_known else None
-        alert.recount(counter_set, after=before.over_at if before else 0.0, since=since)
+        since = previous.since if previous and is_return and not previous.is_known else None
+        alert.recount(counter_set, after=previous.over_at if previous else 0.0, since=since)
         alert.asked_at = float(tick.at)
         self.open.append(alert)
 
@@ -228,6 +233,7 @@ class TableIncidents:
     def _evaluate_alert(
         self, alert: CounterAlert, tick_counts: tuple[int, int] | None, tick: TickResult, counter_set: CounterSet
     ) -> list[IncidentEvent]:
+        """Close the alert, or open, escalate or refresh its incident, as this tick's counts require."""
         self._update_evidence(alert, tick)
         end_reason = self._check_recovery(alert, tick_counts, tick.at) if tick_counts else None
         if end_reason is not None:
@@ -301,6 +307,7 @@ class TableIncidents:
     def _close_alert(
         self, alert: CounterAlert, reason: str, at: int, counter_set: CounterSet, into: str = ""
     ) -> list[IncidentEvent]:
+        """Close an alert and its incident. ``into`` is the id of the incident that it is merged into, if any."""
         self.open.remove(alert)
         if not into:
             counter_set.tables.reset_evidence(alert.rows)
@@ -319,7 +326,10 @@ class TableIncidents:
     def _apply(
         self, alert: CounterAlert, signal: AlarmSignal, reason: str, at: int, counter_set: CounterSet
     ) -> list[IncidentEvent]:
-        """Apply a lifecycle signal to an alert and return the events; none if a new incident is already reported."""
+        """Open, update or close the alert's incident according to ``signal``, and return the events.
+
+        No incident is opened if another one already reports the same failure.
+        """
         detection = Detection(
             signal,
             reason,
@@ -380,4 +390,5 @@ def count_active_tables(counter_set: CounterSet, vantage: int) -> int:
 
 
 def _service_rows(alert: CounterAlert) -> Rows:
+    """Return the two service-wide roll-up rows of a service-wide alert, and no rows for any other alert."""
     return np.arange(2 * alert.vantage, 2 * alert.vantage + 2) if alert.kind == "service" else np.empty(0, np.int64)

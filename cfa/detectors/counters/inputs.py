@@ -1,7 +1,9 @@
-"""Define the bulk counter pipeline's inputs besides its feed: operator actions and related incidents (pure).
+"""Define the inputs, other than request counts, that affect incidents about failing tables (pure).
 
-Each is stored with the tick (a ten-second evaluation) at which it took effect, so that a replay of the feed gives the
-same result. Ticks are UTC seconds on the collector's clock.
+There are two: operator actions, and other incidents that have already paged and may explain the failures. Table counts
+are evaluated every ten seconds, and each evaluation is a "tick", identified by its UTC second on the collector's clock.
+Every input is stored with the tick at which it took effect, so that replaying the counts after a restart gives the same
+result.
 """
 
 from dataclasses import dataclass
@@ -12,16 +14,22 @@ from cfa.incidents.incident import Incident
 from fivenines_core.wire.series import service_of
 
 MAX_LEAD_SECONDS = 30.0
-"""The most that table failures may seem to precede their cause; they use 10 s slots, and canaries probe in turns."""
+"""The longest time by which table failures may appear to start before their cause.
+
+Both start times are imprecise: tables are counted in 10 s slots, and canaries probe their targets in turn.
+"""
 MAX_RATIO_FACTOR = 2.0
-"""The factor by which customers' failure ratio may exceed the cause's; they use routers and partitions unevenly."""
+"""The factor by which a table's failure ratio may exceed its cause's, since traffic is not spread evenly.
+
+Customers use some routers and partitions more than others.
+"""
 
 
 class Cause(msgspec.Struct, frozen=True, kw_only=True):
     """An incident that has paged and may explain table failures.
 
-    ``share`` is the fraction of the region's requests that it fails. ``table`` is set if it affects only that table or
-    service.
+    ``share`` is the fraction of the region's requests that fail because of it. ``table`` is set if the incident affects
+    only that table or service.
     """
 
     id: str
@@ -31,7 +39,11 @@ class Cause(msgspec.Struct, frozen=True, kw_only=True):
     table: str | None = None
 
     def explains(self, incident: Incident) -> bool:
-        """Return whether a table incident fits this cause: no earlier, no other operations and no larger ratio."""
+        """Return whether this cause can account for a table incident.
+
+        The incident must not start earlier than the cause or affect other operations. It must concern the cause's table
+        or, if the cause names none, have a failure ratio that is not much larger.
+        """
         table = incident.scope.get("table", "")
         matching_names = {None, table, service_of(table, ""), incident.scope.get("service")}
         return (
@@ -50,7 +62,11 @@ CausesAtTick = tuple[float, tuple[Cause, ...]]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TableInputs:
-    """The action positions (``placed``) and causes of one or more ticks; ``reached`` is the last committed tick."""
+    """The inputs to store for one or more ticks.
+
+    ``placed`` gives the tick at which each operator action was applied, ``causes`` lists the changes to the set of
+    causes, and ``reached`` is the last committed tick.
+    """
 
     placed: tuple[ActionPosition, ...] = ()
     causes: tuple[CausesAtTick, ...] = ()

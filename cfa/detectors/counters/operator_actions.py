@@ -1,8 +1,12 @@
-"""Apply operator actions and mutes to the incidents of the bulk counter pipeline (pure).
+"""Apply operator actions (acknowledge, resolve, mute …) to incidents about failing tables (pure).
 
-The pipeline (:mod:`cfa.engine.counters.runner`) has its own triage, and reads actions from the alarm engine's journal.
-Each action is applied after a specific tick (a ten-second evaluation). That position is stored in the same transaction
-as its effects, so a replay of the feed applies it at the same point.
+These incidents come from :mod:`cfa.engine.counters.runner`, which evaluates per-table request counts every ten seconds;
+one evaluation is a "tick". The runner reads operator actions from the alarm engine's journal and applies each one
+between two ticks.
+
+After a restart, the runner replays the counts since its last checkpoint and must reach the same result. Each action's
+tick is therefore stored in the same transaction as the action's effects, and the replay applies the action at that tick
+again. "Causes", the already paged incidents that may explain a table's failures, are replayed in the same way.
 """
 
 from collections import deque
@@ -23,9 +27,9 @@ from cfa.statistics.set_back import shift_timestamps
 
 
 class CounterTriage:
-    """The triage of table incidents, plus the actions and causes to replay after a restart.
+    """The triage (acknowledgements, mutes, paging decisions) of table incidents, with its replay after a restart.
 
-    ``group_of`` returns the group of a table.
+    ``group_of`` returns the name of the group that a table belongs to.
     """
 
     def __init__(self, region: str, incidents: TableIncidents, group_of: Callable[[str], str]) -> None:
@@ -38,11 +42,15 @@ class CounterTriage:
         self._committed_tick = 0.0
 
     def _expand_scope(self, scope: Mapping[str, str]) -> Mapping[str, str]:
+        """Return ``scope`` together with the wider scopes that contain it, including the table's group."""
         group = self._group_of(scope["table"]) if "table" in scope else ""
         return {**({"group": group} if group else {}), **expand_scope(scope, self._region, {})}
 
     def _explaining_ids(self, incident: Incident, at: float) -> Iterable[str]:
-        """Return the ids of the canary incidents, and of the other vantage's incidents, that explain this one."""
+        """Return the ids of the paged incidents that explain ``incident``.
+
+        A canary incident can explain it. So can a server-side incident if ``incident`` is client-side, and vice versa.
+        """
         others = (
             triaged.view(triaged.incident)
             for triaged in self.triage.incidents.values()
@@ -91,7 +99,10 @@ class CounterTriage:
         return [self.triage.view(alert.incident) for alert in self._incidents.open if alert.incident is not None]
 
     def set_back(self, seconds: int, at: float) -> None:
-        """Shift all times ``seconds`` earlier, except for planned mutes; ``at`` is the last tick before the shift."""
+        """Shift all times ``seconds`` earlier after the clock was set back; planned mutes keep their times.
+
+        ``at`` is the time of the last tick before the shift.
+        """
         planned = {name: mute for name, mute in self.triage.mutes.items() if mute.is_planned(at)}
         self.triage.load(shift_timestamps(self.state(), seconds))
         self.triage.mutes |= planned

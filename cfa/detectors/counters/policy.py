@@ -1,6 +1,8 @@
-"""Constants of the counter detector: window layout, and the thresholds for opening and closing incidents (pure).
+"""Constants for detecting failing tables from request counts: windows, and when incidents open and close (pure).
 
-Values marked [alarms] come from simulating the mixture detector, its paging conditions and its hysteresis.
+A row is one table's reads or writes. Its evidence is measured as an e-value, which is significant at 1; see
+:mod:`cfa.detectors.counters.evidence`. Values marked [alarms] come from simulating that test together with the
+conditions for paging and closing.
 """
 
 from dataclasses import dataclass
@@ -11,9 +13,10 @@ TICK_SECONDS = 10
 
 @dataclass(frozen=True, slots=True)
 class WindowSegment:
-    """The time between the next shorter window's length and this window's, stored in slots of ``width`` seconds.
+    """One rolling window of ``seconds``, and the ``width`` in seconds of the slots that hold its oldest counts.
 
-    A window starts at a slot boundary, so it is never shorter than its name says, and longer by less than ``width``.
+    A window reuses the counts of the next shorter window and stores only the older remainder, its segment. It starts at
+    a slot boundary, so it is never shorter than its name says, and longer by less than ``width``.
     """
 
     name: str
@@ -37,12 +40,16 @@ FRESH_SECONDS = 60
 """Counts older than this go into the windows but are not evidence, so that past failures page nobody."""
 
 UNORDERED_FACTORS: tuple[float, ...] = (1.15, 1.5, 2.0, 2.6)
-"""The factors u by which a failure multiplies the evidence of the order-independent alternatives; each is below 1/c."""
+"""The factors by which one failure multiplies the evidence, in the tests that ignore the order of requests.
+
+Each must be below 1 / :data:`cfa.config.policy.CLUSTERING`.
+"""
 
 HOT_LOG_E = -16.0
 """Rows whose log e-value exceeds this are "hot" and are updated at every tick.
 
-Even so little evidence matters when many rows fail together (ln of 2 million is 14.5).
+The limit is this low because n rows that fail together need only an e-value of 1/n each, and ln(1 / 2 million) is
+−14.5.
 """
 
 MIN_UPDATE_RATE = 1.0
@@ -66,7 +73,10 @@ GROUP_TABLE_FRACTION = 0.9
 """The fraction of the failing tables that must belong to one group for the incident to name that group."""
 
 CLEAR_CONFIDENCE = 0.01
-"""An incident is over once its recent counts are this improbable at the failure ratio p_clear. [alarms]"""
+"""An incident is over once its recent counts would be this improbable if the table were still failing. [alarms]
+
+"Still failing" means failing at a ratio called p_clear, which the next two constants define.
+"""
 CLEAR_FRACTION = 0.1
 """The ratio p_clear as a fraction of the incident's failure ratio."""
 CLEAR_FLOOR = 0.01
@@ -76,7 +86,7 @@ QUIET_SECONDS: tuple[float, ...] = (20.0, 30.0, 60.0, 120.0)
 VANISHED_SECONDS = 300.0
 """An incident closes after this long without any request, because nothing more can be learned."""
 PAUSES_VANISHED = 5
-"""With sparse traffic, that silence must also last this many average gaps between requests."""
+"""With sparse traffic, the time without requests must also be this many times the average gap between requests."""
 RETURN_SECONDS = 300.0
 """A scope that fails again within this time after closing counts as a return."""
 REFRESH_SECONDS = 60.0

@@ -1,7 +1,8 @@
 """Decide from request counts whether a table's failure has ended (pure).
 
-``failure_ratio`` is the ratio seen during the incident. The test is whether the counts since then rule out even a much
-lower ratio, p_clear.
+A few successes do not prove a recovery. The counts since the failures stopped must rule out even a failure ratio well
+below the incident's own ``failure_ratio``. That lower ratio is called p_clear. For example, if half of all requests
+failed during the incident, p_clear is 5 %, and about 90 requests without a failure rule it out.
 """
 
 from math import exp, lgamma, log
@@ -38,7 +39,10 @@ def is_quiet_tick(failures: int, attempts: int, failure_ratio: float) -> bool:
 
 
 def last_episode_start(slots: list[tuple[int, int, int]]) -> int:
-    """Return the index of the (start, good, bad) slot that follows the last pause long enough to end an incident."""
+    """Return the index of the slot in which the latest run of failures began.
+
+    Each slot is (start time, good, bad). Runs are separated by a pause long enough to close an incident.
+    """
     first, failed_at, good, bad, quiet_successes = 0, 0, 0, 0, 0
     for i, (at, succeeded, failed) in enumerate(slots):
         if not failed:

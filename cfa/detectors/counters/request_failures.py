@@ -1,8 +1,14 @@
-"""Detect failing tables and service routes from the request counts in the collector's main feed (pure).
+"""Detect failing tables and service routes from the request counts that customers and servers report (pure).
 
-Canaries probe one table and a few routes, whereas customers and servers count requests to all of them. The evaluator
-passes every feed entry to :class:`RequestFailureDetector`. Tables that canaries probe are left to the canary detector, because
-servers count the probes too. Storage nodes count the same requests a second time and are ignored.
+Canaries (our own probes) cover only one table and a few routes, but customers and servers count requests to all of
+them. Those counts arrive on the collector's main feed, and the evaluator passes each entry to
+:class:`RequestFailureDetector`. A service's route is treated like a table.
+
+Two kinds of counts are ignored. Tables that canaries probe are left to the canary detector, because servers count the
+probes too. Counts from storage nodes would count the same requests a second time.
+
+The vantage of a count is who reported it: customers or servers. Each table has a "subject" number per vantage, and two
+array rows: ``2·subject`` for reads and ``2·subject + 1`` for writes. Reads and writes are called sides.
 """
 
 from collections import Counter
@@ -30,9 +36,12 @@ from fivenines_core.wire.observation import Level, Vantage
 from fivenines_core.wire.series import FeedEntry, Reading, Series, service_of
 
 MAX_SUBJECTS = 4_000
-"""The limit on (table, vantage) pairs; larger installations use the bulk feed (``docs/dynamodb/tables.md``)."""
+"""The limit on (table, vantage) pairs. Larger installations use the bulk counter feed (``docs/dynamodb/tables.md``)."""
 MASKED_RATIO = 0.05
-"""Retries mask failures if the upper bound of the calls' failure ratio is at most this fraction of the requests'."""
+"""Retries are said to mask failures if SDK calls fail at most this fraction as often as single requests do.
+
+The comparison uses the upper confidence bound of the calls' failure ratio.
+"""
 ONE_CUSTOMER_ALONE = "one_customer_alone"
 MAX_ROWS_SAMPLED = 100
 """The number of an alert's rows whose reporters are examined; the rest are assumed to be similar."""
@@ -40,7 +49,11 @@ MAX_ROWS_SAMPLED = 100
 
 @dataclass(slots=True, kw_only=True)
 class FailureReports:
-    """The current failures of one table's reads or writes by reporting host, and customers' calls including retries."""
+    """The hosts that report failures of one table's reads or writes.
+
+    ``customers`` and ``trusted`` map each host to its number of failures. ``calls`` and ``calls_failed`` count
+    customers' SDK calls; a call includes all its retries.
+    """
 
     customers: dict[str, int] = field(default_factory=dict)
     trusted: dict[str, int] = field(default_factory=dict)
@@ -52,7 +65,7 @@ class FailureReports:
 
     @property
     def is_one_customer(self) -> bool:
-        """True unless a trusted host or two customers report enough failures; one customer may be at fault itself."""
+        """True if the failures may be one customer's own fault: no trusted host and no second customer confirms them."""
         return not self.trusted and sum(count >= CUSTOMER_VOTES for count in self.customers.values()) < 2
 
 
@@ -62,10 +75,10 @@ class RequestFailureDetector:
     def __init__(
         self, settings: tuple[str, Objective, float, str | None], triage: Triage, via: Collection[str] = ()
     ) -> None:
-        """Set up the detector from ``settings``: region, objective, false pages per year and group pattern.
+        """Set up the detector from ``settings``: region, objective, false pages per year and table group pattern.
 
-        ``triage`` knows which incidents have paged. ``via`` lists endpoints that canaries reach through another; their
-        servers name tables without the service prefix.
+        ``triage`` knows which incidents have paged. ``via`` lists the endpoints that canaries reach through another
+        endpoint. The servers behind those endpoints report table names without the service prefix.
         """
         region, objective, false_pages_per_year, groups = settings
         self.counter_set = CounterSet(objective, false_pages_per_year, groups)
@@ -79,7 +92,7 @@ class RequestFailureDetector:
         """The (customer, table) pairs that report single attempts; their calls would count the same requests twice."""
 
     def ingest(self, entry: FeedEntry) -> None:
-        """Count a customer's or server's feed entry; from a canary's, only record which tables it probes."""
+        """Count a feed entry from a customer or server. For a canary's entry, only record which tables it probes."""
         if entry.vantage is Vantage.CANARY:
             for series in (reading.series for reading in entry.readings):
                 self._probed_tables.add(series.table)
@@ -125,7 +138,7 @@ class RequestFailureDetector:
             by_host[series.host] = by_host.get(series.host, 0) + counts[1]
 
     def evaluate(self, at: float) -> list[IncidentEvent]:
-        """Run a tick if one is due (every ten seconds), and return the resulting incident events."""
+        """Evaluate the counts if ten seconds have passed since the last time, and return the incident events."""
         if not self.counter_set.is_tick_due(at):
             return []
         tick = self.counter_set.tick(at)
@@ -165,7 +178,7 @@ class RequestFailureDetector:
         return total
 
     def _is_already_reported(self, alert: CounterAlert, incident: Incident, at: float) -> bool:
-        """Return whether an incident that has paged explains this one, or one with the same scope is open."""
+        """Return whether an incident that has paged explains ``incident``, or another with the same scope is open."""
         if self._cause_ids(alert, incident, at):
             alert.spell_at = alert.failed_at  # explained so far; a later cause need only explain later failures
             return True
@@ -177,7 +190,10 @@ class RequestFailureDetector:
         return [cause for alert in alerts for cause in self._cause_ids(alert, incident, at)]
 
     def _cause_ids(self, alert: CounterAlert, incident: Incident, at: float) -> list[str]:
-        """Return the ids of the causes of the current failures; those before a pause may have had another cause."""
+        """Return the ids of the paged incidents that explain the alert's current run of failures.
+
+        Failures from before a pause are not considered, because they may have had another cause.
+        """
         incident = replace(incident, first_failure_at=max(incident.first_failure_at, alert.spell_at))
         own_ids = {own.id for own in self.incidents.all_incidents if own.side == incident.side}
         others = (

@@ -1,9 +1,12 @@
 """Keep exact request counts for every row (a table's reads or writes) over rolling windows up to 30 days (pure).
 
-Each count is stored once, in slots that get wider with age: 10 s slots for the last 5 minutes, 1 min slots up to 30
-minutes, and so on (:data:`cfa.detectors.counters.policy.SEGMENTS`). A slot that is too old for its segment moves into a
-wider slot of the next. Each segment has a running sum, and a window is the sum of the segments up to its own, so a tick
-only adds one packed column and moves one.
+Each count is stored once, in time slots that get wider with age. The last 5 minutes form one segment of 10 s slots, the
+time from 5 to 30 minutes ago forms a segment of 1 min slots, and so on
+(:data:`cfa.detectors.counters.policy.SEGMENTS`). A slot that becomes too old for its segment moves into a wider slot of
+the next segment. A slot is thus a list of immutable parts, which are merged once the slot is complete.
+
+Each segment keeps a running sum, and a window adds up segments: the 30-minute window is the sum of the first two. A
+ten-second update therefore only has to add one slot and move one.
 """
 
 from collections.abc import Iterator
@@ -20,7 +23,7 @@ from cfa.statistics.packing import unpack
 KINDS = 3
 GOOD, BAD, EXCLUDED = range(KINDS)
 MAX_PARTS_PER_SLOT = 12
-"""A slot that late counts have given more parts than this is merged early."""
+"""The most parts that a slot may have. Late counts add parts; beyond this limit they are merged early."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +35,7 @@ class SlotPart:
 
     @property
     def nbytes(self) -> int:
-        """Memory."""
+        """The memory used, in bytes."""
         return sum(column.nbytes for column in self.columns if column is not None)
 
 
@@ -40,7 +43,12 @@ Slots = dict[int, list[SlotPart]]
 
 
 class SegmentedWindows:
-    """The slots of all segments, and their sums as ``sums[kind][segment, row]``; :meth:`window` adds up a window."""
+    """The rolling windows of all rows.
+
+    ``slots[segment]`` maps a slot number (its start time divided by its width) to the slot's parts.
+    ``sums[kind][segment, row]`` is a segment's running sum, where the kind is good, bad or excluded. ``parts_made``
+    counts the parts ever created, and supplies their ids.
+    """
 
     def __init__(self) -> None:
         self.capacity = 1024
@@ -135,7 +143,10 @@ class SegmentedWindows:
         return tuple(sums[: window + 1, rows].sum(axis=0) for sums in self.sums)
 
     def recent_slots(self, rows: Rows, segments: int) -> Iterator[tuple[int, int, int]]:
-        """Yield (start, good, bad), summed over the sorted ``rows``, per slot of the first segments, oldest first."""
+        """Yield (start time, good, bad) for each slot of the newest ``segments`` segments, oldest slot first.
+
+        The counts are summed over ``rows``, which must be sorted.
+        """
         for i in range(segments - 1, -1, -1):
             for slot in sorted(self.slots[i]):
                 sums = [0, 0]

@@ -1,8 +1,11 @@
-"""Map the counter feed's series to array rows, and hold each table's name, group and objective (pure).
+"""Assign array rows to tables, and hold each table's name, group and objective (pure).
 
-A *subject* is one table as counted by one vantage (customers or servers); the two vantages are never added together.
-Each subject has two fixed rows, ``2·subject + side``, for reads and writes. Only single attempts are counted, not whole
-calls with their retries. Canary series are ignored because the canary detector handles them.
+The collector sends counts for numbered series, and each series has labels such as table, operation and vantage. The
+vantage is who counted: customers or servers. The two are never added together, so a table gets a separate "subject"
+number for each. Subject n owns row 2n for reads and row 2n + 1 for writes.
+
+Only series that count single attempts get a row, not those that count whole calls with their retries. Canary series are
+ignored because the canary detector handles them.
 """
 
 import re
@@ -24,7 +27,12 @@ UNGROUPED = ""
 
 
 class TableIndex:
-    """The registry of subjects and groups by number, and the row of every series id."""
+    """The registry of subjects and table groups, and the row of every series id.
+
+    ``tables``, ``vantage`` and ``group`` are indexed by subject number, and hold its table name, its index in
+    :data:`VANTAGES` and its group number. ``number_of[vantage][table]`` is the reverse lookup. ``series`` is the number
+    of series registered so far.
+    """
 
     def __init__(self, objective: Objective, group_pattern: str | None = None) -> None:
         self._objective = objective
@@ -93,6 +101,7 @@ class TableIndex:
     def _register_subjects(
         self, column: Texts | None, vantage: NDArray[np.int64], evaluated: NDArray[np.bool_]
     ) -> NDArray[np.int64]:
+        """Register the tables of the ``evaluated`` series, and return each series' subject number (-1 for others)."""
         if column is None:
             raise FrameError("series without a table")
         codes = np.ones(len(vantage), np.int64) if column.codes is None else column.codes.astype(np.int64)

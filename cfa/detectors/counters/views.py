@@ -1,6 +1,8 @@
 """Build the JSON for ``GET /v1/tables``: the rolling windows of tables, groups and the whole service (pure).
 
-A row is a table's reads or writes, and a vantage is the source of its counts (customers or servers).
+A vantage is the source of the counts: customers or servers. Each table has a "subject" number for each vantage. Subject
+n has two "sides" in the count arrays: row 2n for reads and row 2n + 1 for writes. A group of tables and the whole
+service have the same two rows in ``counter_set.rollups``.
 """
 
 import numpy as np
@@ -74,7 +76,10 @@ def outage_detection_seconds(counter_set: CounterSet, rows: Rows) -> NDArray[np.
 
 
 def slow_to_detect_tables(counter_set: CounterSet) -> list[dict[str, object]]:
-    """List the tables whose outage no vantage would detect soon, slowest first, in the canaries' row format."""
+    """List the tables whose outage would take long to detect from any vantage, slowest first.
+
+    The entries have the same format as those that the status shows for canaries.
+    """
     delays, table_index = (
         outage_detection_seconds(counter_set, np.arange(counter_set.tables.rows)),
         counter_set.table_index,

@@ -1,1 +1,1 @@
-"""Runs the counter detector on the collector's bulk feed, and checkpoints its state."""
+"""Runs the detector of failing tables on the collector's per-table request counts, and checkpoints its state."""

@@ -1,9 +1,12 @@
-"""Save and restore the bulk counter pipeline's state on disk, as of one feed cursor (shell).
+"""Save the per-table request counts and their incidents to disk, and restore them after a restart (shell).
 
-The window counts consist of immutable parts, so each is written once, to its own file. A checkpoint writes the new
-parts and the evidence, and finally replaces ``manifest.bin``, which holds the incidents and names every file. A crash
-at any point leaves either the previous checkpoint or this one intact. Entries after its cursor are read from the feed
-again.
+A checkpoint is a folder of files. It records the position (cursor) in the collector's feed up to which counts are
+included, and later entries are read from the feed again. The counts of the rolling windows consist of immutable parts,
+so each part is written only once, to its own file.
+
+A checkpoint first writes the new parts and the state of the failure test. It then replaces ``manifest.bin``, which
+holds the incidents and lists all the other files. A crash at any point therefore leaves either the previous checkpoint
+or the new one intact.
 """
 
 import logging
@@ -42,23 +45,23 @@ class CheckpointFolder:
     # --- Writing ---
 
     def write(self, counter_set: CounterSet, incidents: dict[str, Any], notifications: bytes) -> None:
-        """Write a checkpoint; call it only between a tick and the next entry, when no counts are pending.
+        """Write a checkpoint. Call it only right after an evaluation (tick), when no counts are pending.
 
         Raises ``OSError``, in which case the previous checkpoint remains valid.
         """
-        names, state = self._write_names(counter_set), f"state-{counter_set.cursor}-{counter_set.at}.bin"
+        names_file, state_file = self._write_names(counter_set), f"state-{counter_set.cursor}-{counter_set.at}.bin"
         manifest: dict[str, Any] = {
             "version": VERSION, "cursor": counter_set.cursor, "received_at": counter_set.received_at, "at": counter_set.at,
-            "names": names, "state": state, "incidents": incidents, "notices": notifications,
+            "names": names_file, "state": state_file, "incidents": incidents, "notices": notifications,
         }  # fmt: skip
         arrays: list[NDArray[Any]] = []
         for name in BLOCKS:
             block: RowBlock = getattr(counter_set, name)
             manifest[name] = self._write_block(name, block)
             arrays += block.evidence_arrays()
-        write_arrays(self._folder / state, None, arrays)
+        write_arrays(self._folder / state_file, None, arrays)
         write_arrays(self._folder / MANIFEST, manifest, [])
-        self._delete_unneeded({MANIFEST, names, state, *_part_files(manifest)})
+        self._delete_unneeded({MANIFEST, names_file, state_file, *_part_files(manifest)})
 
     def set_aside(self, folder: Path) -> None:
         """Move all files to ``folder`` and start again with an empty folder."""
@@ -67,7 +70,7 @@ class CheckpointFolder:
         self._written = set()
 
     def _write_names(self, counter_set: CounterSet) -> str:
-        """Write the table names and series rows if their numbers have changed, and return the file's name."""
+        """Write the table names and each series' row, unless their number is unchanged; return the file's name."""
         table_index = counter_set.table_index
         name = f"names-{len(table_index.tables)}-{table_index.series}.bin"
         if name not in self._written:
@@ -76,6 +79,7 @@ class CheckpointFolder:
         return name
 
     def _write_block(self, name: str, block: RowBlock) -> dict[str, Any]:
+        """Write the window counts of the tables or of their group totals, and return their manifest entry."""
         slot_files = [
             {slot: [self._write_part(name, part) for part in parts] for slot, parts in slots.items() if parts}
             for slots in block.rings.slots

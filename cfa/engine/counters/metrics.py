@@ -1,6 +1,7 @@
-"""Export Prometheus metrics on the bulk counter pipeline's cost and progress (shell).
+"""Export Prometheus metrics on the cost and progress of evaluating per-table request counts (shell).
 
-``docs/reference/metrics.md`` lists them.
+:mod:`cfa.engine.counters.runner` records the values. It reads the counts from the collector's bulk feed and evaluates
+them every ten seconds; one evaluation is a "tick". ``docs/reference/metrics.md`` lists the metrics.
 """
 
 import time
@@ -52,23 +53,23 @@ class CounterPipelineMetrics(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield all metric families."""
-        yield counter("cfa_tables_ticks", "Ticks judged", self.ticks)
-        yield counter("cfa_tables_tick_cpu_seconds", "CPU of judging ticks", self.tick_seconds)
-        yield counter("cfa_tables_entries", "Entries of the counters' feed", self.entries)
-        yield counter("cfa_tables_counters", "Increments counted", self.counters)
-        yield counter("cfa_tables_gaps", "Times that counters were lost to us", self.gaps)
-        yield counter("cfa_tables_checkpoint_failures", "Checkpoints not made", self.checkpoint_failures)
-        yield gauge("cfa_tables_checkpoint_seconds", "Duration of the newest checkpoint", self.checkpoint_seconds)
-        yield gauge("cfa_tables_last_tick_cpu_seconds", "CPU of the newest tick", self.last_tick_seconds)
-        yield gauge("cfa_tables_judged", "Tables by vantage, each counted once", self.tables)
-        yield gauge("cfa_tables_memory_bytes", "Memory of counts and evidence", self.memory_bytes)
-        yield gauge("cfa_tables_hot_rows", "Table sides under suspicion", self.hot_rows)
-        yield gauge("cfa_tables_feed_up", "1 while counters can be had", float(self.feed_error is None))
+        yield counter("cfa_tables_ticks", "Ten-second evaluations of the table counters", self.ticks)
+        yield counter("cfa_tables_tick_cpu_seconds", "CPU time spent on evaluations", self.tick_seconds)
+        yield counter("cfa_tables_entries", "Entries read from the counter feed", self.entries)
+        yield counter("cfa_tables_counters", "Counter increments processed", self.counters)
+        yield counter("cfa_tables_gaps", "Gaps in the counter feed", self.gaps)
+        yield counter("cfa_tables_checkpoint_failures", "Failed checkpoint writes", self.checkpoint_failures)
+        yield gauge("cfa_tables_checkpoint_seconds", "Duration of the last checkpoint", self.checkpoint_seconds)
+        yield gauge("cfa_tables_last_tick_cpu_seconds", "CPU time of the last evaluation", self.last_tick_seconds)
+        yield gauge("cfa_tables_judged", "Tables evaluated, counted once per vantage", self.tables)
+        yield gauge("cfa_tables_memory_bytes", "Memory used by counts and evidence", self.memory_bytes)
+        yield gauge("cfa_tables_hot_rows", "Table read or write rows with evidence of failure", self.hot_rows)
+        yield gauge("cfa_tables_feed_up", "1 if the counter feed is available", float(self.feed_error is None))
         if self.fed_at is not None:
-            yield gauge("cfa_tables_feed_lag_seconds", "Seconds since the newest entry", time.monotonic() - self.fed_at)
+            yield gauge("cfa_tables_feed_lag_seconds", "Seconds since the last entry", time.monotonic() - self.fed_at)
         verdicts = {
             (segment.name, verdict): count
             for segment, counts in zip(SEGMENTS, self.verdicts, strict=False)
             for verdict, count in zip(VERDICTS, counts, strict=True)
         }
-        yield gauge("cfa_tables_verdict", "Table sides by window and verdict", verdicts, "window", "verdict")
+        yield gauge("cfa_tables_verdict", "Table read or write rows by verdict", verdicts, "window", "verdict")

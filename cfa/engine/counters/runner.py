@@ -1,9 +1,12 @@
-"""Run the bulk counter pipeline: read per-table counts from a collector, evaluate them and commit incidents (shell).
+"""Read per-table request counts from a collector, evaluate them, and commit the resulting incidents (shell).
 
-Every ten seconds a tick evaluates the counts in a worker thread, so nothing else waits for it. It then commits the
-incidents and their notifications in one transaction, as for any other incident. Once a minute it also writes a
-checkpoint for the cursor just before the tick's first entry. After a crash between any two steps the feed is replayed,
-and notifications already committed are planned again under the same identity, which changes nothing.
+The counts come from the collector's bulk feed, a compact stream meant for very many tables. They are evaluated every
+ten seconds (a "tick") in a worker thread, so the rest of the alarm engine does not wait. The tick's incidents and
+notifications are then committed to the state database in one transaction.
+
+About once a minute, right after a tick, the state is written to a checkpoint together with its position in the feed.
+After a crash the feed is replayed from that position. The replay plans the same notifications under the same ids, so
+those that were already committed are not sent twice.
 """
 
 import asyncio
@@ -37,7 +40,7 @@ logger = logging.getLogger("cfa.tables")
 WAIT_SECONDS = 10.0
 CHECKPOINT_SECONDS = 60.0
 MAX_CHECKPOINT_TIME_FRACTION = 0.05
-"""The most time that checkpoints may take, as a fraction; large ones are written less often."""
+"""The largest fraction of time spent on writing checkpoints; slow checkpoints are written less often."""
 BACKOFF_SECONDS = (0.2, 0.5, 1.0, 2.0, 5.0)
 ACTION_WAIT_SECONDS = 2.0
 """The time that an operator's request waits for the pipeline; after that the action is applied in the background."""
@@ -119,9 +122,9 @@ class CounterPipeline:
         self._committer.wake = callback
 
     def open_incidents(self) -> list[Incident]:
-        """Return the open incidents, so that no other component closes them.
+        """Return this pipeline's open incidents, which the rest of the alarm engine must not close.
 
-        This includes those that the previous process run opened at ticks that have not been replayed yet.
+        During a replay, this includes incidents that were opened before the restart at ticks not yet reached.
         """
         current = self.counter_triage.open_incidents()
         current_ids, reached = {incident.id for incident in current}, self.counter_set.at or 0
@@ -135,7 +138,7 @@ class CounterPipeline:
         ]
 
     async def apply_actions(self) -> None:
-        """Apply newly journaled operator actions, waiting only briefly; a journaled action is never lost."""
+        """Apply new operator actions from the journal. After a short wait this continues in the background."""
         task = asyncio.ensure_future(self._apply_actions_with_lock())
         self._action_tasks.add(task)
         task.add_done_callback(self._action_tasks.discard)
@@ -146,7 +149,7 @@ class CounterPipeline:
             await self._apply_pending_actions()
 
     async def _apply_pending_actions(self) -> None:
-        """Apply and commit the pending operator actions, positioned after the latest tick."""
+        """Apply and commit the pending operator actions, recording that they took effect after the latest tick."""
         await self._commit(self.counter_triage.replay_actions(self.counter_set))
         if not self.counter_triage.accepts_new_actions(self.counter_set):
             return
@@ -176,11 +179,11 @@ class CounterPipeline:
         header, increments = entry
         while not self.counter_set.has_all_series(increments):
             await self._fetch_series()
-        if back := self.counter_set.seconds_set_back(header.received_at):
+        if seconds_back := self.counter_set.seconds_set_back(header.received_at):
             async with self.lock:
-                self.counter_triage.set_back(back, float(self.counter_set.at or 0))
-                self.incidents.set_back(back)
-                self.counter_set.set_back(back)
+                self.counter_triage.set_back(seconds_back, float(self.counter_set.at or 0))
+                self.incidents.set_back(seconds_back)
+                self.counter_set.set_back(seconds_back)
         if self.counter_set.is_tick_due(header.received_at):
             await self._tick(header.received_at)
         async with self.lock:
@@ -206,7 +209,10 @@ class CounterPipeline:
                 await self._write_checkpoint()
 
     async def _update_causes(self, at: float) -> tuple[CausesAtTick, ...]:
-        """Look up the evaluator's incidents that have paged; return them, to be stored with this tick, if changed."""
+        """Refresh the causes: incidents from other detectors that have paged and may explain failing tables.
+
+        If the causes have changed, return them so that they are stored with this tick.
+        """
         if self.counter_triage.replay_causes(at):
             return ()
         incidents = await self._store.run(self._store.incidents, at - CAUSE_LINGER_SECONDS)
@@ -251,7 +257,10 @@ class CounterPipeline:
         )
 
     async def _skip_to(self, oldest: int) -> None:
-        """Continue at the collector's oldest entry, which is later after a gap or earlier if its log was replaced."""
+        """Continue at the collector's oldest entry, because the entry that should come next is not available.
+
+        Either the entries in between have expired, or the collector's log was replaced and its numbering restarted.
+        """
         async with self.lock:
             if oldest <= self.counter_set.cursor:
                 logger.warning(

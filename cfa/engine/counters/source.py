@@ -1,4 +1,8 @@
-"""Fetch a collector's bulk counter feed, and the names of its series, over HTTP (shell)."""
+"""Fetch per-table request counts from a collector's bulk counter feed over HTTP (shell).
+
+The feed identifies each series of counts by a number. A second endpoint gives the labels (table, operation …) that
+belong to each number.
+"""
 
 from cfa.feeds.collector_client import CollectorClient
 from fivenines_core.wire.column_batch import Frame, Increments, Told, decode, decode_told
