@@ -1,4 +1,14 @@
-"""Pydantic models of the ``collector`` section of ``fivenines.yaml``."""
+"""Pydantic models of the ``collector`` section of ``fivenines.yaml``.
+
+The settings use these terms:
+
+* The ledger is the collector's database of request counts. A reading is one source's counts for one second.
+* The ledger sums readings into five-minute intervals, which are sealed (closed) some time after they end. Data that
+  arrives later is stored as a new version of the interval.
+* The feed is the ordered log of incoming results, which the alarm engine reads.
+* A spool is the folder in which a canary keeps results until a collector accepts them.
+* Bulk counters are request counts for very many tables, which have their own endpoint and log.
+"""
 
 from pathlib import Path
 from typing import Self

@@ -1,4 +1,7 @@
-"""Settings for receiving batches from NATS JetStream: ``collector.jetstream`` in ``fivenines.yaml``."""
+"""Settings for receiving canaries' results through NATS JetStream: ``collector.jetstream`` in ``fivenines.yaml``.
+
+Canaries send their results in batches. The stream can be split into shards, so that several collectors share the load.
+"""
 
 from typing import Self
 

@@ -1,4 +1,8 @@
-"""Settings for the servers whose metrics the collector scrapes: the bundled store's and the user's own services'."""
+"""Settings for the servers whose request counters the collector scrapes.
+
+These are either servers of the user's own services, or the routers and storage nodes of the bundled store (the demo
+database).
+"""
 
 import zlib
 from typing import Annotated, Literal, Self

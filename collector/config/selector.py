@@ -19,7 +19,7 @@ _ESCAPED = {"n": "\n", "t": "\t"}
 
 
 class Matcher(NamedTuple):
-    """A condition on one label; ``sign`` is the operator. A missing label is empty, and a pattern must match fully."""
+    """A condition on one label, such as ``code=~"5.."``. A missing label is empty, and a pattern must match fully."""
 
     label: str
     sign: str
@@ -28,8 +28,8 @@ class Matcher(NamedTuple):
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Return whether ``labels`` satisfy the condition."""
         actual = labels.get(self.label, "")
-        same = actual == self.value if "~" not in self.sign else re.fullmatch(self.value, actual) is not None
-        return same is not self.sign.startswith("!")
+        is_match = actual == self.value if "~" not in self.sign else re.fullmatch(self.value, actual) is not None
+        return is_match is not self.sign.startswith("!")
 
 
 Matchers = tuple[Matcher, ...]
@@ -49,8 +49,10 @@ def parse_matchers(text: str) -> Matchers:
                 f"not understood at {inside[position:].strip()!r}; write a label, one of = != =~ !~, and its value in quotes, "
                 'such as code=~"5.."'
             )
-        label, sign, quoted = match.groups()
-        parsed.append(Matcher(label, sign, _validate_pattern(_unquote(quoted)) if "~" in sign else _unquote(quoted)))
+        label, operator, quoted = match.groups()
+        parsed.append(
+            Matcher(label, operator, _validate_pattern(_unquote(quoted)) if "~" in operator else _unquote(quoted))
+        )
         position = match.end()
     return tuple(parsed)
 

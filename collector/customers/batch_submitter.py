@@ -1,4 +1,7 @@
-"""Submit customers' counts to the ledger as batches, which the collector numbers for each customer (shell)."""
+"""Write customers' request counts to the ledger, the collector's database, as numbered batches (shell).
+
+A batch is identified by the customer, a random id of this process run (``boot``) and a sequence number.
+"""
 
 import asyncio
 import secrets
@@ -15,10 +18,10 @@ from fivenines_core.wire.series import Reading, Unobserved
 
 
 class BatchSubmitter:
-    """Numbers each customer's batches, so that the ledger recognises one that is submitted again.
+    """Numbers each customer's batches, so that the ledger recognises a batch that is submitted again.
 
-    This prevents duplicates only between here and the ledger. Earlier duplicates are detected only if the protocol
-    identifies its data: metric streams have timestamps, datagrams have nothing.
+    This prevents only the duplicates that a retried write would cause. Data that a customer sends twice must be
+    detected earlier. That is possible for metric points, which have timestamps, but not for the SDKs' UDP events.
     """
 
     def __init__(self, writer: LedgerWriter, name: str, *, clock: Callable[[], float] = time.time) -> None:
@@ -38,7 +41,8 @@ class BatchSubmitter:
     ) -> None:
         """Write one batch durably. The write completes even if the caller is cancelled meanwhile.
 
-        ``points`` are the last points of the metric streams behind the readings, and are committed with them.
+        ``readings`` are the counts per second. ``points`` holds the latest value of each cumulative metric from which
+        they were computed. Both are committed in one transaction.
 
         Raises :class:`collector.ledger.writer.BusyError` or :class:`collector.ledger.writer.StorageUnavailableError` if
         nothing was stored.
@@ -46,7 +50,7 @@ class BatchSubmitter:
         await asyncio.shield(self._deliver(customer, zone, readings, unobserved, points))
 
     async def save_points(self, points: tuple[LastPoint, ...]) -> None:
-        """Store last points that produced no counts. Raises the same errors as :meth:`deliver`."""
+        """Store metrics' latest values that produced no counts. Raises the same errors as :meth:`deliver`."""
         await self._writer.work(partial(Ledger.store_points, points=points))
 
     async def _deliver(

@@ -22,7 +22,12 @@ _CONTEXT_KEY = "fivenines_call"
 
 
 class _CallState:
-    """One SDK call in progress. ``status``, ``code`` and ``exception`` describe its latest finished attempt."""
+    """One SDK call in progress.
+
+    ``at`` and ``attempt_at`` are the start of the call and of its current attempt, in epoch seconds. ``began`` and
+    ``attempt_began`` are the same moments on the monotonic clock. ``status``, ``code`` and ``exception`` describe the
+    latest finished attempt.
+    """
 
     __slots__ = ("at", "attempt_at", "attempt_began", "began", "code", "exception", "operation", "status", "table")
 

@@ -13,7 +13,7 @@ from collector.ingest.batch import LATE_SECONDS
 
 
 class CustomerMetrics:
-    """The Prometheus metrics of this package."""
+    """Prometheus metrics about the receivers. ``csm`` stands for the AWS SDKs' client-side monitoring events."""
 
     def __init__(self, registry: CollectorRegistry) -> None:
         def counter(name: str, about: str, *labels: str) -> Counter:
@@ -23,14 +23,14 @@ class CustomerMetrics:
             return Gauge(f"collector_customers_{name}", about, registry=registry)
 
         self.events = counter("csm_events", "SDK events counted, by level: attempt, call.", "level")
-        self.ignored = counter("csm_ignored", "SDK events that do not count, by reason.", "reason")
-        self.dropped = counter("csm_dropped", "Datagrams that the kernel dropped, as the buffer was full.")
-        self.listening = gauge("csm_listening", "1 while SDK events are listened for.")
-        self.lost = counter("csm_lost_readings", "Readings given up, as the ledger could not be written for too long.")
-        self.other = gauge("overflowed", "Times that a customer or table beyond the bounds was counted as 'other'.")
-        self.unkept = counter("failures_unkept", "Failures whose details were let go; they are counted all the same.")
-        self.points = counter("points", "Metric points by protocol and what became of them.", "protocol", "result")
-        self.refused = counter("refused", "Metric requests not taken, by protocol and reason.", "protocol", "reason")
+        self.ignored = counter("csm_ignored", "SDK events ignored, by reason.", "reason")
+        self.dropped = counter("csm_dropped", "Datagrams dropped by the kernel because the socket buffer was full.")
+        self.listening = gauge("csm_listening", "1 while the collector is listening for SDK events.")
+        self.lost = counter("csm_lost_readings", "Readings dropped because the ledger was unwritable for too long.")
+        self.other = gauge("overflowed", "Times that a customer or table over the limit was counted as 'other'.")
+        self.unkept = counter("failures_unkept", "Failures that were counted but whose details were dropped.")
+        self.points = counter("points", "Metric points received, by protocol and result.", "protocol", "result")
+        self.refused = counter("refused", "Metric requests rejected, by protocol and reason.", "protocol", "reason")
         for reason in IgnoreReason:
             self.ignored.labels(reason.value)
         for level in ("attempt", "call"):
@@ -41,8 +41,7 @@ class CustomerMetrics:
 class ReceiverContext:
     """The dependencies that all receivers share.
 
-    ``figures`` holds the Prometheus metrics, ``clock`` returns epoch seconds, and ``late_seconds`` is the maximum age
-    of an accepted count.
+    ``clock`` returns epoch seconds, and ``late_seconds`` is the maximum age of an accepted count.
     """
 
     config: CustomersConfig

@@ -1,7 +1,8 @@
-"""Buffer customers' attempt and call counts, per series and second, until they are written to the ledger (pure).
+"""Buffer customers' request counts, per series and second, until they are written to the ledger (pure).
 
-A series is one combination of customer, zone, table, operation, level and endpoint. A reading is its counts in one
-second.
+The ledger is the collector's database. A series is one combination of customer, zone, table, operation, level and
+endpoint. The level says whether single attempts are counted, or calls including their retries. A reading holds the
+counts of one series in one second.
 """
 
 from dataclasses import dataclass, field
@@ -36,6 +37,8 @@ class PointDimensions:
 
 @dataclass(slots=True)
 class _SecondCounts:
+    """The counts of one series in one second."""
+
     counts: dict[Outcome, int] = field(default_factory=dict)
     unclear: int = 0
     latency: list[int] | None = None
@@ -44,7 +47,11 @@ class _SecondCounts:
 
 
 class CustomerBatch(NamedTuple):
-    """One customer's readings and unobserved counts for one batch, with the last points of their metric streams."""
+    """One customer's counts, to be written in one transaction.
+
+    ``unobserved`` counts requests with an unknown outcome. ``points`` holds the latest value of each cumulative metric
+    from which the counts were computed.
+    """
 
     customer: str
     zone: str
@@ -69,7 +76,7 @@ def customer_series(
 
 
 class CountBuffer:
-    """The counts received since the last :meth:`drain`. ``unkept`` counts failures whose details were dropped."""
+    """The counts received since the last :meth:`drain`. ``details_dropped`` counts failures kept without details."""
 
     def __init__(self) -> None:
         self._cells: dict[tuple[Series, int], _SecondCounts] = {}
@@ -87,31 +94,31 @@ class CountBuffer:
         failure: Observation | None = None,
     ) -> None:
         """Count requests. ``bucket`` is a success's latency bucket, and ``failure`` the details of a failed attempt."""
-        cell = self._cells.get((series, at))
-        if cell is None:
-            cell = self._cells[series, at] = _SecondCounts()
-        cell.counts[outcome] = cell.counts.get(outcome, 0) + count
+        entry = self._cells.get((series, at))
+        if entry is None:
+            entry = self._cells[series, at] = _SecondCounts()
+        entry.counts[outcome] = entry.counts.get(outcome, 0) + count
         if bucket is not None:
             self.add_latency(series, at, bucket, count)
         if failure is not None:
-            self._keep_failure(cell, series.host, failure)
+            self._keep_failure(entry, series.host, failure)
 
     def add_latency(self, series: Series, at: int, bucket: int, count: int) -> None:
         """Add ``count`` successes to a latency bucket."""
-        cell = self._cells.setdefault((series, at), _SecondCounts())
-        if cell.latency is None:
-            cell.latency = [0] * BUCKETS
-        cell.latency[bucket] += count
+        entry = self._cells.setdefault((series, at), _SecondCounts())
+        if entry.latency is None:
+            entry.latency = [0] * BUCKETS
+        entry.latency[bucket] += count
 
     def add_unobserved(self, series: Series, at: int, count: int) -> None:
         """Count requests with an unknown outcome as unobserved, which is neither good nor bad."""
         self._cells.setdefault((series, at), _SecondCounts()).unclear += count
 
     def attach_point(self, series: Series, at: int, point: LastPoint) -> None:
-        """Attach a metric stream's point to the counts that it produced. Do nothing if it produced none."""
-        cell = self._cells.get((series, at))
-        if cell is not None:
-            cell.points.append(point)
+        """Attach a metric point to the counts that it produced, so that they are stored together, if there are any."""
+        entry = self._cells.get((series, at))
+        if entry is not None:
+            entry.points.append(point)
 
     def _keep_failure(self, cell: _SecondCounts, host: str, failure: Observation) -> None:
         detail_count = self._details_by_host.get(host, 0)
@@ -127,8 +134,8 @@ class CountBuffer:
     def drain(self) -> list[CustomerBatch]:
         """Return all buffered counts as batches, and clear the buffer."""
         by_customer: dict[tuple[str, str], list[tuple[Series, int, _SecondCounts]]] = {}
-        for (series, at), cell in self._cells.items():
-            by_customer.setdefault((series.host, series.zone), []).append((series, at, cell))
+        for (series, at), entry in self._cells.items():
+            by_customer.setdefault((series.host, series.zone), []).append((series, at, entry))
         self._cells, self._details_by_host = {}, {}
         return [
             _build_batch(customer_and_zone, counted[start : start + READINGS_MAX])
@@ -142,11 +149,11 @@ def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series,
         Reading(
             series=series,
             at=at,
-            counts=cell.counts,
-            latency=tuple(cell.latency or ()),
-            failures=tuple(cell.failures),
+            counts=entry.counts,
+            latency=tuple(entry.latency or ()),
+            failures=tuple(entry.failures),
         )
-        for series, at, cell in counted
+        for series, at, entry in counted
     )
     unobserved = tuple(
         Unobserved(
@@ -154,12 +161,12 @@ def _build_batch(customer_and_zone: tuple[str, str], counted: list[tuple[Series,
             connection=Connection.POOLED,
             operation=series.operation,
             at=at,
-            count=cell.unclear,
+            count=entry.unclear,
             reason="unknown_outcome",
         )
-        for series, at, cell in counted
-        if cell.unclear
+        for series, at, entry in counted
+        if entry.unclear
     )
     return CustomerBatch(
-        *customer_and_zone, readings, unobserved, tuple(point for _, _, cell in counted for point in cell.points)
+        *customer_and_zone, readings, unobserved, tuple(point for _, _, entry in counted for point in entry.points)
     )

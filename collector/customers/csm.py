@@ -91,7 +91,7 @@ class SdkEvent:
         return bucket_of(self.latency_ms) if self.outcome is Outcome.SUCCESS and self.latency_ms is not None else None
 
     def failure(self, table: str, endpoint: str) -> Observation | None:
-        """Return the details of a failed attempt. None for successes, and for calls, whose attempts have own events."""
+        """Return the details of a failed attempt, or None for a success or a call (its attempts have the details)."""
         if self.level is Level.CALL or self.outcome is Outcome.SUCCESS:
             return None
         return Observation(

@@ -1,8 +1,8 @@
-"""Receive AWS SDK client-side monitoring (CSM) events over UDP, and flush their counts every second (shell).
+"""Receive AWS SDK client-side monitoring (CSM) events over UDP, and store their counts every second (shell).
 
-The kernel drops datagrams when the socket buffer is full. Linux reports how many (``SO_MEMINFO``), and they are
-recorded as unobserved. Datagrams carry no id, so one that the network duplicates counts twice; on loopback that does
-not happen.
+Counts go to the ledger, the collector's database. The kernel drops datagrams when the socket buffer is full. Linux
+reports how many (``SO_MEMINFO``), and they are recorded as unobserved: neither good nor bad. Datagrams carry no id, so
+one that the network duplicates counts twice; on loopback that does not happen.
 """
 
 import asyncio
@@ -45,12 +45,12 @@ _DROPS = 8
 class CsmServer:
     """The UDP server for SDK events."""
 
-    def __init__(self, reception: ReceiverContext, outlet: BatchSubmitter, before: LastActivity | None = None) -> None:
-        """Create the server. ``before`` says which customers an earlier process run received from, and until when."""
-        self._reception = reception
-        self._config = reception.config
-        self._metrics = reception.figures
-        self._outlet = outlet
+    def __init__(self, context: ReceiverContext, submitter: BatchSubmitter, before: LastActivity | None = None) -> None:
+        """Create the server. ``before`` lists the customers that sent events before the last restart, and until when."""
+        self._reception = context
+        self._config = context.config
+        self._metrics = context.figures
+        self._outlet = submitter
         self._previous_run = before or LastActivity()
         self._downtime = DowntimeReporter(LastActivity(), 0.0, late_seconds=0.0)
         self._services = frozenset(self._config.csm_services)
@@ -154,15 +154,18 @@ class CsmServer:
         self._events = dict.fromkeys(Level, 0)
         self._pending += self._buffer.drain()
         self._enforce_pending_limit()
-        todo, self._pending = self._pending, []
-        missing = self._loss_batch()
-        if missing:
-            todo.append(missing)
-        results = await asyncio.gather(*(self._submit(batch) for batch in todo), return_exceptions=True)
-        self._pending = [batch for batch, result in zip(todo, results, strict=True) if result is False] + self._pending
+        batches, self._pending = self._pending, []
+        loss_batch = self._loss_batch()
+        if loss_batch:
+            batches.append(loss_batch)
+        results = await asyncio.gather(*(self._submit(batch) for batch in batches), return_exceptions=True)
+        self._pending = [
+            batch for batch, result in zip(batches, results, strict=True) if result is False
+        ] + self._pending
         self._metrics.other.set(self._reception.directory.overflowed)
 
     async def _submit(self, batch: CustomerBatch) -> bool:
+        """Write one batch, with any downtime or lost events to report. Return False if the batch must be retried."""
         customer, zone, readings, *_ = batch
         downtime = unobserved = self._downtime.pop_unobserved(customer, self._reception.clock())
         if customer == RECEIVER and self._missing:
@@ -174,7 +177,7 @@ class CsmServer:
         except (BusyError, StorageUnavailableError):
             if downtime:
                 self._downtime.requeue(customer)
-            return customer == RECEIVER  # its counts stay in self._missing
+            return customer == RECEIVER  # a loss batch needs no retry: the next flush rebuilds it
         except RejectedError as refused:
             logger.error("counts of %s were refused: %s", customer, refused)  # noqa: TRY400 (not a bug in this code)
         if customer == RECEIVER:
@@ -196,9 +199,10 @@ class CsmServer:
         return CustomerBatch(RECEIVER, "", (Reading(series=series, at=int(self._reception.clock()), counts={}),))
 
     def _enforce_pending_limit(self) -> None:
-        unkept = self._buffer.unkept - self._unkept_reported
-        self._unkept_reported += unkept
-        self._metrics.unkept.inc(unkept)
+        """Drop the oldest pending batches beyond ``PENDING_MAX``, and update the metrics of dropped data."""
+        details_dropped = self._buffer.unkept - self._unkept_reported
+        self._unkept_reported += details_dropped
+        self._metrics.unkept.inc(details_dropped)
         while len(self._pending) > PENDING_MAX:
             readings = self._pending.pop(0).readings
             self._metrics.lost.inc(len(readings))
@@ -206,6 +210,7 @@ class CsmServer:
             self._missing["csm_lost"] = self._missing.get("csm_lost", 0) + lost
 
     def _record_drops(self, sock: socket.socket) -> None:
+        """Record the datagrams that the kernel has dropped since the last flush as lost events."""
         dropped = kernel_drop_count(sock)
         new = dropped - self._dropped_reported
         if new > 0:

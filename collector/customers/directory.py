@@ -55,9 +55,11 @@ class CustomerDirectory:
 
     def _find(self, identity: str, table: str, zone: str) -> CustomerIdentity:
         _check_names(identity, table, zone)
-        known = self._known.get(identity)
-        if known is not None:
-            return CustomerIdentity(known.name, zone or known.zone, self._admit_table(known.name, table or known.table))
+        configured = self._known.get(identity)
+        if configured is not None:
+            return CustomerIdentity(
+                configured.name, zone or configured.zone, self._admit_table(configured.name, table or configured.table)
+            )
         if not self._config.others:
             raise UnknownCustomerError("unknown_customer")
         name = identity or UNNAMED
@@ -69,6 +71,7 @@ class CustomerDirectory:
         return CustomerIdentity(name, zone, self._admit_table(name, table))
 
     def _admit_table(self, name: str, table: str) -> str:
+        """Register a customer's table and return its name, or :data:`OTHER` if the customer has too many tables."""
         tables = self._tables[name]
         if table in tables or not table:
             return table

@@ -1,8 +1,11 @@
 """The HTTP endpoints that receive customers' OTLP metrics and Prometheus remote write (shell).
 
-A request's points are counted and written to the ledger before the response is sent. If the ledger cannot be written,
-the counts stay in memory, the response is 503, and no more points are accepted until they are written. On the sender's
-retry its points are then recognised as ``repeated``, so nothing is lost or counted twice.
+A stream is one metric with one set of labels, and a point is its value at one time. The increase from point to point is
+counted as requests, and written to the ledger (the collector's database) before the response is sent.
+
+If the ledger cannot be written, the counts stay in memory and the response is 503. No more points are accepted until
+those counts are written. When the sender retries, its points are recognised as ``repeated``, so nothing is lost or
+counted twice.
 """
 
 import asyncio
@@ -40,20 +43,20 @@ class MetricReceivers:
 
     def __init__(
         self,
-        reception: ReceiverContext,
-        outlet: BatchSubmitter,
+        context: ReceiverContext,
+        submitter: BatchSubmitter,
         *,
         body_seconds: float = 10.0,
         known: Iterable[LastPoint] = (),
     ) -> None:
         """Create the handlers. ``known`` holds the last points that an earlier process run counted."""
-        self._reception = reception
-        self._config = reception.config
-        self._metrics = reception.figures
-        self._outlet = outlet
+        self._reception = context
+        self._config = context.config
+        self._metrics = context.figures
+        self._outlet = submitter
         self._body_seconds = body_seconds
         self._rules = remote_write.CounterMapper(self._config)
-        self._streams = StreamTracker(self._config.streams_max, born_ns=int(reception.clock() * 1e9), known=known)
+        self._streams = StreamTracker(self._config.streams_max, born_ns=int(context.clock() * 1e9), known=known)
         self._buffer = CountBuffer()
         self._waiting: list[CustomerBatch] = []
         self._lock = asyncio.Lock()
@@ -68,18 +71,18 @@ class MetricReceivers:
     # --- OTLP -----------------------------------------------------------------------------------------------------------------
 
     async def _handle_otlp(self, request: web.Request) -> web.StreamResponse:
-        kind = JSON if request.content_type == JSON else PROTOBUF
+        content_type = JSON if request.content_type == JSON else PROTOBUF
         try:
             if request.content_type not in (JSON, PROTOBUF):
                 raise RequestRejectedError(415, "content_type", f"Content-Type: {PROTOBUF} or {JSON}")  # noqa: TRY301
             body, encoding = await self._read_body(request), request.headers.get("Content-Encoding", "identity").lower()
             async with self._request_slots:
-                metrics = await asyncio.to_thread(payloads.read_otlp, body, kind, encoding)
+                metrics = await asyncio.to_thread(payloads.read_otlp, body, content_type, encoding)
                 rejected = await asyncio.shield(asyncio.create_task(self._ingest_otlp(metrics)))
         except RequestRejectedError as error:
             return self._reject(request, "otlp", error)
         detail = f"{rejected} points were not taken: see /metrics, collector_customers_points_total"
-        if kind == JSON:
+        if content_type == JSON:
             result = (
                 {"partialSuccess": {"rejectedDataPoints": str(rejected), "errorMessage": detail}} if rejected else {}
             )
@@ -189,14 +192,14 @@ class MetricReceivers:
     async def _flush(self) -> None:
         """Write all pending counts to the ledger. If that fails, keep them and raise :class:`RequestRejectedError`."""
         self._waiting += self._buffer.drain()
-        waiting, self._waiting = self._waiting, []
+        batches, self._waiting = self._waiting, []
         deliveries = (
             self._outlet.deliver(batch.customer, batch.zone, batch.readings, batch.unobserved, batch.points)
-            for batch in waiting
+            for batch in batches
         )
         results = await asyncio.gather(*deliveries, return_exceptions=True)
         retryable = (BusyError, StorageUnavailableError)
-        self._waiting = [batch for batch, result in zip(waiting, results, strict=True) if isinstance(result, retryable)]
+        self._waiting = [batch for batch, result in zip(batches, results, strict=True) if isinstance(result, retryable)]
         for result in results:
             if isinstance(result, BaseException) and not isinstance(result, (*retryable, RejectedError)):
                 raise result
@@ -208,6 +211,7 @@ class MetricReceivers:
             raise RequestRejectedError(503, "busy", "the ledger cannot be written now: send it again")
 
     def _record_results(self, protocol: str, results: list[str]) -> int:
+        """Count the points' result codes in the metrics, and return the number of points that were rejected."""
         for result in set(results):
             self._metrics.points.labels(protocol, result).inc(results.count(result))
         self._metrics.other.set(self._reception.directory.overflowed)

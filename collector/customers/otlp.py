@@ -41,9 +41,9 @@ DURATIONS: dict[str, tuple[Level, float]] = {
 }
 """Duration histograms, mapped to their level and their unit in milliseconds.
 
-An HTTP request is an attempt, and an instrumented SDK call is a call. If one instrumentation has two histograms of a
-level, the one listed first counts, because ``OTEL_SEMCONV_STABILITY_OPT_IN=http/dup`` reports each request under both
-its old and its new name.
+The level is ``ATTEMPT`` for a single HTTP request, and ``CALL`` for an SDK call including its retries. If one
+instrumentation has two histograms of the same level, only the one listed first counts. This is because
+``OTEL_SEMCONV_STABILITY_OPT_IN=http/dup`` reports each request under both its old and its new name.
 """
 
 COUNTERS: dict[str, Level] = {
@@ -107,12 +107,12 @@ def to_counts(*values: float | None) -> tuple[int, ...]:
 
 def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig) -> PointDimensions | str:
     """Return the dimensions that a point counts, or the reason to skip it: ``other_metric`` or ``other_service``."""
-    level, unit = DURATIONS.get(metric.name, (COUNTERS.get(metric.name), 0.0))
+    level, unit_ms = DURATIONS.get(metric.name, (COUNTERS.get(metric.name), 0.0))
     if level is None:
         return "other_metric"
     attributes = point.attributes
     endpoint = _endpoint(attributes, config)
-    if unit and not _is_store_request(attributes, endpoint, config):
+    if unit_ms and not _is_store_request(attributes, endpoint, config):
         return "other_service"
     return PointDimensions(
         customer=_first_text(metric.resource, "service.name"),
@@ -121,13 +121,13 @@ def dimensions_of(metric: OtlpMetric, point: DataPoint, config: CustomersConfig)
         operation=_operation(attributes),
         level=level,
         endpoint=endpoint,
-        outcome=_infer_outcome(attributes) if unit else _reported_outcome(attributes),
+        outcome=_infer_outcome(attributes) if unit_ms else _reported_outcome(attributes),
     )
 
 
 def duplicate_metrics(metrics: Iterable[OtlpMetric]) -> list[OtlpMetric]:
     """Return the duration metrics that the same instrumentation also sent under a preferred name."""
-    best: dict[Hashable, OtlpMetric] = {}
+    preferred: dict[Hashable, OtlpMetric] = {}
     duplicates = []
     order = list(DURATIONS)
     for metric in sorted(
@@ -135,22 +135,23 @@ def duplicate_metrics(metrics: Iterable[OtlpMetric]) -> list[OtlpMetric]:
         key=lambda candidate: order.index(candidate.name),
     ):
         key = (_sorted_pairs(metric.resource), metric.scope, DURATIONS[metric.name][0])
-        if best.setdefault(key, metric).name != metric.name:
+        if preferred.setdefault(key, metric).name != metric.name:
             duplicates.append(metric)
     return duplicates
 
 
 def to_stream_point(metric: OtlpMetric, point: DataPoint) -> StreamPoint:
-    """Convert a data point to a point of its stream.
+    """Convert a data point to the form from which :mod:`collector.customers.streams` computes increases.
 
-    Resource, scope, name and attributes identify the stream. Replicas that share all of these differ in start time.
+    A stream is one time series, identified by resource, scope, name and attributes. Replicas of a program may share all
+    of these, so the start time is also part of a cumulative stream's identity.
     """
     resource, attributes = _sorted_pairs(metric.resource), _sorted_pairs(point.attributes)
     sequence = "delta" if metric.temporality == DELTA else point.start_ns
-    others = tuple(pair for pair in attributes if not pair[0].startswith(_REQUEST_ATTRIBUTE_PREFIXES))
+    program_attributes = tuple(pair for pair in attributes if not pair[0].startswith(_REQUEST_ATTRIBUTE_PREFIXES))
     return StreamPoint(
         stream=(resource, metric.scope, metric.name, attributes, sequence),
-        source=(resource, metric.scope, metric.name, others, sequence),
+        source=(resource, metric.scope, metric.name, program_attributes, sequence),
         at_ns=point.at_ns,
         values=point.values,
         start_ns=point.start_ns,
@@ -197,7 +198,7 @@ def _endpoint(attributes: Attributes, config: CustomersConfig) -> str | None:
 
 
 def _is_store_request(attributes: Attributes, endpoint: str | None, config: CustomersConfig) -> bool:
-    """Return True if the endpoint, service, database system or table names show that a request went to the store."""
+    """Return True if the endpoint, service, database system or table names show a request to the monitored database."""
     service = _first_text(attributes, "rpc.service") or _first_text(attributes, "rpc.method").partition("/")[0]
     is_store = (
         _first_text(attributes, "db.system.name", "db.system") in _DYNAMODB_SYSTEMS

@@ -38,19 +38,19 @@ def fields(data: memoryview) -> Iterator[Field]:
     at = 0
     while at < len(data):
         tag, at = varint(data, at)
-        number, kind = tag >> 3, tag & 7
+        number, wire_type = tag >> 3, tag & 7
         if number == 0:
             raise ProtobufError("field 0")
-        if kind == VARINT:
+        if wire_type == VARINT:
             value, at = varint(data, at)
             yield number, value
             continue
-        if kind == BYTES:
+        if wire_type == BYTES:
             size, at = varint(data, at)
-        elif kind in _SIZES:
-            size = _SIZES[kind]
+        elif wire_type in _SIZES:
+            size = _SIZES[wire_type]
         else:
-            raise ProtobufError(f"wire type {kind}")
+            raise ProtobufError(f"wire type {wire_type}")
         if at + size > len(data):
             raise ProtobufError("a field is longer than its message")
         yield number, data[at : at + size]

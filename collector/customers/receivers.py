@@ -17,10 +17,11 @@ from collector.ledger.writer import LedgerWriter
 
 
 class CustomerReceivers:
-    """The UDP server for SDK events, and the metric endpoints on the collector's token-protected HTTP server.
+    """The UDP server for AWS SDK monitoring (CSM) events, and the HTTP endpoints for OTLP and remote write.
 
-    ``ledger`` supplies the state of the previous process run: the last counted point of each metric stream, and the
-    customers whose SDK events it received.
+    The endpoints are added to the collector's token-protected HTTP server. ``ledger``, the collector's database,
+    supplies the state from before the last restart: the last counted value of each metric, and the customers that were
+    sending SDK events.
     """
 
     def __init__(
@@ -33,13 +34,15 @@ class CustomerReceivers:
         clock: Callable[[], float] = time.time,
     ) -> None:
         self._config = config.customers
-        reception = ReceiverContext.of(config.customers, registry, late_seconds=config.late_seconds, clock=clock)
-        self.csm = CsmServer(reception, BatchSubmitter(writer, CSM, clock=clock), ledger.read_last_activity(CSM))
+        context = ReceiverContext.of(config.customers, registry, late_seconds=config.late_seconds, clock=clock)
+        self.csm = CsmServer(context, BatchSubmitter(writer, CSM, clock=clock), ledger.read_last_activity(CSM))
         self.metrics = MetricReceivers(
-            reception,
+            context,
             BatchSubmitter(writer, "metrics", clock=clock),
             body_seconds=config.request_seconds,
-            known=ledger.read_last_points(2 * config.customers.streams_max),  # streams and their sources
+            known=ledger.read_last_points(
+                2 * config.customers.streams_max
+            ),  # each stream may also have a record for its program
         )
 
     def add_routes(self, router: web.UrlDispatcher) -> None:

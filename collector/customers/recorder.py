@@ -1,8 +1,9 @@
-"""Count requests inside a customer's program, and post a batch a second to the collector from a thread (shell).
+"""Count requests inside a customer's program, and post them to the collector every second from a thread (shell).
 
-It never raises into the program or blocks it: counting only holds a lock for microseconds. While the collector is
-unreachable, counts accumulate by second and series up to a limit; requests beyond it are reported as unobserved. The
-module is cheap to import, as it needs only the standard library and the vocabulary module.
+The recorder never raises into the program or blocks it: counting only holds a lock for microseconds. While the
+collector is unreachable, counts accumulate by second and :class:`CountKey`, up to a limit. Requests beyond the limit
+are reported as unobserved (neither good nor bad). The module is cheap to import, as it needs only the standard library
+and :mod:`collector.customers.vocabulary`.
 """
 
 import atexit
@@ -25,7 +26,7 @@ from fivenines_core.wire.series import LATENCY_BOUNDS_MS
 logger = logging.getLogger("fivenines.customer")
 
 CELLS_MAX = 5_000
-"""The maximum number of (second, series) pairs that are buffered. A collector accepts 10,000 readings per batch."""
+"""The maximum number of (second, key) entries in the buffer. A collector accepts 10,000 of them per batch."""
 FAILURES_MAX = 500
 """The maximum number of buffered failures that keep their details. Further ones are only counted."""
 CLOSE_SECONDS = 2.0
@@ -55,8 +56,9 @@ class _BufferedCounts:
 class Recorder:
     """Buffers and sends one customer's counts. It is thread-safe, and after a fork the child counts separately.
 
-    ``customer`` is the name shown in statistics and reports, ``collector`` the collector's base URL, ``token`` its
-    bearer token if it needs one, and ``zone`` the zone this program runs in ("" if unknown).
+    ``customer`` is the name shown in statistics and reports. ``collector`` is the collector's base URL, and ``token``
+    its bearer token if it needs one. ``zone`` is the zone this program runs in ("" if unknown), and ``seconds`` the
+    time between batches. The attribute ``refused`` counts batches that the collector rejected permanently.
     """
 
     def __init__(
@@ -75,7 +77,7 @@ class Recorder:
             os.register_at_fork(after_in_child=lambda: _reset_after_fork(weak_self()))
 
     def _reset(self) -> None:
-        """Start with empty counts, a new boot id and no thread."""
+        """Start with empty counts, no thread, and a new random id (``boot``) under which batches are numbered."""
         self._lock = threading.Lock()
         self._wake = threading.Event()
         self._cells: dict[tuple[int, CountKey], _BufferedCounts] = {}
@@ -99,19 +101,19 @@ class Recorder:
     ) -> None:
         """Count one attempt or call that began at ``at`` (UTC epoch seconds)."""
         with self._lock:
-            cell = self._cells.get((int(at), key))
-            if cell is None:
+            entry = self._cells.get((int(at), key))
+            if entry is None:
                 if len(self._cells) >= CELLS_MAX:
                     self._lost[key.operation] = self._lost.get(key.operation, 0) + 1
                     return
-                cell = self._cells[int(at), key] = _BufferedCounts()
-            cell.counts[outcome] = cell.counts.get(outcome, 0) + 1
+                entry = self._cells[int(at), key] = _BufferedCounts()
+            entry.counts[outcome] = entry.counts.get(outcome, 0) + 1
             if outcome is Outcome.SUCCESS and latency_ms is not None:
-                cell.latency = cell.latency or [0] * (len(LATENCY_BOUNDS_MS) + 1)
-                cell.latency[bucket_of(latency_ms)] += 1
+                entry.latency = entry.latency or [0] * (len(LATENCY_BOUNDS_MS) + 1)
+                entry.latency[bucket_of(latency_ms)] += 1
             if failure is not None and self._failures < FAILURES_MAX:
                 self._failures += 1
-                cell.failures.append(failure)
+                entry.failures.append(failure)
             if self._thread is None and not self._closing:
                 self._thread = threading.Thread(target=self._run, name="fivenines-customer", daemon=True)
                 self._thread.start()
@@ -156,13 +158,13 @@ class Recorder:
 
     def _encode_next_batch(self) -> bytes | None:
         with self._lock:
-            cells, lost = self._cells, self._lost
-            if not cells:
+            entries, lost = self._cells, self._lost
+            if not entries:
                 return None
             self._cells, self._lost, self._failures = {}, {}, 0
         self._sequence += 1
         now = time.time()
-        readings = [self._encode_reading(at, key, cell) for (at, key), cell in cells.items()]
+        readings = [self._encode_reading(at, key, entry) for (at, key), entry in entries.items()]
         batch = {
             "host": self._customer,
             "zone": self._zone,

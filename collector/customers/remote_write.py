@@ -28,15 +28,15 @@ GAUGE = 2
 """The gauge value of ``MetricMetadata.MetricType`` in ``prompb/types.proto``. Prometheus sends it once a minute."""
 
 START = "process_start_time_seconds"
-"""The gauge that gives an instrumented program's start time, when its counters are known to have been zero.
+"""The gauge that gives an instrumented program's start time, at which its counters were zero.
 
-It carries only its target's labels, which each of the program's other series has in addition to its own.
+This gauge has only the labels that identify the program. A counter belongs to that program if it has all of them.
 """
 STARTS_MAX = 10_000
 TARGETS_MAX = 100
 """The maximum number of programs with the same job and instance, as happens across several clusters."""
 SETTLES_NS = 120 * 10**9
-"""The time after first contact during which a program's existing series may still be arriving."""
+"""The time after a program's first sample during which its other, already existing series may still be arriving."""
 
 Labels = Mapping[str, str]
 Target = tuple[tuple[str, str], ...]
@@ -107,7 +107,7 @@ class CounterMapper:
             rule.metric: self._replica_labels | {rule.table_label, rule.operation_label, rule.outcome_label}
             for rule in config.counters
         }
-        """By metric, the labels that vary between requests or between the Prometheus servers of a redundant pair."""
+        """By metric, the labels that do not identify the program: they vary by request, or by Prometheus replica."""
         self._starts: dict[tuple[str, str], dict[Target, int]] = {}
         self._gauges: set[str] = set()
 
@@ -142,7 +142,10 @@ class CounterMapper:
             )
 
     def to_stream_point(self, labels: Labels, sample: RemoteSample) -> StreamPoint | str:
-        """Convert a sample to a point of its stream, or return the reason to skip it: ``stale``, ``not_a_count``."""
+        """Convert a sample to the form from which :mod:`collector.customers.streams` computes increases.
+
+        If the sample cannot be counted, return the reason instead: ``stale`` or ``not_a_count``.
+        """
         if sample.value is None:
             return "stale"
         if not isfinite(sample.value) or not 0 <= sample.value < 2**63:

@@ -1,13 +1,19 @@
-"""Turn metric points into increments: the increase of cumulative counters, and each delta exactly once (pure).
+"""Compute how many new requests each incoming metric point stands for, counting none twice (pure).
 
-A stream is one combination of metric name and labels. Points can be resent or late, so a point that is no newer than
-the last counted one is ``repeated``. Each stream's last point is committed in the same transaction as its counts
-(:class:`collector.ingest.submission.CustomerSubmission`), so a restarted collector resumes where its ledger ends.
+A stream is one metric with one set of labels, and a point is its value at one time. If a cumulative counter reports 100
+and then 130, the second point stands for 30 requests. A delta point already holds that difference. Points can be resent
+or late, so a point that is no newer than the last counted one is ignored as ``repeated``.
 
-A stream's first value is ambiguous: it may be the history of a long-running program, or the first failure of a program
-that is already known. It is counted only if all of it accrued while the collector was watching; otherwise it is a
-baseline. Sources: the OpenTelemetry metrics data model, "Single-Writer" and "Resets and Gaps"; Grafana Mimir,
-"Configure high-availability deduplication".
+A stream's first value is ambiguous. A failure counter that first appears at 5 may show five failures just now, or five
+last week. The value is counted only if all of it accrued while the collector was watching. Otherwise it is only the
+baseline for the next point. To help decide, streams are grouped by source, the program that reports them: if a
+long-known source gains a new stream, that stream began at zero.
+
+Each stream's last point is stored in the ledger (the collector's database) in the same transaction as its counts
+(:class:`collector.ingest.submission.CustomerSubmission`), so a restarted collector resumes where it stopped.
+
+References: the OpenTelemetry metrics data model, "Single-Writer" and "Resets and Gaps"; Grafana Mimir, "Configure
+high-availability deduplication".
 """
 
 from collections.abc import Hashable, Iterable
@@ -25,29 +31,31 @@ FORGET_NS = 3_600 * SECOND_NS
 RESUME_MAX_AGE_NS = 86_400 * SECOND_NS
 """Streams silent for longer are not resumed after a restart, since their increase cannot be assigned to a time."""
 FIRST_REPORT_NS = 600 * SECOND_NS
-"""The time after its start within which a program first reports, since it exports or is scraped every few minutes."""
+"""The longest expected time from a program's start to its first report. Programs report every few minutes."""
 REPLICA_SILENT_NS = 60 * SECOND_NS
-"""If the replica being followed is silent this long, another replica takes over."""
+"""Of several redundant Prometheus servers only one is followed. If it is silent this long, another takes over."""
 DIP_GRACE_NS = 60 * SECOND_NS
 """The time that a counter which has dropped slightly is given to recover."""
 SMALL_COUNTER = 10
 """Below this value any drop of a counter is treated as a restart, so that a first failure is counted."""
 PERSIST_INTERVAL_NS = 3_600 * SECOND_NS
-"""A last point is stored this often even without an increase, so that the ledger does not see its stream as silent."""
+"""A stream's last point is stored this often even without an increase, so that it is resumed after a restart."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class StreamPoint:
     """The ``values`` of a stream at ``at_ns`` (epoch nanoseconds). They are counts that only grow until a reset.
 
-    * ``start_ns``: the time from which they count, or 0 if not given.
-    * ``is_unbroken``: the start time is part of ``stream``, so a lower value is not a reset but comes from another
-      program with the same name.
-    * ``delta``: the values count from the previous point, not from the start.
+    * ``stream``: the stream's identity.
     * ``source``: the identity shared by a program's streams that differ only in request and outcome labels.
-    * ``settles_ns``: a stream that appears this long after its source's first stream is known to have begun at zero.
-    * ``replica``: the sender, where several observers report on one program.
-    * ``former``: the stream's identity in older ledgers.
+    * ``start_ns``: the time at which the values were zero, or 0 if not given.
+    * ``is_unbroken``: True if the start time is part of ``stream``, so that a restart begins a new stream. A lower
+      value is then not a reset, but comes from another program with the same name.
+    * ``delta``: True if the values count from the previous point, not from the start.
+    * ``settles_ns``: the time that a source needs to report all its existing streams. A stream that appears later than
+      this after the source's first one is known to have begun at zero.
+    * ``replica``: the Prometheus server that sent the point, if several report on one program.
+    * ``legacy_stream``: the identity under which earlier releases stored the stream.
     """
 
     stream: Hashable
@@ -75,8 +83,9 @@ def _digest_of_source(source: Hashable) -> bytes:
 class StreamTracker:
     """Tracks the last point of each stream, and the time since which each source has been known.
 
-    ``known`` holds the points of an earlier process run, oldest first. ``unwritten`` collects points that must be
-    stored although they produced no counts; the caller clears it after storing them.
+    ``born_ns`` is the start time of this collector process. ``known`` holds the points stored before that start, oldest
+    first. ``unwritten`` collects points that must be stored although they produced no counts; the caller clears it
+    after storing them.
     """
 
     def __init__(self, max_streams: int, *, born_ns: int, known: Iterable[LastPoint] = ()) -> None:
@@ -84,7 +93,7 @@ class StreamTracker:
         self._max_streams = max_streams
         self._last = {point.stream: point for point in known if point.values}
         self._sources = {point.stream: point for point in known if not point.values}
-        """Stored as points without values, whose start is the time after which new streams begin at zero."""
+        """Each source, stored as a point without values. New streams that appear after its ``start_ns`` begin at zero."""
         self._born_ns = born_ns
         self._offline_since_ns = known[-1].at_ns if known else born_ns
         """No collector was listening between this time and the start of this process."""
@@ -105,22 +114,22 @@ class StreamTracker:
             return "too_many_streams"
         settled_ns = 0 if point.delta else self._source_settled_ns(point)
         if last is None:
-            growth = point.values if point.delta or self._counts_from_zero(point, settled_ns) else None
+            increase = point.values if point.delta or self._counts_from_zero(point, settled_ns) else None
         elif point.at_ns <= last.at_ns or not self._is_followed(stream, point, last):
-            growth = None
+            increase = None
         else:
-            growth = point.values if point.delta else _difference(last, point)
-        if last is not None and growth is None and not _stays_lower(last, point):
+            increase = point.values if point.delta else _difference(last, point)
+        if last is not None and increase is None and not _stays_lower(last, point):
             self._last[stream] = last
             return "repeated"
         accepted = self._last[stream] = LastPoint(stream, point.at_ns, point.start_ns, point.values)
         if point.replica:
             self._followed[stream] = point.replica
-        if growth is None or (
+        if increase is None or (
             last is not None and last.at_ns // PERSIST_INTERVAL_NS != point.at_ns // PERSIST_INTERVAL_NS
         ):
             self.unwritten.append(accepted)
-        return "baseline" if growth is None else growth
+        return "baseline" if increase is None else increase
 
     def newest(self) -> LastPoint:
         """Return the most recently accepted point, which is to be stored with its increase."""
@@ -139,15 +148,15 @@ class StreamTracker:
     def _source_settled_ns(self, point: StreamPoint) -> int:
         """Return the time after which a new stream of the point's source is known to begin at zero."""
         source = _digest_of_source(point.source)
-        known = self._sources.get(source)
-        if known is None or known.at_ns // PERSIST_INTERVAL_NS < point.at_ns // PERSIST_INTERVAL_NS:
-            settled_ns = point.at_ns + point.settles_ns if known is None else known.start_ns
+        record = self._sources.get(source)
+        if record is None or record.at_ns // PERSIST_INTERVAL_NS < point.at_ns // PERSIST_INTERVAL_NS:
+            settled_ns = point.at_ns + point.settles_ns if record is None else record.start_ns
             self._sources.pop(source, None)
             if len(self._sources) >= self._max_streams:
                 del self._sources[next(iter(self._sources))]
-            known = self._sources[source] = LastPoint(source, point.at_ns, settled_ns, ())
-            self.unwritten.append(known)
-        return known.start_ns
+            record = self._sources[source] = LastPoint(source, point.at_ns, settled_ns, ())
+            self.unwritten.append(record)
+        return record.start_ns
 
     def _is_followed(self, stream: bytes, point: StreamPoint, last: LastPoint) -> bool:
         """Return True if the point comes from the replica being followed, or that replica has gone silent.
@@ -166,6 +175,7 @@ class StreamTracker:
         return self._last.pop(former)
 
     def _make_room(self, at_ns: int) -> bool:
+        """Return True if there is space for a new stream, evicting the oldest one if it has long been silent."""
         if len(self._last) < self._max_streams:
             return True
         oldest = next(iter(self._last))

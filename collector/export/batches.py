@@ -1,8 +1,11 @@
-"""Turn feed entries into remote-write requests, deterministically (pure).
+"""Turn the collector's feed into Prometheus remote-write requests, deterministically (pure).
 
-The feed is the collector's ordered log of ingested counts. It is cut into frames on a fixed time grid; a frame
-``(cursor, at)`` stands for the totals up to that cursor, with that timestamp. Frames are stored before they are sent,
-so a restarted collector resends exactly the same samples.
+The feed is the ordered log of the counts that the collector has received, and a cursor is an entry's position in it.
+Prometheus expects running totals at regular times, so the entries are grouped into time slots of fixed length. Each
+slot yields a frame. For example, with 5 s slots, if entries 7 to 9 arrive between 12:00:00 and 12:00:05, the frame
+says: send the totals up to entry 9 with the timestamp 12:00:05.
+
+Frames are stored before they are sent, so a restarted collector resends exactly the same samples.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -36,30 +39,30 @@ class EntryArrival:
 def plan_frames(
     before: Frame, arrivals: Sequence[EntryArrival], *, now_ms: int, step_ms: int, more: bool, max_frames: int = 1000
 ) -> tuple[Frame, ...]:
-    """Return the frames that are complete, at most ``max_frames``.
+    """Return the frames whose time slots are complete, at most ``max_frames``.
 
-    ``arrivals`` lists the entries after ``before.cursor``, in order. ``more`` means that further entries follow, so the
-    last time slot may be incomplete. A frame's time is the end of its slot; it is later than the previous frame's, and
-    no later than the clock or the newest entry.
+    ``before`` is the last frame sent, and ``arrivals`` lists the entries after it, in order. ``more`` means that
+    further entries follow, so the last time slot may be incomplete. A frame's time is the end of its slot. That time is
+    later than the previous frame's, and no later than the clock or the newest entry, whichever is later.
     """
     frames: list[Frame] = []
     last = before
-    reached = max([now_ms, *(arrival.received_ms for arrival in arrivals)])
+    latest_ms = max([now_ms, *(arrival.received_ms for arrival in arrivals)])
     for i, arrival in enumerate(arrivals):
         at_ms = max(_slot_end(arrival.received_ms, step_ms), last.at_ms + step_ms)
         following = arrivals[i + 1] if i + 1 < len(arrivals) else None
         if following is not None and _slot_end(following.received_ms, step_ms) <= at_ms:
             continue
-        if following is None and (more or at_ms > reached):
+        if following is None and (more or at_ms > latest_ms):
             break
         last = Frame(arrival.cursor, at_ms)
         frames.append(last)
         if len(frames) == max_frames:
             return tuple(frames)
     if not arrivals and not more:
-        quiet = _slot_end(now_ms, step_ms) - step_ms
-        if before.at_ms and quiet - before.at_ms >= FULL_FRAME_INTERVAL_MS:
-            frames.append(Frame(before.cursor, quiet))
+        idle_frame_ms = _slot_end(now_ms, step_ms) - step_ms
+        if before.at_ms and idle_frame_ms - before.at_ms >= FULL_FRAME_INTERVAL_MS:
+            frames.append(Frame(before.cursor, idle_frame_ms))
     return tuple(frames)
 
 
@@ -107,7 +110,11 @@ def _points_at(points: Sequence[tuple[int, float]], time: int) -> tuple[tuple[in
 
 
 class SamplePacker:
-    """Adds feed entries to ``totals``, and packs the resulting samples into requests."""
+    """Adds feed entries to ``totals``, and packs the resulting samples into requests.
+
+    ``external`` holds labels to add to every series. The totals are kept in two maps: ``cells`` has the request counts
+    of each set of label values, and ``missed`` has the counts of probes that gave no usable result.
+    """
 
     def __init__(
         self, totals: ExportTotals, *, external: Iterable[tuple[str, str]], step_ms: int, samples_max: int
@@ -125,13 +132,13 @@ class SamplePacker:
         """Return the batches for ``frames`` and the changed totals. ``entries`` are all after ``before``, in order."""
         points: dict[SeriesKey, list[tuple[int, float]]] = {}
         all_changed = ChangedKeys()
-        waiting = iter(entries)
-        entry = next(waiting, None)
+        remaining_entries = iter(entries)
+        entry = next(remaining_entries, None)
         for frame in frames:
             changed = ChangedKeys()
             while entry is not None and entry.cursor <= frame.cursor:
                 self._add_entry(entry, changed)
-                entry = next(waiting, None)
+                entry = next(remaining_entries, None)
             all_changed.cells |= changed.cells
             all_changed.missed |= changed.missed
             self._append_points(frame.at_ms, self._all_keys() if is_full(before, frame) else changed, points)
@@ -146,10 +153,10 @@ class SamplePacker:
         return ChangedKeys(set(self.totals.cells), set(self.totals.missed))
 
     def _add_entry(self, entry: FeedEntry, changed: ChangedKeys) -> None:
-        recused = False
+        is_untrusted = False
         if entry.vantage is not Vantage.SERVER:
-            recused = self.totals.update_health(entry.host, entry.health, entry.received_at)
-        self.totals.add_readings(entry.readings, recused=recused, changed=changed)
+            is_untrusted = self.totals.update_health(entry.host, entry.health, entry.received_at)
+        self.totals.add_readings(entry.readings, recused=is_untrusted, changed=changed)
         self.totals.add_unobserved(entry.zone, entry.unobserved, changed)
 
     def _samples(self, keys: ChangedKeys) -> Iterator[Sample]:
@@ -184,7 +191,7 @@ class SamplePacker:
         encoded = self._encoded.get(key)
         if encoded is None:
             name, labels = key
-            own = {label for label, _ in labels}
-            external = [pair for pair in self._external if pair[0] not in own]
+            own_labels = {label for label, _ in labels}
+            external = [pair for pair in self._external if pair[0] not in own_labels]
             encoded = self._encoded[key] = message.labels(name, (*labels, *external))
         return encoded

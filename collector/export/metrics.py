@@ -15,17 +15,17 @@ class RemoteWriteMetrics:
 
         self.samples = counter(
             "samples",
-            "Samples by result: sent, refused, repeated (refused when sent once more after a restart).",
+            "Samples by result: sent, refused, or repeated (rejected when resent after a restart).",
             "result",
         )
-        self.requests = counter("requests", "Requests by result: sent, refused, again.", "result")
-        self.gaps = counter("gaps", "Times that the feed no longer held what was not sent yet.")
-        self.gap_entries = counter("gap_entries", "Feed entries lost to the receiver in gaps.")
-        self.failures = counter("failures", "Rounds that failed here, not at the receiver; the log says why.")
-        self.up = gauge("up", "1 when the last request was answered with success or a refusal.")
-        self.behind = gauge("behind_entries", "Feed entries that the receiver has not taken yet.")
+        self.requests = counter("requests", "Requests by result: sent, refused, or again (to be retried).", "result")
+        self.gaps = counter("gaps", "Times that feed entries expired before they could be sent.")
+        self.gap_entries = counter("gap_entries", "Feed entries that expired before they could be sent.")
+        self.failures = counter("failures", "Export rounds that failed inside the collector; see its log.")
+        self.up = gauge("up", "1 if the last request was accepted or permanently rejected, 0 if it must be retried.")
+        self.behind = gauge("behind_entries", "Feed entries that the receiver has not accepted yet.")
         self.last_sent_timestamp = gauge(
-            "told_timestamp_seconds", "Time of the newest samples that the receiver has taken."
+            "told_timestamp_seconds", "Timestamp of the newest samples that the receiver has accepted."
         )
 
     def init_receiver(self, receiver: str) -> None:

@@ -1,4 +1,7 @@
-"""Expose the counts of all sources on the collector's own ``/metrics``, as totals since it started (shell).
+"""Expose the request counts that the collector has received on its own ``/metrics``, as running totals (shell).
+
+The totals cover canaries, customers and servers (the three vantages), and start at zero with the process. A cell is one
+set of label values. ``recused`` marks results from a canary host that failed its own health checks.
 
 Each outcome counter has an exemplar with the request id of its latest failure. Exemplars are shown only to clients that
 request OpenMetrics.
@@ -60,15 +63,23 @@ class TotalsCollector(Collector):
             family_cells = {cell: counts for cell, counts in cells.items() if (cell[1], cell[0]) == (vantage, level)}
             if family_cells:
                 yield self._counter_family(
-                    f"{counter}", f"{Vantage(vantage).value} vantage, {level}s by outcome", family_cells
+                    f"{counter}",
+                    f"Requests by outcome (source: {Vantage(vantage).value}, level: {level}).",
+                    family_cells,
                 )
-                yield _histogram_family(histogram, f"{Vantage(vantage).value} vantage, good {level}s", family_cells)
-        missed = CounterMetricFamily(MISSED, "Intended probes that say nothing.", labels=MISSED_LABELS)
+                yield _histogram_family(
+                    histogram,
+                    f"Latency of successful requests (source: {Vantage(vantage).value}, level: {level}).",
+                    family_cells,
+                )
+        unobserved = CounterMetricFamily(MISSED, "Scheduled probes that gave no usable result.", labels=MISSED_LABELS)
         for key, count in dict(self.totals.missed).items():
-            missed.add_metric(list(key), count)
-        yield missed
+            unobserved.add_metric(list(key), count)
+        yield unobserved
         yield CounterMetricFamily(
-            "collector_merged_overflow", "Readings counted under _other: too many labels.", value=self.totals.overflow
+            "collector_merged_overflow",
+            "Readings counted under _other because the limit on label sets was reached.",
+            value=self.totals.overflow,
         )
 
     def _counter_family(self, name: str, description: str, cells: dict[Cell, tuple[int, ...]]) -> Metric:
@@ -85,7 +96,10 @@ class TotalsCollector(Collector):
 
 
 def _histogram_family(name: str, description: str, cells: dict[Cell, tuple[int, ...]]) -> Metric:
-    """Build a histogram family of buckets only. The ledger has no latency sum, and OpenMetrics forbids a lone count."""
+    """Build a histogram family that has buckets only.
+
+    The collector does not record the sum of latencies, and OpenMetrics forbids a ``_count`` without a ``_sum``.
+    """
     family = HistogramMetricFamily(name, description, labels=CELL_LABELS)
     for cell, counts in cells.items():
         latency = counts[len(OUTCOMES) :]

@@ -1,4 +1,7 @@
-"""Persist a remote-write receiver's progress: its feed cursor, the totals sent and the frames in flight (shell).
+"""Save how far the export to one remote-write receiver has got, so that it resumes after a restart (shell).
+
+The export reads the feed, the collector's ordered log of counts. It sends the counts in frames: a frame is a position
+in the feed (a cursor) with the timestamp under which the totals up to there are sent.
 
 Each receiver has an SQLite file, ``<data_dir>/remote_write/<name>.db``. Frames are recorded before they are sent, and
 the totals after they are accepted, each in one durable transaction. After a crash in between, the same samples are sent
@@ -26,7 +29,8 @@ _UPSERT_TOTAL = "INSERT OR REPLACE INTO totals VALUES (?, ?, ?)"
 class ExportPosition(msgspec.Struct, frozen=True, kw_only=True):
     """A receiver's progress.
 
-    ``told`` is the last frame that it accepted, ``sending`` the frames in flight, and ``hosts`` as in :class:`ExportTotals`.
+    ``told`` is the last frame that the receiver accepted. ``sending`` holds the frames in flight. ``hosts`` maps each
+    host to its latest health report, as (is untrusted, time).
     """
 
     told: Frame
@@ -56,7 +60,7 @@ class PositionFile:
         self._database.close()
 
     def load_totals(self, cells_max: int) -> ExportTotals:
-        """Load the totals as of :attr:`position`."""
+        """Load the totals that were saved with :attr:`position`. ``cells_max`` limits their number of label sets."""
         totals = ExportTotals(hosts=dict(self.position.hosts), cells_max=cells_max)
         for kind, key, numbers in self._database.execute("SELECT kind, key, numbers FROM totals"):
             if kind == "cell":

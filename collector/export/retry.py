@@ -17,7 +17,7 @@ RETRY_AFTER_MAX_SECONDS = 300.0
 
 
 class SendResult(StrEnum):
-    """A request's result: accepted (``SENT``), permanently rejected (``REFUSED``) or to be retried (``RETRYABLE_STATUSES``)."""
+    """A request's result: accepted (``SENT``), permanently rejected (``REFUSED``) or to be retried (``AGAIN``)."""
 
     SENT = "sent"
     REFUSED = "refused"

@@ -1,7 +1,9 @@
 """Push the collector's counts to one Prometheus remote-write receiver, retrying until they are accepted (shell).
 
-The sender reads the feed (the ordered log of ingested counts), cuts it into frames with
-:mod:`collector.export.batches`, and keeps its progress in :mod:`collector.export.position`.
+The sender reads the feed, the ordered log of ingested counts, in which a cursor is an entry's position.
+:mod:`collector.export.batches` groups the entries into frames, each of which gives the running totals at one timestamp.
+:mod:`collector.export.position` saves the progress: the last frame accepted (``told``) and the frames in flight
+(``sending``).
 """
 
 import asyncio
@@ -77,10 +79,10 @@ class RemoteWriteClient:
     async def post(self, body: bytes) -> ReceiverResponse:
         """Send one request, without retrying. Raises ``OSError`` if a credentials file cannot be read."""
         headers = {"User-Agent": "fivenines", **self._config.headers, **HEADERS, **self._credentials()}
-        packed = self._compress(body, codec="snappy", asbytes=True)  # the block format, which remote write requires
+        compressed = self._compress(body, codec="snappy", asbytes=True)  # the block format, which remote write requires
         try:
             async with self._session.post(
-                self._config.url, data=packed, headers=headers, allow_redirects=False
+                self._config.url, data=compressed, headers=headers, allow_redirects=False
             ) as response:
                 error_body = b"" if response.status < 300 else await response.content.read(_ERROR_BODY_BYTES_MAX)
                 moved = (
@@ -117,7 +119,11 @@ class RemoteWriteSender:
         figures: RemoteWriteMetrics,
         clock: Callable[[], float] = time.time,
     ) -> None:
-        """Create the sender. ``ledger`` becomes a label, so that two collectors never send the same series."""
+        """Create the sender.
+
+        ``ledger`` is the name of this collector's database. It is sent as the label ``collector``, so that two
+        collectors never send the same series.
+        """
         self._labels = {"collector": ledger, **config.labels}
         self._config, self._reader, self._writer, self._metrics, self._clock = config, reader, writer, figures, clock
         start = 0 if config.backfill else writer.status.newest
@@ -130,22 +136,22 @@ class RemoteWriteSender:
 
     async def run(self) -> None:
         """Push until cancelled."""
-        receiver = RemoteWriteClient(self._config)
+        client = RemoteWriteClient(self._config)
         try:
             while True:
                 try:
-                    busy = await self._run_round(receiver)
+                    has_more = await self._run_round(client)
                 except Exception:
                     logger.exception("remote write to %s failed; it is tried again", self._config.name)
                     self._metrics.failures.labels(self._config.name).inc()
                     self._packer = self._new_packer()
                     self._is_resending = bool(self._file.position.sending)
-                    busy = False
-                if not busy:
+                    has_more = False
+                if not has_more:
                     await self._pause()
         finally:
-            await self._send_stale_markers(receiver)
-            await receiver.close()
+            await self._send_stale_markers(client)
+            await client.close()
             self._file.close()
 
     async def _send_stale_markers(self, receiver: RemoteWriteClient) -> None:
@@ -175,7 +181,7 @@ class RemoteWriteSender:
     async def _run_round(self, receiver: RemoteWriteClient) -> bool:
         """Read entries, plan frames, send them and record the progress. Return True if more entries are waiting."""
         entries, more = await self._read(self._file.position.told.cursor)
-        position = self._file.position  # only now, as the read may have skipped a gap
+        position = self._file.position  # read after the feed, because skipping a gap changes the position
         frames = position.sending or self._plan(position.told, entries, more=more)
         while position.sending and entries and entries[-1].cursor < frames[-1].cursor:
             following, more = await self._read(entries[-1].cursor)
@@ -231,15 +237,15 @@ class RemoteWriteSender:
 
     async def _send_all(self, receiver: RemoteWriteClient, batches: list[WriteBatch]) -> None:
         """Send the batches, ``shards`` at a time. Each series is in only one batch, so the order does not matter."""
-        slots = asyncio.Semaphore(self._config.shards)
+        semaphore = asyncio.Semaphore(self._config.shards)
 
-        async def send_in_slot(batch: WriteBatch) -> None:
-            async with slots:
+        async def send_limited(batch: WriteBatch) -> None:
+            async with semaphore:
                 await self._send(receiver, batch)
 
         async with asyncio.TaskGroup() as group:
             for batch in batches:
-                group.create_task(send_in_slot(batch))
+                group.create_task(send_limited(batch))
 
     async def _send(self, receiver: RemoteWriteClient, batch: WriteBatch) -> None:
         """Send a batch until it is accepted or rejected. If it is rejected, send each timestamp separately."""

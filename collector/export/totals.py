@@ -1,8 +1,14 @@
-"""Accumulate the counts of all sources as cumulative totals with few, bounded labels, for Prometheus (pure).
+"""Accumulate the collector's request counts as running totals with few, bounded labels, for Prometheus (pure).
 
-A cell is one set of label values. Hosts, partitions, routers and nodes are summed away; the ledger has that detail.
-Attempts and calls have different metric names, so that nobody adds them together. Label sets beyond the limit are
-counted under ``_other``, so the totals stay correct, and are also counted as overflow.
+Totals are kept per cell, which here means one set of label values. The labels include:
+
+* ``vantage``: the source of the counts (canary, customer or server).
+* ``recused``: true if the counts come from a canary host that failed its own health checks.
+
+There are no labels for hosts, partitions, routers or storage nodes; only the collector's database has that detail. The
+level of a count (a single attempt, or a call with its retries) selects the metric's name, so that nobody adds levels
+together. Label sets beyond the limit are counted under ``_other``, so the totals stay correct, and are also counted as
+overflow.
 """
 
 from collections.abc import Iterable, Iterator
@@ -32,7 +38,7 @@ NAMES: dict[tuple[str, str], tuple[str, str]] = {
     (Vantage.CUSTOMER, Level.CALL): ("customer_calls", "customer_call_duration_seconds"),
     (Vantage.SERVER, Level.ATTEMPT): ("server_requests", "server_request_duration_seconds"),
     (Vantage.SERVER, Level.CALL): ("server_calls", "server_call_duration_seconds"),
-    # No client sends these, but without them anyone who did could crash the metrics page.
+    # No client sends these combinations. They are listed so that a client that did could not crash the metrics page.
     (Vantage.CUSTOMER, Level.CONFIRM): ("customer_confirm_attempts", "customer_confirm_attempt_duration_seconds"),
     (Vantage.SERVER, Level.CONFIRM): ("server_confirm_requests", "server_confirm_request_duration_seconds"),
 }
@@ -60,8 +66,9 @@ class ChangedKeys:
 class ExportTotals:
     """All exported totals.
 
-    ``missed`` counts unobserved probes. ``overflow`` counts updates that exceeded the limit on label sets. ``hosts``
-    holds each host's latest health report, as (is untrusted, time).
+    ``cells`` holds the outcome and latency counts of each label set. ``missed`` counts unobserved probes, which were
+    planned but gave no usable result. ``hosts`` holds each host's latest health report, as (is untrusted, time).
+    ``overflow`` counts updates that exceeded ``cells_max``, the limit on label sets.
     """
 
     cells: dict[Cell, CountVector] = field(default_factory=dict)
@@ -74,14 +81,14 @@ class ExportTotals:
     def update_health(self, host: str, reports: Iterable[Health], at: float) -> bool:
         """Record a host's health reports, and return True if the host is untrusted (``recused``).
 
-        As in the ledger, its last report stays valid for a minute.
+        If ``reports`` is empty, the host's previous report applies, for up to a minute. The ledger uses the same rule.
         """
-        known = self.hosts.get(host)
+        latest = self.hosts.get(host)
         for report in reports:
-            if known is None or report.at >= known[1]:
-                known = self.hosts[host] = (report.recused, report.at)
+            if latest is None or report.at >= latest[1]:
+                latest = self.hosts[host] = (report.recused, report.at)
             return report.recused
-        return known is not None and known[0] and at <= known[1] + GAP_SECONDS
+        return latest is not None and latest[0] and at <= latest[1] + GAP_SECONDS
 
     def add_readings(self, readings: Iterable[Reading], *, recused: bool, changed: ChangedKeys | None = None) -> None:
         """Add readings to their cells, noting the cells in ``changed`` if it is given."""
@@ -108,6 +115,7 @@ class ExportTotals:
                 changed.missed.add(key)
 
     def _cell(self, series: Series, recused: bool) -> Cell:
+        """Return the cell for a series, or the ``_other`` cell if a new one would exceed the limit."""
         cache_key = (series, recused)
         cell = self._cell_of.get(cache_key)
         if cell is None:

@@ -1,7 +1,10 @@
 """Turn servers' cumulative counters into increases between scrapes, and count failed scrapes (pure).
 
-A router's requests and the replicas' requests are two views of the same work, and must never be added together. Router
-series carry ``router`` and no ``node``; node series carry ``node`` and no ``router``.
+For example, a counter that reads 100 and then 130 has an increase of 30. Increases are stored in the ledger (the
+collector's database) as readings. A reading holds the counts of one series, that is one set of labels, in one second.
+
+In the bundled store (the demo database), a router forwards each request to storage nodes, and both count it. Their
+counts must never be added together, so a series has either a ``router`` label or a ``node`` label, but not both.
 """
 
 from collections.abc import Mapping
@@ -20,19 +23,19 @@ _OUTCOMES = frozenset(Outcome)
 
 
 def increases(before: ScrapedPage | None, now: ScrapedPage) -> dict[str, int]:
-    """Return each counter's increase. The first page is only a baseline, since earlier requests were not observed.
+    """Return each counter's increase between two scraped pages.
 
-    A counter that has dropped, or is new on a known page, began at zero, so its value is its increase. After a restart
-    that holds for all counters. Requests between the last scrape and the restart are lost, but nothing is counted
-    twice.
+    The first page has no increases. It is only a baseline, since the requests before it were not observed. A counter
+    that has dropped, or was not on the previous page, began at zero, so its value is its increase. After a restart that
+    holds for all counters. Requests between the last scrape and the restart are lost, but nothing is counted twice.
     """
     if before is None:
         return {}
     previous = {} if has_restarted(before, now) else before.counters
     increased = {}
     for name, value in now.counters.items():
-        since = previous.get(name, 0.0)
-        increase = value - since if value >= since else value
+        previous_value = previous.get(name, 0.0)
+        increase = value - previous_value if value >= previous_value else value
         if isfinite(increase) and increase >= 1:
             increased[name] = min(round(increase), COUNT_MAX)
     return increased
@@ -47,19 +50,19 @@ def next_baseline(before: ScrapedPage | None, now: ScrapedPage) -> ScrapedPage:
 
 
 def has_restarted(before: ScrapedPage, now: ScrapedPage) -> bool:
-    """Return True if the server restarted between two scrapes, as shown by a different start time.
+    """Return True if the server restarted between two scrapes.
 
-    Without start times, a different build or a drop in most counters shows a restart. A drop in a few counters only
-    means that tables were recreated.
+    If both pages give the process's start time, that decides. Otherwise a different build, or a drop in most counters,
+    shows a restart. If only a few counters dropped, their tables were recreated and the server did not restart.
     """
     if before.starts and now.starts:
         return before.starts != now.starts
     if before.life != now.life:
         return True
-    used = [
+    value_pairs = [
         (value, now.counters[name]) for name, value in before.counters.items() if value > 0 and name in now.counters
     ]
-    return sum(later < earlier for earlier, later in used) * 2 > len(used)
+    return sum(later < earlier for earlier, later in value_pairs) * 2 > len(value_pairs)
 
 
 def family_of(target: ScrapeTarget) -> str:

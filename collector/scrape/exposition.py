@@ -1,7 +1,7 @@
-"""Parse the bundled store's request counters from a Prometheus text page (pure).
+"""Parse the request counters of the bundled store (the demo database) from a Prometheus text page (pure).
 
-Only the few metric families that become readings are parsed, line by line. A full parser would cost ten times as much,
-and fifteen servers are scraped every two seconds.
+Only the few metrics that the collector stores are parsed, line by line. A full parser would cost ten times as much, and
+fifteen servers are scraped every two seconds.
 """
 
 import re
@@ -30,8 +30,8 @@ class NotMetricsError(ValueError):
 class ScrapedPage:
     """The parsed result of one scrape.
 
-    ``counters`` maps each sample's name and labels, as written, to its value. ``life`` holds the start-time and
-    build-info lines, which change with a restart. ``gauges`` holds the :data:`DURABILITY_GAUGES`, by name.
+    ``counters`` maps each sample's name and labels, as written, to its value. ``identity_lines`` holds the start-time
+    and build-info lines, which change with a restart. ``gauges`` holds the :data:`DURABILITY_GAUGES`, by name.
     """
 
     life: tuple[str, ...] = ()

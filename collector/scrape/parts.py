@@ -1,6 +1,8 @@
-"""Name a service's components, such as its routes, from a label of its counters, and limit their number (pure).
+"""Split a service's request counts into components, such as its routes, and limit their number (pure).
 
-The configuration calls a component a part. The ledger counts each under the table name ``service/part``.
+The ``part`` setting names the metric label whose value is the component. The ledger (the collector's database) stores
+each component in its ``table`` column as ``service/component``. For example, with ``part: route``, requests to the
+service ``shop`` with the label ``route="/cart"`` are counted under ``shop/cart``.
 """
 
 from collections.abc import Mapping
@@ -11,7 +13,7 @@ from collector.ingest.shape import TEXT_LENGTH_MAX
 PARTS_MAX = 200
 """The maximum number of components per service. Routes that contain ids would otherwise be unbounded."""
 UNSPLIT, OTHER = "requests", "other"
-"""The component names for a service without a part label, and for all components beyond the limit."""
+"""The component names for a service that has no ``part`` setting, and for all components beyond the limit."""
 
 
 class ServiceComponents:
@@ -19,7 +21,7 @@ class ServiceComponents:
 
     def __init__(self, counters: ServiceCounters) -> None:
         self._service, self._label = counters.service, counters.part
-        self._probed = {_normalize_route(part) for part in counters.asked}
+        self._probed = {_normalize_route(component) for component in counters.asked}
         self._known: set[str] = set()
         self.overflowed = 0
 
@@ -27,10 +29,10 @@ class ServiceComponents:
         """Return the ledger table name for requests with these labels, or None for a route that canaries probe."""
         if self._label is None:
             return f"{self._service}/{UNSPLIT}"
-        part = _normalize_route(labels.get(self._label, ""))
-        if part in self._probed:
+        component = _normalize_route(labels.get(self._label, ""))
+        if component in self._probed:
             return None
-        return f"{self._service}/{self._admit(part)}"
+        return f"{self._service}/{self._admit(component)}"
 
     @property
     def description(self) -> str:
@@ -41,6 +43,7 @@ class ServiceComponents:
         return f"{number} {self._label}{'' if number == '1' else 's'}"
 
     def _admit(self, part: str) -> str:
+        """Register the component and return its name. Return ``OTHER`` if the name is invalid or the limit is reached."""
         if part in self._known:
             return part
         if not part or not part.isprintable() or len(self._service) + 1 + len(part) > TEXT_LENGTH_MAX:

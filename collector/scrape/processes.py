@@ -1,7 +1,8 @@
 """Track the counters of each process behind a scrape target, to compute their increases (pure).
 
-One address may stand for several processes: those that a Prometheus server scrapes, or those behind a load balancer,
-which respond in turn. Each is compared with its own values as last written to the ledger.
+One address may stand for several processes. A Prometheus server reports all the processes that it scrapes, and a load
+balancer lets its backends respond in turn. Each process therefore has its own baseline: the counter values from its
+last scrape that was stored.
 """
 
 from collections import Counter
@@ -15,14 +16,18 @@ from collector.scrape.exposition import ScrapedPage
 FORGET_AFTER_SECONDS = 3600.0
 """A process that is absent from successful scrapes for this long is forgotten."""
 MIN_SAMPLE_GAP_SECONDS = 1.0
-"""The margin by which a sample must be newer, since paired Prometheus servers differ in scrape times and clocks."""
+"""A sample counts as new only if it is at least this much later than the previous one.
+
+The margin is needed because redundant Prometheus servers differ slightly in their scrape times and clocks.
+"""
 
 
 class ProcessSnapshot(NamedTuple):
     """One process's counters at one moment, as values by sorted label set.
 
-    ``buckets`` holds the duration histogram's samples, which have the label ``le``. ``name`` distinguishes the process
-    from others behind the same target. ``started_at`` and ``counted_at`` are epoch seconds, or 0 if unknown.
+    ``name`` distinguishes the process from others behind the same target. ``buckets`` holds the duration histogram's
+    samples, which have the label ``le``. ``started_at`` is the process's start time, and ``counted_at`` the time at
+    which Prometheus sampled it. Both are epoch seconds, or 0 if unknown.
     """
 
     name: str
@@ -40,7 +45,7 @@ class ProcessSnapshot(NamedTuple):
 
 
 class _ProcessBaseline(NamedTuple):
-    """A process's counters as last written to the ledger. ``heard_at`` is the time of that scrape."""
+    """A process's counters at its last stored scrape. ``scraped_at`` is the time of that scrape."""
 
     page: ScrapedPage
     counted_at: float
@@ -64,28 +69,31 @@ class ProcessTracker:
     def commit(self, processes: Iterable[ProcessSnapshot], at: float) -> None:
         """Make these snapshots the baselines for the next scrape, once their increases are stored."""
         for process in filter(self._is_newer, processes):
-            known = self._known.get(process.name)
-            page = deltas.next_baseline(known.page if known else None, process.page)
+            baseline = self._known.get(process.name)
+            page = deltas.next_baseline(baseline.page if baseline else None, process.page)
             self._known[process.name] = _ProcessBaseline(page, process.counted_at, at)
         cutoff = at - FORGET_AFTER_SECONDS
-        self._known = {name: known for name, known in self._known.items() if known.heard_at > cutoff}
+        self._known = {name: baseline for name, baseline in self._known.items() if baseline.heard_at > cutoff}
         self._last_scrape_at = at
 
     def _is_newer(self, process: ProcessSnapshot) -> bool:
         """Return False if Prometheus has no newer sample of the process. A directly scraped page is always newer."""
-        known = self._known.get(process.name)
+        baseline = self._known.get(process.name)
         return (
-            known is None or not process.counted_at or process.counted_at >= known.counted_at + MIN_SAMPLE_GAP_SECONDS
+            baseline is None
+            or not process.counted_at
+            or process.counted_at >= baseline.counted_at + MIN_SAMPLE_GAP_SECONDS
         )
 
     def _baseline_for(self, process: ProcessSnapshot) -> ScrapedPage | None:
         """Return the page to compare the process with, or None if its current values are only a baseline.
 
-        A process that started after the last scrape began at zero. So did a new counter, unless all counters are new,
-        which means that a label was added to them.
+        A process that started after the last scrape is compared with an empty page, because its counters began at zero.
+        If a known process has none of its previous counters, a label was added to them all. Their values are then not
+        new requests, so None is returned.
         """
-        known = self._known.get(process.name)
-        if known is None:
+        baseline = self._known.get(process.name)
+        if baseline is None:
             return ScrapedPage() if process.started_at > self._last_scrape_at else None
-        is_renamed = known.page.counters and known.page.counters.keys().isdisjoint(process.page.counters)
-        return None if is_renamed else known.page
+        is_renamed = baseline.page.counters and baseline.page.counters.keys().isdisjoint(process.page.counters)
+        return None if is_renamed else baseline.page

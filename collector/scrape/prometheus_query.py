@@ -1,8 +1,8 @@
 """Read a service's counters from a Prometheus server: build the query URL and parse the response (pure).
 
 Uses ``GET /api/v1/query`` (https://prometheus.io/docs/prometheus/latest/querying/api/), which Thanos, Mimir and
-VictoriaMetrics also serve. Samples are requested with timestamps so that older ones can be recognised, because a load
-balancer may alternate between the servers of a pair.
+VictoriaMetrics also serve. A load balancer may alternate between two redundant Prometheus servers, one of which lags
+behind. Samples are therefore requested with their timestamps, so that outdated ones can be recognised.
 """
 
 from collections.abc import Collection
@@ -97,8 +97,8 @@ def _add_sample(
 ) -> None:
     """Add a sample to its process, keeping only the samples with the newest timestamp.
 
-    All samples of one scrape share a timestamp. An older sample belongs to a series that has gone, or comes from the
-    other server of a pair.
+    All samples of one scrape share a timestamp. An older sample belongs to a series that no longer exists, or comes
+    from the other of two redundant Prometheus servers.
     """
     name = _process_name(metric)
     process = processes.get(name)

@@ -1,7 +1,7 @@
-"""Scrape every configured server periodically, and write its counts to the ledger (shell).
+"""Scrape every configured server periodically, and write its request counts to the ledger (shell).
 
-Servers are the third vantage (source of counts) beside canaries and customers. A server that does not respond is
-recorded as unobserved, not as healthy.
+The ledger is the collector's database. It holds the servers' own counts beside those from canaries and customers. A
+server that does not respond is recorded as unobserved (neither good nor bad), not as healthy.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ from fivenines_core.wire.series import TargetState
 logger = logging.getLogger("collector")
 
 REPEAT_SECONDS = 10.0
-"""The states of all targets are published again this often, so that a feed reader that starts late learns them."""
+"""All targets' states are published again this often, so that an alarm engine that starts late learns them."""
 
 FROZEN_SECONDS = 5.0
 """A page whose Date header is unchanged this long is stale: the server's clock has stopped, or a cache serves it."""
@@ -57,13 +57,15 @@ class Scraper:
         self._dates: dict[str, tuple[str, float]] = {}
         """Each target's last Date header, and the time at which it first had that value."""
         self._gaps = ScrapeGaps()
-        parts = [ServiceComponents(counters) for counters in config.service_counters]
-        metrics.parts_overflowed.set_function(lambda: sum(components.overflowed for components in parts))
+        components_per_service = [ServiceComponents(counters) for counters in config.service_counters]
+        metrics.parts_overflowed.set_function(
+            lambda: sum(components.overflowed for components in components_per_service)
+        )
         self._servers: list[ScrapedServer] = [
             *map(StoreServer, config.scraped),
             *(
                 ServiceServer(counters, target, components, config.customers.replica_labels)
-                for counters, components in zip(config.service_counters, parts, strict=True)
+                for counters, components in zip(config.service_counters, components_per_service, strict=True)
                 for target in counters.targets
                 if config.should_scrape(target)
             ),

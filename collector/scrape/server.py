@@ -12,9 +12,11 @@ from fivenines_core.wire.series import Reading
 class ScrapeResult:
     """The result of one scrape.
 
-    ``problem`` is a short code if the scrape gave no usable data, and ``detail`` a human-readable explanation.
-    ``skipped`` counts unrecognised samples. Call ``keep`` once the readings are in the ledger, to make this scrape the
-    baseline. Otherwise the next scrape is compared with the previous baseline, and includes this increase again.
+    ``readings`` holds the request counts since the previous scrape. ``problem`` is a short code if the scrape gave no
+    usable data, and ``detail`` is a human-readable explanation. ``skipped`` counts unrecognised samples.
+
+    Call ``commit`` once the readings are stored, to make this scrape the baseline for the next one. If it is not
+    called, the next scrape is compared with the old baseline, and so includes these requests again.
     """
 
     readings: tuple[Reading, ...] = ()

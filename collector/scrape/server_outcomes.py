@@ -1,7 +1,8 @@
-"""Look up the server's side of each failed canary request at the router that should have handled it (shell).
+"""Find out what the server did with each failed canary request, by querying the router it was sent to (shell).
 
-Each failure is looked up once, after a second, at a limited rate. The router's account of the request is its server
-outcome, stored as ``fate``.
+A router is a front end of the bundled store (the demo database), and remembers its recent requests by id. Its record
+shows, for example, whether a request that timed out ever arrived. This is the request's server outcome, which is stored
+in the field ``fate``. Each failure is looked up once, after a second, at a limited rate.
 """
 
 import asyncio
@@ -37,7 +38,7 @@ PendingLookup = tuple[float, str, Observation]
 
 
 class ServerOutcomeJoiner:
-    """Fetches the server outcome of each failed canary request, stores it with the failure and adds it to the feed."""
+    """Looks up the server outcome of each failed canary request, stores it and passes it on to the alarm engine."""
 
     def __init__(
         self,
@@ -86,18 +87,18 @@ class ServerOutcomeJoiner:
                 )
 
     async def _look_up(self, session: aiohttp.ClientSession, router: str, lookups: list[PendingLookup]) -> None:
-        remembered = await _query_router(
+        router_report = await _query_router(
             session, self._lookup_urls[router], {failure.request_id or "" for _, _, failure in lookups}
         )
-        rows = [(failure.at, host, *classify_request(failure, remembered)) for _, host, failure in lookups]
+        rows = [(failure.at, host, *classify_request(failure, router_report)) for _, host, failure in lookups]
         try:
             await self._writer.work(lambda ledger: ledger.store_server_outcomes(rows))
         except StorageUnavailableError:
             self._metrics.joins.labels("dropped").inc(len(rows))
             return
-        for _, _, fate, _ in rows:
-            self._metrics.joins.labels(fate.value).inc()
-        outcomes = tuple(RequestFate(host=host, at=at, fate=fate.value) for at, host, fate, _ in rows)
+        for _, _, outcome, _ in rows:
+            self._metrics.joins.labels(outcome.value).inc()
+        outcomes = tuple(RequestFate(host=host, at=at, fate=outcome.value) for at, host, outcome, _ in rows)
         with contextlib.suppress(StorageUnavailableError, BusyError):  # the alarm engine can do without them
             await self._writer.submit(ScrapeSubmission(zone="", fates=outcomes))
 

@@ -1,7 +1,8 @@
 """Interpret the request counters of a user's own service, from its metrics page or through Prometheus (pure).
 
-The configured label matchers sort requests into successes, failures and excluded requests, and a label splits them by
-component (such as a route).
+The configured label matchers sort requests into successes, failures and excluded requests. One label may also split
+them by component, such as a route. The results are readings (counts per label set and second) for the ledger, the
+collector's database.
 """
 
 from collections import Counter
@@ -58,18 +59,18 @@ class ServiceServer:
     def read(self, text: str, at: float) -> ScrapeResult:
         """Return each component's increase since the last scrape, or a problem if the counter or a label is missing."""
         processes = self._parse_processes(text)
-        keep = partial(self._processes.commit, processes, at)
+        commit = partial(self._processes.commit, processes, at)
         samples = [sample for process in processes for sample in process.counters]
         if not samples and not metrics_page.is_idle(text, self._name):
-            return ScrapeResult(problem="no_such_counter", detail=self._counters.total, keep=keep)
+            return ScrapeResult(problem="no_such_counter", detail=self._counters.total, keep=commit)
         if samples and (missing := self._missing_labels(samples)):
-            return ScrapeResult(problem="no_such_label", detail=", ".join(missing), keep=keep)
+            return ScrapeResult(problem="no_such_label", detail=", ".join(missing), keep=commit)
         readings: list[Reading] = []
         for version, increases in self._increases_by_version(processes, at).items():
             readings += deltas.to_readings(
                 self._counts_by_series(increases, version), at, self._latencies(increases, version)
             )
-        return ScrapeResult(readings=tuple(readings), keep=keep)
+        return ScrapeResult(readings=tuple(readings), keep=commit)
 
     def _increases_by_version(self, processes: list[ProcessSnapshot], at: float) -> Mapping[str | None, Counter[str]]:
         """Return the counters' increases, grouped by software version."""

@@ -1,4 +1,8 @@
-"""Interpret the metrics page of a router or storage node of the bundled store as ledger readings (pure)."""
+"""Turn the metrics page of one of the bundled store's servers into request counts for the ledger (pure).
+
+The bundled store is the demo database, whose servers are routers and storage nodes. The ledger is the collector's
+database. It stores readings: the counts of one series (set of labels) in one second.
+"""
 
 from collections.abc import Mapping
 from functools import partial

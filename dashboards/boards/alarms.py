@@ -6,6 +6,7 @@ from dashboards.boards.board import board
 
 
 def _by_destination(metric: str, *matchers: str, over: str = "max") -> str:
+    """Return PromQL for an alarm engine gauge per notification destination, aggregated with the function ``over``."""
     return f"{over} by (destination) ({q.engine(metric, *matchers)})"
 
 
@@ -20,7 +21,7 @@ def _time_to_page(title: str, quantile: str) -> p.Panel:
 def _events(metric: str, *matchers: str) -> str:
     """Return PromQL for a counter's events in the last interval.
 
-    These counters first appear with their first event, which ``increase`` alone would miss.
+    These counters do not exist until their first event, so ``increase`` alone would miss that event.
     """
     counter = q.select(metric, *matchers)
     was_up = f"{q.select('cfa_active')} offset $__rate_interval"

@@ -53,8 +53,8 @@ def board(name: str, title: str, description: str, *lines: str | Sequence[Panel]
             for panel in line:
                 builder.with_panel(panel.span(COLUMNS // len(line)))
     result: Json = json.loads(JSONEncoder().encode(builder.build()))
-    for number, placed in enumerate(result["panels"], start=1):
-        placed["id"] = number
+    for number, panel_json in enumerate(result["panels"], start=1):
+        panel_json["id"] = number
     return result
 
 

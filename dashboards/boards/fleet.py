@@ -1,4 +1,7 @@
-"""The Grafana dashboard *Canary fleet*, which shows if canaries probe on time and their results arrive (pure)."""
+"""The Grafana dashboard *Canary fleet*, which shows if canaries probe on time and their results arrive (pure).
+
+A canary host is "recused" if it failed its own health checks, so that its results are not trusted.
+"""
 
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q

@@ -1,4 +1,4 @@
-"""Builders for the panel types and value scales that the Grafana dashboards use, on the Foundation SDK (pure).
+"""Builders for the Grafana dashboards' panels and value formats, using Grafana's Foundation SDK (pure).
 
 Green is reserved for a service that recent results show to be healthy. A working monitoring component is blue.
 """
@@ -32,7 +32,11 @@ _SERIES_COLORS = {
 
 @dataclass(frozen=True, slots=True)
 class Scale:
-    """The display format of a value. Each of ``colors`` applies from its value upwards; ``words`` replace values."""
+    """The display format of a value.
+
+    ``colors`` maps thresholds to the color used from there upwards. ``words`` maps particular values to text that is
+    shown instead. ``round_up`` makes percentages round up rather than down.
+    """
 
     unit: Unit = "none"
     decimals: int | None = None

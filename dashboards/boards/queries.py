@@ -1,7 +1,8 @@
 """Build the PromQL expressions that several Grafana dashboards share (pure).
 
-Metric names are in ``docs/reference/metrics.md``. A query returns 0 for "nothing happened" only while the process that would count it
-is alive; otherwise it returns nothing. The scrape configuration adds the labels ``region`` and ``zone``.
+Metric names are in ``docs/reference/metrics.md``; those of the alarm engine begin with ``cfa_``. The scrape
+configuration adds the labels ``region`` and ``zone``. A query returns 0 for "nothing happened" only while the process
+that would count the events is alive. Otherwise it returns nothing, so that a dead process does not look healthy.
 """
 
 from dashboards.rules.policy import BAD, GOOD
@@ -11,7 +12,10 @@ ZONE = 'zone=~"$zone"'
 SERVICE = 'service="$service"'
 """An exact match, because Grafana does not regex-escape a single-valued variable: ``a.b`` would match ``a-b``."""
 TRUSTED = 'vantage!="", recused="false"'
-"""Selects the collector's merged, trusted results. A canary's own counters have the same names but no vantage."""
+"""Selects the totals that the collector exports, without those of untrusted (``recused``) canary hosts.
+
+Canaries export metrics with the same names, but only the collector's have ``vantage``, the source of the counts.
+"""
 FAILED = f'outcome=~"{"|".join(BAD)}"'
 VALID = f'outcome=~"{"|".join((*GOOD, *BAD))}"'
 
@@ -73,10 +77,18 @@ def service_state(*matchers: str) -> str:
 
 
 def service_rate(metric: str, *matchers: str, by: str, services: str = select("cfa_service_state", SERVICE)) -> str:
-    """Return the rate of some services' merged results. Table and operation give the name (``service_of``)."""
-    # Storage nodes repeat the routers' counts. Only theirs have neither an endpoint nor the operation "check".
-    kinds = [('endpoint!=""', 'operation!="check"'), ('operation="check"',)] if metric.startswith("server_") else [()]
-    counted = " or ".join(rate(metric, TRUSTED, *matchers, *kind, by=f"table, operation, {by}") for kind in kinds)
+    """Return the rate of one of the collector's counters, for the services that ``services`` selects.
+
+    The counters have no ``service`` label, so it is derived from ``table`` and ``operation``, as in ``service_of``.
+    """
+    # Routers and storage nodes count the same requests, so the storage nodes' series are left out. They are the only
+    # server series that have neither an endpoint nor the operation "check".
+    matcher_sets = (
+        [('endpoint!=""', 'operation!="check"'), ('operation="check"',)] if metric.startswith("server_") else [()]
+    )
+    counted = " or ".join(
+        rate(metric, TRUSTED, *matchers, *extra, by=f"table, operation, {by}") for extra in matcher_sets
+    )
     keyed = f'label_replace(label_join({counted}, "key", ":", "operation", "table"), "service", "store", "", "")'
     named = f'label_replace({keyed}, "service", "$1$2", "key", "check:([^/]+).*|[^:]*:([^/]+)/.*")'
     return f"sum by ({by}) ({named} and on (service) {services})"
@@ -94,7 +106,10 @@ def service_latency(histogram: str, quantile: float, *, by: str = "service") -> 
 
 
 def if_observed(expression: str, *, on: str = "region") -> str:
-    """Keep an expression only where the alarm engine has recent results. Rolling windows outlast them by far."""
+    """Keep an expression's values only where the alarm engine has recent results.
+
+    Otherwise a rolling window would go on showing a value long after the results have stopped.
+    """
     return f"({expression} and on ({on}) {engine('cfa_service_state')} != {UNKNOWN})"
 
 
@@ -116,7 +131,10 @@ def incidents(*matchers: str) -> str:
 
 
 def deployments() -> str:
-    """Return the versions newly run by a process since the last step, ignoring restarts of a job's only version."""
+    """Return PromQL for deployments: versions that a process runs now but did not run one step ago.
+
+    A job must have had more than one version recently, so that a mere restart does not count.
+    """
     builds = select("", '__name__=~".+_build_info"', 'version!=""')
     now, before = (f"group by (job, instance, version) ({builds}{offset})" for offset in ("", " offset $__interval"))
     recent = f"last_over_time({builds}[10m] offset $__interval)"

@@ -6,10 +6,12 @@ from dashboards.boards.board import board
 
 
 def _window(metric: str, kind: str, windows: str) -> str:
+    """Return PromQL for an alarm engine gauge over rolling ``windows``, for one ``kind`` of scope, such as zones."""
     return q.if_observed(q.engine(metric, f'scope_kind="{kind}"', f'window=~"{windows}"'))
 
 
 def _availability(kind: str) -> dict[str, str]:
+    """Return the graph lines for the five-minute availability of each scope of one kind, and for the objective."""
     return {
         "{{scope}}": f"min by (scope) ({_window('cfa_availability_ratio', kind, '5m')})",
         "objective": f"max({q.engine('cfa_objective_ratio')})",
@@ -17,6 +19,7 @@ def _availability(kind: str) -> dict[str, str]:
 
 
 def _attempts(results: str, by: str = "zone, endpoint") -> str:
+    """Return PromQL for the number of recent probes whose result matches the pattern ``results``."""
     matcher = f'result=~"{results}"'
     return f"sum by ({by}) ({q.engine('cfa_matrix_attempts', q.ZONE, matcher)})"
 

@@ -1,4 +1,4 @@
-"""The Grafana dashboard *Store*, which shows the routers, replication and disks of the bundled store (pure)."""
+"""The Grafana dashboard *Store*: the routers, replication and disks of the bundled demo database (pure)."""
 
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q

@@ -1,4 +1,7 @@
-"""The Grafana dashboard *Three vantages*, which compares canaries', customers' and servers' counts (pure)."""
+"""The Grafana dashboard *Three vantages*, which compares the three sources of request counts (pure).
+
+The sources, called vantages, are the canaries' probes, the customers' own programs and the servers' own counters.
+"""
 
 from dashboards.boards import panels as p
 from dashboards.boards import queries as q

@@ -1,7 +1,8 @@
 """Suggest first steps for an incident, for the on-call engineer who opens its page in the console (pure).
 
-The steps (inspect, contain, confirm) come from tables keyed by the incident's category, failure reason and scope (the
-thing that fails, such as a zone or a service). The runbooks have more detail.
+The steps (inspect, contain, confirm) come from lookup tables. These are keyed by the incident's category, its failure
+reason, its scope and the servers' verdict. The scope is the thing that fails, such as a zone or a service. The servers'
+verdict says whether their own metrics show errors too. The runbooks have more detail.
 """
 
 from collections.abc import Container, Mapping
@@ -101,7 +102,7 @@ STEP_BY_SERVICE_REASON: tuple[tuple[str | tuple[str, ...], str], ...] = (
         "It answers, but not what the check expects: compare the example with the check, then look at its data.",
     ),
 )
-"""Further first steps by reason, for a user's own service only. For the store, the scope is more informative."""
+"""Further first steps by failure reason, used only for a user's own service and not for a DynamoDB store."""
 STEP_BY_STATUS: tuple[tuple[Container[int], str], ...] = (
     (range(300, 400), "It redirects: look for a changed route or a login page in front of it."),
     ((401, 403), "It refuses the canary: check whether the check's credentials have expired or access rules changed."),
@@ -140,27 +141,31 @@ def first_steps(incident: Incident) -> tuple[str, ...]:
     if incident.category in STEPS_BY_CATEGORY:
         return STEPS_BY_CATEGORY[incident.category]
     reason, example = incident.main_reason, incident.main_example
-    first = [step for prefix, step in STEP_BY_REASON if reason.startswith(prefix)][:1]
+    reason_steps = [step for prefix, step in STEP_BY_REASON if reason.startswith(prefix)][:1]
     scope = incident.scope
     if service_title(incident):
-        if first:  # DNS and certificate failures have nothing to do with deployments or databases
-            return (*first, "Confirm the repair with fivenines config check --ask.")
+        if reason_steps:  # DNS and certificate failures have nothing to do with deployments or databases
+            return (*reason_steps, "Confirm the repair with fivenines config check --ask.")
         status = example.status if example and example.status else 0
-        first = [step for prefix, step in STEP_BY_SERVICE_REASON if reason.startswith(prefix)][:1]
-        first = first or [step for statuses, step in STEP_BY_STATUS if status in statuses][:1]
+        reason_steps = [step for prefix, step in STEP_BY_SERVICE_REASON if reason.startswith(prefix)][:1]
+        reason_steps = reason_steps or [step for statuses, step in STEP_BY_STATUS if status in statuses][:1]
         if "region" not in scope:
             scope = {"service": "the service"} | {
                 key: scope[key] for key in ("service", "zone", "router") if key in scope
             }
     placeholders = {"zone": "the zone", "endpoint": "the endpoint", "table": "the table", **scope}
-    servers = (
+    server_steps = (
         [STEP_BY_SERVER_VERDICT[incident.servers.verdict]] if incident.servers.verdict in STEP_BY_SERVER_VERDICT else []
     )
-    return (*first, *(step.format_map(placeholders) for step in STEPS_BY_SCOPE[_scope_kind(scope)]), *servers)
+    return (
+        *reason_steps,
+        *(step.format_map(placeholders) for step in STEPS_BY_SCOPE[_scope_kind(scope)]),
+        *server_steps,
+    )
 
 
 def _scope_kind(scope: Mapping[str, str]) -> str:
-    """Return the narrowest kind in ``scope`` for which there are steps."""
+    """Return the key of :data:`STEPS_BY_SCOPE` that describes ``scope`` most narrowly."""
     if "zone" in scope and "endpoint" in scope:
         return "zone endpoint"
     if "zone" in scope and "service" in scope:

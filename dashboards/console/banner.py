@@ -1,14 +1,15 @@
-"""Choose the one-line verdict on the region's health at the top of ``fivenines status`` (pure).
+"""Choose the one-line summary of the region's health at the top of ``fivenines status`` (pure).
 
-A cell is one zone × endpoint × operation × connection that canaries probe. The first matching rule wins:
+Canaries probe each combination of zone, endpoint, operation and connection type. Such a combination is called a cell,
+and the matrix lists the last minute's results of all cells. The first of these cases that applies decides the banner:
 
 1. The alarm engine does not respond.
 2. There is no fresh data: say for how long.
-3. A probed endpoint has never responded and no incident is paging: name it.
+3. A probed endpoint has never responded and no incident is paging: name the endpoint.
 4. Incidents are open: count them.
 5. The first measurements are still under way: show the progress.
-6. Some cells are unobserved.
-7. Cells failed in the last minute: name the incident that just closed, or say that it was too few for an alarm.
+6. Some cells have no usable result.
+7. Probes failed in the last minute: name the incident that just closed, or say that too few failed for an alarm.
 8. Everything is healthy. This is never claimed for anything that was not observed.
 """
 
@@ -106,8 +107,8 @@ def _recent_breach_note(status: Status) -> str:
     breached = sorted(row.side for row in rows if "5m" in row.windows and row.windows["5m"].verdict == "breach")
     if not breached:
         return ""
-    sides = wording.listing([f"{side}s" for side in breached])
-    return f" Over the last 5 minutes, {sides} are below the objective."
+    reads_or_writes = wording.listing([f"{side}s" for side in breached])
+    return f" Over the last 5 minutes, {reads_or_writes} are below the objective."
 
 
 def _just_closed(closed_incidents: Sequence[Incident], now: float) -> Incident | None:
@@ -123,28 +124,26 @@ def _just_closed(closed_incidents: Sequence[Incident], now: float) -> Incident |
     return min(recently_closed, key=lambda incident: severity_rank.get(incident.severity, 2), default=None)
 
 
-def _no_incident_banner(matrix: Sequence[Cell], recent: str, just_closed: Incident | None) -> Banner:
+def _no_incident_banner(matrix: Sequence[Cell], breach_note: str, just_closed: Incident | None) -> Banner:
     """Return the banner when no incident is open, mentioning any unobserved or failing cells."""
     failing = sum(1 for cell in matrix if cell.bad)
     silent = [cell for cell in matrix if cell.good + cell.bad == 0]
-    unseen = sum(1 for cell in silent if not cell.due_in_seconds)
+    overdue = sum(1 for cell in silent if not cell.due_in_seconds)
     cells = wording.plural(len(matrix), "cell")
     if not matrix:
         return Banner("blind", "?", "Nothing is measured", "The alarm engine has no cells.")
-    if unseen:
-        detail = f"{unseen} of {cells} had no answer that can be counted in the last minute."
+    if overdue:
+        detail = f"{overdue} of {cells} had no answer that can be counted in the last minute."
         return Banner("warn", "!", "No incident, but not everything is seen", detail)
     if failing:
-        saw = f"{wording.whole(failing)} of {cells} saw a failure in the last minute"
+        failure_text = f"{wording.whole(failing)} of {cells} saw a failure in the last minute"
         if just_closed is not None:
             name = (service_title(just_closed) or wording.capital(wording.scope(just_closed.scope))).partition(":")[0]
-            detail = f"{name} has recovered, closed at {wording.clock(just_closed.closed_at)}; {saw}."
+            detail = f"{name} has recovered, closed at {wording.clock(just_closed.closed_at)}; {failure_text}."
             return Banner("warn", "✓", "An incident is just over", detail)
-        return Banner("warn", "!", "No incident, a few failures", f"{saw}; not enough for an alarm.")
+        return Banner("warn", "!", "No incident, a few failures", f"{failure_text}; not enough for an alarm.")
     if silent:  # rarely probed cells that are not due yet
         waiting = f"{len(silent)} that are asked seldom have their turn within {max(cell.due_in_seconds for cell in silent):.0f} s"
-        detail = (
-            f"{len(matrix) - len(silent)} of {cells} answered without a failure in the last minute; {waiting}.{recent}"
-        )
+        detail = f"{len(matrix) - len(silent)} of {cells} answered without a failure in the last minute; {waiting}.{breach_note}"
         return Banner("well", "✓", "All well", detail)
-    return Banner("well", "✓", "All well", f"No failures in the last minute.{recent}")
+    return Banner("well", "✓", "All well", f"No failures in the last minute.{breach_note}")

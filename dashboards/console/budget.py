@@ -43,10 +43,11 @@ class WindowDisplay:
 
 @dataclass(frozen=True, slots=True)
 class BudgetRow:
-    """The table row of one scope and side (read or write).
+    """The table row for either the reads or the writes (``side``) of one scope.
 
-    ``left`` (0…100, None if unknown) and ``left_text`` give the budget remaining in the longest window with data.
-    ``first`` marks the first row of a scope.
+    ``figures`` has one entry per rolling window. ``left`` is the percentage of the error budget that remains in the
+    longest window with data, or None if unknown. ``left_text`` and ``left_title`` are its label and tooltip. ``first``
+    marks the first row of a scope.
     """
 
     scope: str
@@ -96,12 +97,12 @@ def _build_group(kind: str, name: str, rows: list[Availability]) -> BudgetGroup:
         _label(row.scope) for row in rows if any(window.verdict == "breach" for window in row.windows.values())
     }
     note = f"{wording.plural(len(breaching), 'scope')} below the objective" if breaching else ""
-    shown, previous = [], None
+    budget_rows, previous = [], None
     for row in rows:
         label = _label(row.scope)
-        shown.append(_build_row(row, label, first=label != previous))
+        budget_rows.append(_build_row(row, label, first=label != previous))
         previous = label
-    return BudgetGroup(kind.replace(" ", "-"), name, note, kind in ("region", "service", "zone"), tuple(shown))
+    return BudgetGroup(kind.replace(" ", "-"), name, note, kind in ("region", "service", "zone"), tuple(budget_rows))
 
 
 def _label(scope: Mapping[str, str]) -> str:
@@ -114,24 +115,28 @@ def _label(scope: Mapping[str, str]) -> str:
 
 
 def _build_row(row: Availability, label: str, *, first: bool) -> BudgetRow:
-    """Build the row with all windows of one scope and side."""
-    figures = tuple(window_display(row.windows.get(name)) for name in WINDOWS)
+    """Build the row for the reads or the writes of one scope, with all its windows."""
+    displays = tuple(window_display(row.windows.get(name)) for name in WINDOWS)
     with_data = [name for name in WINDOWS if _valid_attempts(row.windows.get(name))]
     longest = row.windows[with_data[-1]] if with_data else None
     if longest is None or longest.budget_remaining is None:
         return BudgetRow(
-            label, row.side, first, late_detection_note(row), figures, None, wording.NOTHING, "budget unknown"
+            label, row.side, first, late_detection_note(row), displays, None, wording.NOTHING, "budget unknown"
         )
     left = longest.budget_remaining
     title = f"budget left over {with_data[-1]}, counted from what was observed"
     rounded = round(100 * min(1.0, max(0.0, left)))
-    return BudgetRow(label, row.side, first, late_detection_note(row), figures, rounded, _format_budget(left), title)
+    return BudgetRow(label, row.side, first, late_detection_note(row), displays, rounded, _format_budget(left), title)
 
 
 def late_detection_note(row: Availability) -> str:
     """Return a warning if the scope is probed so rarely that an outage would long go unnoticed, otherwise ""."""
-    after = row.outage_seen_after_seconds
-    return f"an outage is seen after {wording.duration(after)}" if after and after > LATE_SECONDS else ""
+    detection_seconds = row.outage_seen_after_seconds
+    return (
+        f"an outage is seen after {wording.duration(detection_seconds)}"
+        if detection_seconds and detection_seconds > LATE_SECONDS
+        else ""
+    )
 
 
 def _format_budget(ratio: float) -> str:

@@ -41,7 +41,7 @@ class NotFound(Unavailable):
 
 
 class Standby(Unavailable):
-    """This alarm engine is the standby of a pair, and only the active one has data."""
+    """This alarm engine is the standby of an active/standby pair, and only the active engine has data."""
 
     def __init__(self, pair: EnginePair) -> None:
         super().__init__(f"Alarm engine {pair.name} stands by; {pair.holder or 'none'} is active")
@@ -88,7 +88,7 @@ class AlarmEngineClient:
             raise
 
     async def _raise_if_standby(self) -> None:
-        """Raise :class:`Standby` for a standby engine. ``/ready`` comes first, as the status may be large."""
+        """Raise :class:`Standby` if the engine is a standby. Check ``/ready`` first, as ``/v1/status`` may be large."""
         if b'"follows ' in (await self.get("/ready")).body:
             pair = _decode(await self.get("/v1/status"), Monitoring, "/v1/status").delivery.pair
             if pair is not None:

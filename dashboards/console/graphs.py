@@ -1,6 +1,7 @@
 """Compute the SVG geometry of the console's graphs and daily bars, in a 100 × 100 box that the page stretches (pure).
 
-Lines are broken where there is no data.
+Lines are broken where there is no data. A mood is the name of a colour: ``well`` (healthy), ``warn`` (minor problem),
+``hurt`` (failing) or ``blind`` (no data).
 """
 
 import math
@@ -30,7 +31,11 @@ class Band:
 
 @dataclass(frozen=True, slots=True)
 class Graph:
-    """A graph to draw: SVG paths by name (``lines``), the objective's y (``limit``) and top-down labels (``axis``)."""
+    """A graph to draw.
+
+    ``lines`` holds SVG paths by name. ``limit`` is the y coordinate of the objective or latency limit, if there is one.
+    ``axis`` holds the labels of the y axis, from the top down.
+    """
 
     lines: dict[str, str]
     bands: list[Band]
@@ -108,6 +113,7 @@ def _counts(series: Series) -> list[tuple[int, int]]:
 
 
 def _height(value: float, low: float, high: float) -> float:
+    """Return the y coordinate of a value: 0 for ``high`` at the top, and 100 for ``low`` at the bottom."""
     return round(100 * (high - value) / (high - low), 1)
 
 

@@ -1,6 +1,6 @@
 """Cache the time series behind the console's graphs, and refresh them in the background (shell).
 
-This way a slow ledger query never delays the display of the current state.
+The series come from database queries that can be slow. With the cache, they never delay the display of current state.
 """
 
 import asyncio

@@ -1,4 +1,8 @@
-"""Turn an incident into the display values of its summary card and its detail page in the console (pure)."""
+"""Turn an incident into the display values of its summary card and its detail page in the console (pure).
+
+An incident's scope is the thing that fails, such as a zone or a service. Its observers (the field ``witnesses``) are
+the canary hosts, customers and servers that report on it. Its field ``told`` lists the destinations that were notified.
+"""
 
 import glob
 import re
@@ -105,10 +109,17 @@ class IncidentCard:
 class IncidentDetail:
     """The contents of an incident's page.
 
-    ``came_back`` describes a typical failed attempt, and ``sure`` the statistical confidence. ``related`` lists other
-    incidents with their relation to this one, and ``recovery`` gives the evidence that it is over. ``bad``, ``good``
-    and ``recused`` name the observers that saw failures, saw none, or are untrusted. ``shares`` are the failure
-    reasons, ``shots`` example attempts, ``moments`` the timeline, and ``blast`` the blast radius.
+    * ``came_back``: the request and result of a typical failed attempt.
+    * ``sure``: the statistical confidence that the incident is real.
+    * ``related``: other incidents, each with its relation to this one.
+    * ``recovery``: the evidence that the incident is over.
+    * ``bad``, ``good``: the observers that saw failures, and those that saw none.
+    * ``recused``: the observers that are not trusted, because they failed their own health checks.
+    * ``servers``, ``servers_detail``: a description of what the servers' own metrics show.
+    * ``shares``: the failure reasons, by frequency.
+    * ``shots``: examples of failed attempts.
+    * ``moments``: the timeline.
+    * ``blast``: the affected endpoints, operations, tables and partitions.
     """
 
     card: IncidentCard
@@ -131,8 +142,8 @@ class IncidentDetail:
 def card(incident: Incident, now: float) -> IncidentCard:
     """Build an incident's card: what fails, since when, how much, and who was notified."""
     is_open = incident.state == "open"
-    ended = "blind" if incident.may_still_fail else "well"
-    mood = ended if not is_open else "hurt" if incident.severity == "page" else "warn"
+    closed_mood = "blind" if incident.may_still_fail else "well"
+    mood = closed_mood if not is_open else "hurt" if incident.severity == "page" else "warn"
     title = service_title(incident)
     return IncidentCard(
         id=incident.id,
@@ -222,7 +233,10 @@ def _chips(incident: Incident) -> tuple[str, ...]:
 
 
 def notification_summary(incident: Incident) -> str:
-    """List the destinations that were notified. Empty if unknown, or if none is due (a watch or a muted incident)."""
+    """List the destinations that were notified.
+
+    Return "" if they are unknown, or if no notification is due because the incident is muted or has severity ``watch``.
+    """
     if incident.told:
         late = " (has not taken it yet)"
         return f"told to {', '.join(name + (late if at is None else '') for name, at in incident.told.items())}"
@@ -282,7 +296,7 @@ def build_detail(incident: Incident, now: float) -> IncidentDetail:
 def _impact_fact(incident: Incident) -> Fact:
     """Return the fact that names the affected services or operations."""
     operations = wording.listing([f"{wording.operation(name)}s" for name in incident.operations])
-    only = f"on {incident.connection} connections only" if incident.connection else ""
+    connection_note = f"on {incident.connection} connections only" if incident.connection else ""
     side_texts = {
         "client": "seen by clients only",
         "server": "seen by servers only",
@@ -290,7 +304,7 @@ def _impact_fact(incident: Incident) -> Fact:
     }
     has_server_verdict = incident.servers.verdict != "unknown"
     diagnosis = FINDINGS.get(incident.finding) or (side_texts.get(incident.side, "") if has_server_verdict else "")
-    support = "; ".join(part for part in (*_affected_callers(incident), diagnosis, only) if part)
+    support = "; ".join(part for part in (*_affected_callers(incident), diagnosis, connection_note) if part)
     affected = operations if incident.operations else "the monitoring" if incident.finding == "monitoring_blind" else ""
     services = wording.listing(incident.services or incident.blast_radius.tables) if service_title(incident) else ""
     return Fact("What is hurt", services or wording.capital(affected) or wording.NOTHING, support)
@@ -298,12 +312,15 @@ def _impact_fact(incident: Incident) -> Fact:
 
 def _affected_callers(incident: Incident) -> list[str]:
     """Describe which requests are affected, and how many observers see failures."""
-    place = incident.scope.get("router") or incident.scope.get("zone")
+    router_or_zone = incident.scope.get("router") or incident.scope.get("zone")
     bad, good = len(incident.witnesses.bad), len(incident.witnesses.good)
-    callers = f"for requests served by {place}" if place else "for callers at every place that is watched"
+    callers = (
+        f"for requests served by {router_or_zone}" if router_or_zone else "for callers at every place that is watched"
+    )
     parts = (
         [callers]
-        if incident.evidence.attempts and (place or (incident.examples and not good and service_title(incident)))
+        if incident.evidence.attempts
+        and (router_or_zone or (incident.examples and not good and service_title(incident)))
         else []
     )
     return parts + ([f"seen by {bad} of {wording.plural(bad + good, 'observer')}"] if bad else [])

@@ -1,6 +1,7 @@
 """Build the probe matrix on a service's page: the last minute's results by zone, endpoint and operation (pure).
 
-A cell is one zone × endpoint × operation × connection (fresh or pooled), and is shown as one tile.
+A cell is one combination of zone, endpoint, operation and connection type (fresh or pooled). Each cell is shown as one
+tile. Its verdict is the result of comparing its availability with the objective.
 """
 
 from collections.abc import Sequence
@@ -71,7 +72,7 @@ class Matrix:
 
 
 NOT_PROBED = Tile("unasked", "", "", "", "not asked")
-"""The tile for a combination that is deliberately not probed: a check has no writes and one kind of connection."""
+"""The tile for a combination that is deliberately not probed, such as writes to a plain HTTP check."""
 
 
 def verdict_of(cell: Cell) -> str:

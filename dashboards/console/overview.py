@@ -13,7 +13,11 @@ STALE_AFTER_SECONDS = 5.0
 
 @dataclass(frozen=True, slots=True)
 class StateDisplay:
-    """A state's colour and symbol (``mood``), and its label for operators (``word``) and customers (``public``)."""
+    """The display of a service state.
+
+    ``mood`` names the style that sets its colour and symbol. ``word`` is its label for operators, and ``public`` its
+    label on the public status page.
+    """
 
     mood: str
     word: str
@@ -46,7 +50,11 @@ def state(service: Service) -> StateDisplay:
 
 
 def public_state(service: Service, response: Services) -> str:
-    """Return the state for customers, ignoring tickets without failed requests, such as an expiring certificate."""
+    """Return the state to show on the public status page.
+
+    A service shows as healthy if it is degraded only by incidents without failed requests, such as an expiring
+    certificate. A service that canaries measure shows as unknown if they have stopped reporting.
+    """
     if service.source != "counters" and is_stale(response.monitoring):
         return "unknown"
     harmless_ids = {
@@ -75,17 +83,17 @@ def headline(response: Services, problem: str | None) -> Headline:
         card = incident.card(worst, response.at)
         return Headline(card.mood, card.title, card.brief, worst)
     total = wording.plural(sum(response.counts.values()), "service")
-    for name, shown in STATES.items():
+    for name, display in STATES.items():
         if name != "ok" and response.counts.get(name):
             if response.counts[name] == 1 and (
                 service := next((row for row in response.services if row.state == name), None)
             ):
                 state_text = condition(service, response.at)
                 return Headline(
-                    shown.mood, f"{service.name}: {shown.word.lower()}", f"{state_text}. No incident is open."
+                    display.mood, f"{service.name}: {display.word.lower()}", f"{state_text}. No incident is open."
                 )
-            title = f"{shown.word}: {wording.whole(response.counts[name])} of {total}"
-            return Headline(shown.mood, title, "No incident is open.")
+            title = f"{display.word}: {wording.whole(response.counts[name])} of {total}"
+            return Headline(display.mood, title, "No incident is open.")
     if not response.counts.get("ok"):
         return Headline("blind", "Nothing is measured yet", "Add a service with: fivenines watch URL")
     if monitoring_problems := problems(response.monitoring):

@@ -30,7 +30,7 @@ class OperatorPages:
 
     def add_routes(self, router: web.UrlDispatcher) -> None:
         """Register every page. Those under ``/live`` are aliases."""
-        viewers = {
+        view_functions = {
             "/": self._services,
             "/live": self._services,
             "/services/{name:[^/]+}": self._service,
@@ -41,7 +41,7 @@ class OperatorPages:
             "/monitoring": self._monitoring,
             "/scopes": self._scopes,
         }
-        for path, viewer in viewers.items():
+        for path, viewer in view_functions.items():
             router.add_get(path, self._renderer.handler(viewer))
 
     async def _services(self, request: web.Request) -> View:

@@ -2,6 +2,13 @@
 
 Unknown keys are ignored and missing ones default to "not reported", so that a newer alarm engine does not break the
 console. A value of the wrong type raises ``msgspec.ValidationError``. ``docs/reference/api.md`` specifies the API.
+
+These field names recur:
+
+* ``scope``: the thing that is measured or failing, such as ``{"zone": "az1"}``.
+* ``verdict``: for availability, the result of comparing it with the objective, such as ``ok`` or ``breach``.
+* ``recused``: hosts whose results are not trusted, because they failed their own health checks.
+* ``matrix``: the last minute's probe results, as a list of :class:`Cell`.
 """
 
 import msgspec
@@ -41,7 +48,7 @@ class Window(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Availability(msgspec.Struct, frozen=True, kw_only=True):
-    """The rolling availability of one scope (such as a zone or a table), for reads or for writes."""
+    """The rolling availability of one scope (such as a zone or a table). ``side`` is ``read`` or ``write``."""
 
     scope: dict[str, str]
     side: str
@@ -223,8 +230,13 @@ class Recovery(msgspec.Struct, frozen=True, kw_only=True):
 class Incident(msgspec.Struct, frozen=True, kw_only=True):
     """The response of ``GET /v1/incidents/ID``.
 
-    ``told`` maps each notified destination to its delivery time (None while pending). ``folded_into`` is the broader
-    incident that took this one over, and ``earlier`` holds previous episodes.
+    * ``finding``: the diagnosis, such as ``outage`` or ``gray_failure``.
+    * ``side``: ``client``, ``server`` or ``both``, depending on who sees the failures.
+    * ``witnesses``: the canary hosts, customers and servers that report on the incident.
+    * ``told``: each notified destination with its delivery time, which is None while delivery is pending.
+    * ``folded_into``: the broader incident that this one was merged into.
+    * ``children``: the incidents that were merged into this one.
+    * ``earlier``: the previous episodes of an incident that was reopened.
     """
 
     id: str
@@ -309,7 +321,7 @@ class Notifications(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class ServiceComponent(msgspec.Struct, frozen=True, kw_only=True):
-    """A check, zone, address or route of a service."""
+    """A check, zone, address or route of a service. ``vantage`` is the source of its counts, such as ``canary``."""
 
     vantage: str = "canary"
     scope: dict[str, str]

@@ -1,4 +1,7 @@
-"""Render Jinja templates into HTTP responses, once for all browsers that request the same URL at a time (shell)."""
+"""Render the console's Jinja templates into HTTP responses (shell).
+
+Pages are cached very briefly, so browsers that request the same URL at the same time share one rendering.
+"""
 
 import asyncio
 import gzip

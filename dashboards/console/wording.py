@@ -1,6 +1,7 @@
 """Format numbers, times and scopes for display in the console, whose templates call this module ``say`` (pure).
 
-Percentages are rounded down, so 99.99991 % is never shown as 100 %. Times are UTC.
+A scope is the thing that is measured or failing, such as a zone or a table. Percentages are rounded down, so 99.99991 %
+is never shown as 100 %. Times are UTC.
 """
 
 from collections.abc import Mapping

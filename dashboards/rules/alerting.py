@@ -1,4 +1,9 @@
-"""Generate Prometheus alert rules: multi-window burn-rate alerts, and one for zones no longer probed (pure)."""
+"""Generate Prometheus alert rules: multi-window burn-rate alerts, and one for zones no longer probed (pure).
+
+A burn-rate alert fires when probes fail several times as often as the objective allows, over both a long and a short
+window. For example, at 99.99 % a burn rate of 14.4 means that 0.144 % of probes fail. There are alerts for each level
+of grouping: region, zone and endpoint.
+"""
 
 from decimal import Decimal
 from typing import Any
@@ -52,11 +57,12 @@ def _burn_rule(objective: str, level: str, burn: BurnRateAlert) -> Rule:
 
 
 def _is_cause_expression(level: str, window: str, limit: str) -> str:
-    """Return PromQL for zones or endpoints that fail while a peer is healthy.
+    """Return PromQL for the zones or endpoints that are the cause of failures, rather than merely affected.
 
-    Their alerts inhibit the others (``provisioning/alertmanager.yml``). A dead zone burns the budget of every endpoint,
-    and a dead endpoint that of every zone. So a zone is a cause if an endpoint fails from there and works from another
-    zone. An endpoint is a cause if it fails from all zones and another endpoint works.
+    A dead zone burns the budget of every endpoint, and a dead endpoint burns the budget of every zone. To avoid a flood
+    of pages, the alert of the cause inhibits the others (``provisioning/alertmanager.yml``). A zone is a cause if an
+    endpoint fails from there and works from another zone. An endpoint is a cause if it fails from all zones and another
+    endpoint works.
     """
     failed, attempted = (f"sum by (region, zone, endpoint) ({count('cell', window)})" for count in (bad, valid))
     ratio, peers = f"{failed} / ({attempted} > 0)", "region, endpoint"

@@ -29,14 +29,19 @@ LEVELS: dict[str, tuple[str, ...]] = {
     "operation": ("region", "operation"),
     "region": ("region",),
 }
-"""The labels by which each level sums its counts. The level's name is the prefix of the recorded metric."""
+"""The levels of grouping, with the labels by which each sums its counts. ``cell`` is the finest level.
+
+The level's name is the prefix of the recorded metric.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class BurnRateAlert:
-    """One burn-rate alert: at ``factor`` times the allowed rate, ``share`` of a 30-day budget is spent in ``long``.
+    """The parameters of one burn-rate alert.
 
-    The ``short`` window, a twelfth as long, confirms that the burn is still going on.
+    The alert fires when failures occur at ``factor`` times the allowed rate over the window ``long``. By then they have
+    spent ``share`` of the 30-day error budget. The ``short`` window, a twelfth as long, confirms that the failures are
+    still going on.
     """
 
     severity: str
@@ -55,17 +60,21 @@ BURNS = (
 FAILURES_MIN = 3
 """The minimum number of failures in the long window for an alert.
 
-The workbook's chapter discusses low-traffic services: at 99.999 %, one failed probe of a thousand in an hour is a burn
-rate of 100. The value is this project's choice; the alarm engine (`cfa`) weighs statistical evidence instead.
+Without a minimum, low traffic would cause false alerts: at 99.999 %, one failed probe of a thousand in an hour is a
+burn rate of 100. The workbook discusses this problem, but the value is this project's choice. The alarm engine (`cfa`)
+does not use it, and weighs statistical evidence instead.
 """
 
 CAUSE_FACTOR = 2
-"""The factor by which a cause must exceed its best peer's failure ratio, so that chance cannot name one."""
+"""The margin for labelling a zone or endpoint as the cause of an outage.
+
+Its failure ratio must exceed that of its healthiest peer by this factor, so that chance alone cannot single it out.
+"""
 
 ALERT_LEVELS = ("region", "zone", "endpoint")
 """The levels that get alerts. Cells (zone × endpoint × operation) are left to the alarm engine.
 
-A hundred cells with two windows each would page a hundred times.
+With alerts per cell, one outage could send a hundred pages.
 """
 EVALUATION_INTERVAL = "30s"
 LONG_EVALUATION_INTERVAL = "2m"

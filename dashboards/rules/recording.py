@@ -1,7 +1,9 @@
-"""Generate Prometheus recording rules: bad and valid probe counts by level and window, and availability (pure).
+"""Generate Prometheus recording rules for the canaries' probe counts and availability over rolling windows (pure).
 
-A level is a grouping, from cell (zone × endpoint × operation) up to region. Only counts are ever summed. Each ratio is
-computed from the counts of its own level and window, never from other ratios.
+Valid probes are the good and the bad ones together, without neutral outcomes such as throttling. Counts are recorded at
+several levels of grouping. The finest is the cell (one zone, endpoint and operation), and the widest is the region.
+Only counts are ever summed. Each ratio is computed from the counts of its own level and window, never from other
+ratios.
 """
 
 from typing import Any

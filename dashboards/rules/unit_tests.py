@@ -34,6 +34,7 @@ def _input_series(outcome: str, values: str, **changes: str) -> Case:
 
 
 def _expected_sample(record: str, level: str, value: float, **changes: str) -> Case:
+    """Return an expected sample of the recorded metric ``record``, with the labels of a grouping such as ``zone``."""
     labels = {name: changes.get(name, _CELL[name]) for name in LEVELS[level]}
     inside = ", ".join(f'{name}="{value}"' for name, value in labels.items())
     return {"labels": f"{record}{{{inside}}}", "value": value}
